@@ -1,6 +1,6 @@
 // Copies of nodes: saves what `HalleyNode.copy` sends as a data folder, and reads the objects in such folders without starting a node.
 import { wallMs } from '@halley/clock'
-import { type Key, keyBytes, mergeToFit, type ObjectRecord } from '@halley/model'
+import { type Key, keyBytes, keyFromBytes, mergeToFit, type ObjectRecord } from '@halley/model'
 import type { Entry, Storage } from '@halley/storage'
 import { readCopy } from './adapters/disk.ts'
 import { HalleyError, publicError } from './errors.ts'
@@ -72,7 +72,7 @@ function* recordsOf(
 
 /** All storages have their records in the same order, so one record of each is in memory at a time. */
 function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Generator<[Key, ObjectRecord]> {
-  const onCorrupt = ({ key }: { readonly key: Uint8Array }) => damaged.add(Buffer.from(key).toString())
+  const onCorrupt = ({ key }: { readonly key: Uint8Array }) => damaged.add(keyFromBytes(key))
   const scans = storages.map((storage) => storage.scan('record', { onCorrupt })[Symbol.iterator]())
   const heads: (Entry | undefined)[] = scans.map((scan) => scan.next().value)
   for (;;) {
@@ -84,7 +84,7 @@ function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Genera
       copies.push(head.value)
       heads[at] = scans[at]?.next().value
     }
-    yield [Buffer.from(first.key).toString(), mergedOf(copies)]
+    yield [keyFromBytes(first.key), mergedOf(copies)]
   }
 }
 

@@ -7,6 +7,7 @@ import {
   distinctSiblings,
   type Key,
   keyBytes,
+  keyFromBytes,
   liveSiblings,
   type Millis,
   ModelError,
@@ -73,9 +74,9 @@ export async function listKeys(
     last = key
   }
   let [bytes, pauseAt] = [0, PIECE_BYTES]
-  const onCorrupt = (corrupt: { readonly key: Uint8Array }): void => damaged(textOf(corrupt.key))
+  const onCorrupt = (corrupt: { readonly key: Uint8Array }): void => damaged(keyFromBytes(corrupt.key))
   for (const { key: name, value } of storage.scan('record', { ...spanOf(prefix, after), onCorrupt })) {
-    const key = textOf(name)
+    const key = keyFromBytes(name)
     const found = read(key, value, now)
     if (found === 'damaged') damaged(key)
     else if (found !== undefined && keys.push(found) > limit)
@@ -118,8 +119,4 @@ function spanOf(prefix: string, after: string): { after?: Uint8Array; before?: U
   const before = Buffer.from(start)
   start[start.length - 2]! -= 1
   return { after: behind !== undefined && Buffer.compare(behind, start) > 0 ? behind : start, before }
-}
-
-function textOf(key: Uint8Array): Key {
-  return Buffer.from(key).toString()
 }

@@ -28,6 +28,11 @@ export function keyBytes(key: Key): Uint8Array {
   return Buffer.from(key)
 }
 
+/** The inverse of `keyBytes`. A default TextDecoder would not do: it drops a leading byte order mark, which is part of the key. */
+export function keyFromBytes(bytes: Uint8Array): Key {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString()
+}
+
 /** The SHA-256 of text or bytes, in lower-case hex. */
 export function sha256(input: string | Uint8Array): string {
   return hash('sha256', input, 'hex')

@@ -7,7 +7,7 @@
 //                  bytes)
 //
 // `n` comes first, because objects with different N have different homes, so replicas compare them separately.
-import { type Key, keyBytes } from '../key.ts'
+import { type Key, keyBytes, keyFromBytes } from '../key.ts'
 import { type Bits64, positionOf, type Region, regionBits, regionStart } from '../positions.ts'
 import type { Holding } from './holding.ts'
 
@@ -32,7 +32,6 @@ export interface IndexEntry extends IndexMark {
 }
 
 const HEAD_BYTES = 9
-const decoder = new TextDecoder()
 const VALUE_BYTES = 17
 const HOLDING_BYTES = 12
 
@@ -90,7 +89,7 @@ export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry |
   return {
     n: name.getUint8(0),
     position: { high: name.getUint32(1), low: name.getUint32(5) },
-    key: decoder.decode(key.subarray(HEAD_BYTES)),
+    key: keyFromBytes(key.subarray(HEAD_BYTES)),
     digest: { high: mark.getUint32(0), low: mark.getUint32(4) },
     epoch: mark.getUint32(8),
     goneAt: mark.getUint32(12),

@@ -2,7 +2,7 @@
 // node finds the next timers without reading the records, and keeps only these in memory.
 //
 //   stored key: time in milliseconds (8 bytes) · the bytes of the object's key
-import { type Key, keyBytes } from '../key.ts'
+import { type Key, keyBytes, keyFromBytes } from '../key.ts'
 import type { Millis } from '../time.ts'
 
 /** The next timer of a copy is due at this time. */
@@ -12,7 +12,6 @@ export interface Wake {
 }
 
 const HEAD_BYTES = 8
-const decoder = new TextDecoder()
 
 /** The stored key of the entry. */
 export function wakeKey({ due, key }: Wake): Uint8Array {
@@ -31,7 +30,7 @@ export function readWake(bytes: Uint8Array): Wake | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   return {
     due: view.getUint32(0) * 2 ** 32 + view.getUint32(4),
-    key: decoder.decode(bytes.subarray(HEAD_BYTES))
+    key: keyFromBytes(bytes.subarray(HEAD_BYTES))
   }
 }
 
