@@ -10,10 +10,11 @@ import {
   VALUE_BYTES,
   WAIT_MS
 } from '@halley/model'
-import type { FastifyInstance, FastifyReply } from 'fastify'
+import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify'
 import { type GetResult, type HalleyNode, type Inspection, showDot, toJson, type WriteResult } from 'halley'
 import { GatewayError } from './errors.ts'
 import { whileWaiting } from './given-up.ts'
+import { peek } from './peek.ts'
 import {
   CONTEXT_HEADER,
   hasTag,
@@ -148,7 +149,7 @@ const DEPLOY: RouteDescription = {
 }
 
 const GET: RouteDescription = {
-  does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none.',
+  does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: of such an object it tells only that it exists, and its context.',
   right: 'read',
   query: {
     payload: PAYLOAD,
@@ -273,13 +274,14 @@ export function serveObjects(app: FastifyInstance, node: HalleyNode): void {
     return withContext(reply, written.context).send(writtenBody(written))
   })
 
-  app.get(OBJECT_PATH, { config: { about: GET } }, async (request, reply) => {
+  const get: RouteHandlerMethod = async (request, reply) => {
     const key = keyOf(request)
     const options = readGet(request)
     await endOfRound()
-    const result = await node.get(key, options)
+    const result = await (request.method === 'HEAD' ? peek(node, key, options) : node.get(key, options))
     withContext(reply, result.context)
     if (!result.found) throw notFound(key)
+    if ('isWithheld' in result) return reply.header('ETag', `"${tagOf(result.context)}"`).send()
     const { status, tag, body } = shown(result)
     reply.header('ETag', `"${tag}"`)
     // A handler may answer differently each time, so its answers are always sent.
@@ -290,7 +292,9 @@ export function serveObjects(app: FastifyInstance, node: HalleyNode): void {
     }
     reply.code(status)
     return body
-  })
+  }
+  // The HEAD route that fastify would add says `Content-Length: 0` where the length is unknown.
+  app.route({ method: ['GET', 'HEAD'], url: OBJECT_PATH, config: { about: GET }, handler: get })
 
   app.get('/v1/objects/:key/inspect', { config: { about: INSPECT } }, async (request, reply) => {
     const key = keyOf(request)

@@ -264,6 +264,9 @@ export type ClientResponse = GotResponse | WrittenResponse | InspectedResponse |
 
 const PIN = /^[0-9a-f]{64}$/
 
+/** The pin that only values without code match: the SHA-256 of the empty text. An older coordinator matches it with nothing. */
+export const NO_CODE_PIN = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855'
+
 /**
  * Checks a pin: the hash of the code that a client expects an object to have. No other code is run for this client.
  * @throws ModelError REQUEST_INVALID

@@ -30,7 +30,7 @@ the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}.
 - A key in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - What JSON lacks is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](objects/values.md).
 - A route that takes parameters refuses those that are not listed here, so that no misspelt one is ignored.
-- Each path that takes GET also takes HEAD.
+- Each path that takes GET also takes HEAD, except that of a watch.
 - An error is \`{ "error": { "code": …, "message": … } }\`: see [Errors](#errors).
 
 ${table(

@@ -10,6 +10,7 @@ import {
   descends,
   dotsOfEquals,
   type Failure,
+  NO_CODE_PIN,
   type ObjectRecord,
   type PutRequest,
   showDot,
@@ -76,7 +77,7 @@ export function pinMismatch({ request, live }: Scene): Failure | undefined {
   if (pin === undefined) return undefined
   if (live.length === 0)
     return request.op === 'get' ? undefined : mismatch(pin, undefined, 'there is no object')
-  const other = live.find(({ code }) => code?.hash !== pin)
+  const other = live.find(({ code }) => (code?.hash ?? NO_CODE_PIN) !== pin)
   if (other === undefined) return undefined
   const found = other.code?.hash
   return mismatch(

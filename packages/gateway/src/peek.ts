@@ -1,0 +1,41 @@
+// Reads an object for a HEAD request, without running its onGet.
+//
+// A run that counts would use up what the object hands out, although nobody receives it. A run that does not count would give the answer
+// away for free: its length and its status tell whether a guessed password is right. So HEAD shows no more of such an object than
+// `inspect` does. Every get here is pinned to code without an onGet, in case the object is replaced meanwhile.
+import { wallMs } from '@halley/clock'
+import { NO_CODE_PIN } from '@halley/model'
+import { type GetOptions, type GetResult, HalleyError, type HalleyNode } from 'halley'
+
+/** An object whose answer only a get can have. */
+interface Withheld {
+  readonly isWithheld: true
+  readonly found: boolean
+  readonly context: string
+}
+
+/** @throws HalleyError PIN_MISMATCH, and what a get throws */
+export async function peek(
+  node: Pick<HalleyNode, 'get' | 'inspect'>,
+  key: string,
+  // A proof is for handlers, and would not cover the pins that are added here.
+  { pin, proof: _, ...options }: GetOptions
+): Promise<GetResult | Withheld> {
+  const getPinned = (hash: string) => node.get(key, { ...options, pin: hash }).catch(ignoreMismatch)
+  const plain = pin === undefined ? await getPinned(NO_CODE_PIN) : undefined
+  if (plain !== undefined) return plain
+
+  const { versions, context } = await node.inspect(key)
+  const live = versions.filter(({ kind, expiresAt = Infinity }) => kind === 'value' && expiresAt > wallMs())
+  const hashes = live.map(({ codeHash = NO_CODE_PIN }) => codeHash)
+  if (pin !== undefined && hashes.some((hash) => hash !== pin))
+    throw new HalleyError('PIN_MISMATCH', `the object does not have the code ${pin}`, { pin })
+  const [hash] = hashes
+  const isOpen = hash !== undefined && !live.some(({ handlers }) => handlers.includes('onGet'))
+  return (isOpen ? await getPinned(hash) : undefined) ?? { isWithheld: true, found: live.length > 0, context }
+}
+
+function ignoreMismatch(error: unknown): undefined {
+  if (error instanceof HalleyError && error.code === 'PIN_MISMATCH') return undefined
+  throw error
+}
