@@ -2,7 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { every, wallMs } from '@halley/clock'
-import { actorOfStart, FRAME_BYTES, showProgram } from '@halley/model'
+import { actorOfStart, FRAME_BYTES, sha256, showProgram } from '@halley/model'
 import {
   createIdentity,
   createLibp2pNetwork,
@@ -17,6 +17,7 @@ import { AddressBook } from './adapters/address-book.ts'
 import { clusterOptions, clusterSettings } from './adapters/cluster.ts'
 import { prepareDataFolder } from './adapters/data-folder.ts'
 import { attendanceOf, epochOf, VITAL_NOTES } from './adapters/disk.ts'
+import { dropLocals } from './adapters/disk-copied.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
 import { acquainted, checkStanding, portsInRing, ringStart } from './adapters/ring.ts'
@@ -58,7 +59,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const identity = await identityOf(options)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
-  const storage = health.disk.watched(await storageOf(options, identity))
+  const storage = health.disk.watched(await storageOf(options, identity, health))
   closers.push(() => storage.close())
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const known = membership.read()
@@ -69,7 +70,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const boot = drawBoot()
   const node = new Node({
     self: identity.id,
-    actor: actorOfStart(storage.actor, boot),
+    // Two nodes that began on the same backup must not take each other's versions for their own.
+    actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
     database: storage.actor,
     boot,
     secret: randomBytes(32).toString('hex'),
@@ -146,12 +148,20 @@ function identityOf({ data }: CreateNodeOptions): Promise<Identity> {
 }
 
 async function storageOf(
-  { data, refill = false, compact = false }: CreateNodeOptions,
-  { id }: Identity
+  { data, refill = false, compact = false, moved = false }: CreateNodeOptions,
+  { id }: Identity,
+  { say }: Health
 ): Promise<Storage> {
   return data === undefined
     ? createMemoryStorage({ actor: randomBytes(8).toString('hex') })
-    : openLmdbStorage({ folder: data, owner: id, replaceDamaged: refill, compact, vital: VITAL_NOTES })
+    : openLmdbStorage({
+        folder: data,
+        owner: id,
+        replaceDamaged: refill,
+        compact,
+        vital: VITAL_NOTES,
+        ...(moved ? {} : { whenCopied: (storage) => dropLocals(storage, say) })
+      })
 }
 
 async function beginSandbox({ workers }: CreateNodeOptions): Promise<Sandbox> {

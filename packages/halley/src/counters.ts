@@ -83,6 +83,7 @@ export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
   'storageFull',
   'loadsRefused',
   'copiesDamaged',
+  'localsDropped',
   'membershipsRefused',
   'addressBookFailures',
   'corruptHints',

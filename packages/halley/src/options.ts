@@ -21,6 +21,11 @@ export interface CreateNodeOptions {
   readonly refill?: boolean
   /** Before the start, give the disk space of deleted objects back. That needs room for a copy of the others. Default: false. */
   readonly compact?: boolean
+  /**
+   * The data folder was copied here from a stopped node, which has not run since. Its objects keep their `local`. Default: false, a node on
+   * a copy begins without `local`.
+   */
+  readonly moved?: boolean
   /** TCP multiaddrs to listen on. Port 0 is that of the last start, or a free one. Default: port 0 of loopback. */
   readonly listen?: readonly string[]
   /** Multiaddrs under which others reach this node, told to them instead of those listened on: behind NAT, in a container. Default: none. */

@@ -1,7 +1,7 @@
 // Nodes with real cores, driver and client over the memory twins of network and storage, in one process.
 import { after, before, type TestContext } from 'node:test'
 import { wallMs } from '@halley/clock'
-import { DEFAULT_QUORUM, FRAME_BYTES, showProgram } from '@halley/model'
+import { actorOfStart, DEFAULT_QUORUM, FRAME_BYTES, showProgram } from '@halley/model'
 import { createMemoryNetwork, type MemoryHub } from '@halley/network'
 import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/node'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
@@ -68,7 +68,7 @@ export function createCluster(
     const storage = createMemoryStorage({ disk: disks[at] as MemoryDisk, owner: id })
     const node = new Node({
       self: id,
-      actor: storage.actor,
+      actor: actorOfStart(storage.actor, boots),
       boot: 4_096 * ++boots,
       secret: id,
       options: { ...NODE_DEFAULTS, ...tuning }

@@ -139,6 +139,7 @@ export class Replication {
       },
       versionsMet: (key) => this.#background.merges.versionsMet(key),
       timersChanged: (key, wakesAt) => this.#background.timers.stored(key, wakesAt),
+      localDropped: () => this.counts.add('localsDropped'),
       mayBeForgotten: (record) => this.#background.mayBeForgotten(record),
       emit
     })

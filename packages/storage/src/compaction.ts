@@ -12,6 +12,7 @@ import { renameSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
 import { removeFile, renameFile } from './folder/files.ts'
+import { isCopied, stampFile } from './folder/stamp.ts'
 import {
   CHECKPOINT_BYTES,
   CHECKPOINT_CHANGES,
@@ -46,6 +47,7 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
   const engine = await open()
   try {
     await engine.copyTo(draftOf(file))
+    if (!isCopied(engine, file)) await stampDraft(draftOf(file))
   } catch (error) {
     await removeDraft(file)
     const message = `cannot compact ${file}: ${messageOf(error)}; make room, or start without --compact`
@@ -55,6 +57,17 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
   }
   await removeFile(`${file}-lock`)
   await renameFile(draftOf(file), file)
+}
+
+/** The draft takes the place of the original, so it must not pass for a copy. */
+async function stampDraft(draft: string): Promise<void> {
+  const copy = await openLmdbEngine(draft, MAP_BYTES)
+  try {
+    await stampFile(copy, draft)
+  } finally {
+    await copy.close()
+  }
+  await removeFile(`${draft}-lock`)
 }
 
 export class Compaction {
@@ -117,6 +130,7 @@ export class Compaction {
     const copy = this.#copy as LmdbEngine
     await this.#catchUp(copy)
     await closeLog(copy)
+    await stampFile(copy, draftOf(this.#file))
     return copy
   }
 

@@ -5,6 +5,7 @@
 //   3. The database file is complete and undamaged, and has a format that this version knows.
 //   4. The database belongs to this node.
 //   5. The log belongs to the database. What only the log has, for example after a crash, is written to the database.
+//   6. If the database is a backup or a copy of its node's file, `whenCopied` prepares it.
 //
 // A new database is created under another name, and renamed when it is complete. So after a power cut there is either a complete database
 // or none.
@@ -17,6 +18,7 @@ import type { Engine } from './engine.ts'
 import { messageOf, REMEDY, StorageError, type StorageErrorCode } from './errors.ts'
 import { type Claim, claimFolder } from './folder/claim.ts'
 import { prepareFolder, removeFile, renameFile } from './folder/files.ts'
+import { isCopied, stampAsCopy, stampFile } from './folder/stamp.ts'
 import { MAP_BYTES } from './limits.ts'
 import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
@@ -49,6 +51,11 @@ export interface LmdbOptions {
   readonly compact?: boolean
   /** Whether to check all pages of the database even if the file is larger than 256 MiB. Default: no. */
   readonly walk?: boolean
+  /**
+   * Called before `owner` first uses a database that is a backup or a copy of the file (see folder/stamp.ts). If the process ends before
+   * this resolves, the next start calls it again.
+   */
+  readonly whenCopied?: (storage: Storage) => Promise<void>
 }
 
 /** Opens the storage in a folder, or creates one. Rejects with a StorageError. */
@@ -89,10 +96,23 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
     engine = logged
     const storage = createStorage({ ...logged, close: () => logged.close().then(claim.release) }, actor)
     for (const key of vital) checkVital(file, storage, key)
+    if (owner !== undefined) await adopt(base, file, async () => options.whenCopied?.(storage))
     return storage
   } catch (error) {
     await engine.close()
     throw error
+  }
+}
+
+/** Makes the file its node's own. */
+async function adopt(engine: LmdbEngine, file: string, prepareCopy: () => Promise<void>): Promise<void> {
+  const isCopy = isCopied(engine, file)
+  if (isCopy) await prepareCopy()
+  try {
+    await stampFile(engine, file)
+  } catch (error) {
+    // A node with a full disk still serves reads, and a later start stamps its file.
+    if (isCopy || !(error instanceof StorageError && error.code === 'DISK_FULL')) throw error
   }
 }
 
@@ -186,8 +206,11 @@ async function checkFormat(file: string, engine: LmdbEngine): Promise<string> {
 async function checkOwner(folder: string, engine: LmdbEngine, expected: string | undefined): Promise<void> {
   if (expected === undefined) return
   const owner = engine.notes.get('owner')
-  if (owner === undefined) await engine.notes.set('owner', expected)
-  else if (owner !== expected) {
+  if (owner === undefined) {
+    // Backups have no owner, whichever version made them.
+    if (engine.count('record') > 0) await stampAsCopy(engine)
+    await engine.notes.set('owner', expected)
+  } else if (owner !== expected) {
     const message = `${folder} belongs to node ${owner}, and this is node ${expected}`
     throw new StorageError('FOLDER_OF_ANOTHER_NODE', message, { owner, expected })
   }

@@ -50,6 +50,7 @@ interface StartCommand
   readonly rejoin?: boolean
   readonly refill?: boolean
   readonly compact?: boolean
+  readonly moved?: boolean
   readonly operatorKey?: string[]
   readonly revoke?: string[]
   readonly mdns?: boolean
@@ -183,6 +184,10 @@ export function addStart(program: Command, terminal: Terminal): void {
     .option(
       '--compact',
       'before the start, give the disk space of deleted objects back; that needs room for a copy of the others'
+    )
+    .option(
+      '--moved',
+      'the data folder was copied from a node that has not run since: objects keep their local state'
     )
     .option('--refill', 'if the data file is damaged, rename it and fetch the objects from the other nodes')
     .option(
@@ -357,7 +362,7 @@ function secretFault({ secretOptional, secretFile }: StartCommand): string | und
 async function start(options: StartCommand, terminal: Terminal): Promise<void> {
   const { data, listen, announce, bootstrap, http, placement, mdns = false, json = false } = options
   const { upnp, relay, relayBytes } = options
-  const { n, r, w, workers, weight, zone, strict, rejoin, refill, compact } = options
+  const { n, r, w, workers, weight, zone, strict, rejoin, refill, compact, moved } = options
   const { operatorKey: operatorKeys, revoke: revokedKeys, cluster, secretFile, secretOptional } = options
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
   const stop = stopRequest(options.lifeline ? process.stdin : undefined)
@@ -391,6 +396,7 @@ async function start(options: StartCommand, terminal: Terminal): Promise<void> {
       rejoin,
       refill,
       compact,
+      moved,
       operatorKeys,
       revokedKeys,
       drainMs: options.drain,

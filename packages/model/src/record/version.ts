@@ -22,6 +22,7 @@
 //
 // Starts. A node may start on an old copy of its data folder: a restored backup, or the snapshot of a disk. It then knows neither its later
 // events nor its later epochs, and nothing on its disk says so. So it writes under a new name after each start, as if its database were new.
+// All names of a database end alike, so that it recognises its own later events when other nodes tell it of them.
 import { sha256 } from '../key.ts'
 
 /** A database that writes versions, or one of its epochs: 16 hex digits. A node whose disk was wiped has a new actor. */
@@ -43,12 +44,29 @@ export const EMPTY_VECTOR: VersionVector = Object.freeze({})
 
 /** The name that a database writes under until its node stops. `start` is drawn anew at each start. */
 export function actorOfStart(database: Actor, start: number): Actor {
-  return sha256(`${database} ${start}`).slice(0, 16)
+  return derived(database, `${database} ${start}`)
 }
 
 /** The actor of a copy: the database's own name in the first epoch, and a name derived from it in later ones. */
 export function actorOf(database: Actor, epoch: number): Actor {
+  return epoch === 0 ? database : derived(database, `${database}/${epoch}`)
+}
+
+/** As `actorOf`, in the first release. */
+export function firstReleaseActorOf(database: Actor, epoch: number): Actor {
   return epoch === 0 ? database : sha256(`${database}/${epoch}`).slice(0, 16)
+}
+
+/** The digits in which the names of one database differ. The other six are those of the database. */
+const OWN_DIGITS = 10
+
+function derived(database: Actor, text: string): Actor {
+  return sha256(text).slice(0, OWN_DIGITS) + database.slice(OWN_DIGITS)
+}
+
+/** Whether both are names of one database. For one pair of databases in 16 million, this is true by chance. */
+export function sameDatabase(a: Actor, b: Actor): boolean {
+  return a.endsWith(b.slice(OWN_DIGITS))
 }
 
 /** Whether `vector` knows the event `dot`. */

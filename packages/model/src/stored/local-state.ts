@@ -32,6 +32,12 @@ export function unpackTicks(lives: readonly string[], packed: Uint8Array | null)
   return packed === null || !belongs(lives, packed) ? NO_TICKS : readTicks(packed).ticks
 }
 
+/** The same without the state; `packed` itself if it has none. The ticks stay, because the index of timers depends on them. */
+export function withoutState(packed: Uint8Array): Uint8Array {
+  const { end } = readTicks(packed)
+  return end < packed.length ? packed.subarray(0, end) : packed
+}
+
 const NO_TICKS: Ticks = new Map()
 
 const BORN_DIGITS = 16

@@ -271,9 +271,10 @@ export class Reads {
   }
 
   #reconcile({ turn, key, scope, list }: Read, quorumRead: QuorumRead, here: Copy): void {
+    const record = mergeToFit(quorumRead.record, here.record)
     const reconciled: ReadObject = {
-      record: mergeToFit(quorumRead.record, here.record),
-      local: here.local,
+      record,
+      local: this.#init.replica.localOf(here, record),
       quorum: quorumRead.quorum,
       list,
       ...(scope.everyone ? { leased: this.#init.holders(key) } : {}),

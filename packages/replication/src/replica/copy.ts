@@ -84,7 +84,7 @@ export interface Reader {
 export interface Writer {
   /**
    * The new versions have their dots, and are on their way to the disk. Other nodes may be told already. Not called while the disk refuses
-   * writes, nor if there are no new versions.
+   * writes, nor for a copy with `local`, nor if there are no new versions.
    */
   made?(record: ObjectRecord, dots: readonly Dot[]): void
   /** The change is durable. `record` is what is stored now, `dots` the versions that this write made. */

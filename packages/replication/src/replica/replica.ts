@@ -6,7 +6,8 @@
 //
 // Dots. A new version gets its dot here, from `latest`. Other nodes hear of it while it is on its way to this disk, which may still lose it.
 // No dot is issued twice all the same: there is a new actor after each start, and after a refused store (see model/record/version.ts). While
-// the disk refuses writes, other nodes hear only of versions that are durable here.
+// the disk refuses writes, other nodes hear only of versions that are durable here. The same holds for a copy with `local`, so that a
+// version of this database that the copy lacks proves that its `local` is out of date (revision.ts).
 //
 // Forgetting. A copy that is not needed here any more can be forgotten. If the key gets another copy later, that one is of a later epoch,
 // and its dots are those of another actor. The highest epoch is written with the store that forgets, so every later start on this disk
@@ -36,7 +37,7 @@ import {
 } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 import type { Change, Copy, CopyMark, Reader, TimerChange, Writer } from './copy.ts'
-import { type RevisionRules, revise } from './revision.ts'
+import { type RevisionRules, revise, trustedLocal } from './revision.ts'
 import { type Growth, growthOf, NO_GROWTH } from './stored-bytes.ts'
 import { BEFORE_ALL, indexMark, type Row, rowOf, type Trees } from './trees.ts'
 
@@ -55,6 +56,8 @@ export interface ReplicaInit extends RevisionRules {
   readonly versionsMet: (key: Key) => void
   /** A copy with timers was written. Its next timer is due at `wakesAt`; undefined if it has none any more. */
   readonly timersChanged: (key: Key, wakesAt: Millis | undefined) => void
+  /** The copy's `local` was out of date, and is dropped. */
+  readonly localDropped?: () => void
   /** Whether the record may not be taken in where there is none of its key (see repair/long-absence.ts). */
   readonly mayBeForgotten: (record: ObjectRecord) => boolean
   readonly emit: (effect: ReplicaEffect) => void
@@ -139,6 +142,11 @@ export class Replica {
     const entry = this.#entryOf(key)
     entry.writes.push({ change, writer })
     if (entry.durable !== undefined) this.#proceed(entry)
+  }
+
+  /** The `local` that handlers may see, given the record of a quorum read. */
+  localOf(copy: Copy, record: ObjectRecord): Copy['local'] {
+    return trustedLocal(copy, record, this.#rules)
   }
 
   // ── what the disk answers ──
@@ -266,19 +274,21 @@ export class Replica {
     if (change.record !== undefined && isNothing(before.record) && mayBeForgotten(change.record))
       return writer.refused(MAY_BE_FORGOTTEN)
     const was = { record: before.record, epoch: this.#markOf(before).epoch }
-    const { record, dots, epoch } = revise(was, change, this.#rules, () => this.#renewEpoch(before))
+    const { record, merged, dots, epoch } = revise(was, change, this.#rules, () => this.#renewEpoch(before))
     const isNew = record !== before.record
     const overflow = isNew ? recordOverflow(record) : undefined
     if (overflow !== undefined) return writer.refused({ code: 'RECORD_FULL', message: overflow })
     // When a replica learns that the object was deleted, it deletes its own state with it.
     const isDeleted = isNew && record.siblings.every(({ kind }) => kind === 'tombstone')
-    const local = isDeleted ? null : change.local === undefined ? before.local : change.local
+    const trusted = this.localOf(before, merged)
+    const local = isDeleted ? null : change.local === undefined ? trusted : change.local
     const after: Copy = { record, local, mark: { n: ownQuorum(record)?.n ?? n, epoch } }
     const growth = growthOf(change, before, after)
     const failure = trees.storage.refusal(growth)
     if (failure !== undefined) return writer.refused(failure)
     trees.storage.reserve(growth)
     entry.latest = after
+    if (trusted !== before.local) this.#init.localDropped?.()
     const { dirty } = entry
     if (isNew || this.#unsure.has(entry.key)) dirty.record = true
     if (local !== before.local) dirty.local = true
@@ -287,7 +297,7 @@ export class Replica {
     const isRenewed = change.unhint !== undefined && entry.storing?.hints.has(change.unhint)
     if (change.unhint !== undefined && !isRenewed) dirty.unhints = new Set([...dirty.unhints, change.unhint])
     entry.unacknowledged.push({ writer, dots, growth })
-    if (dots.length > 0 && !this.#refuses) writer.made?.(record, dots)
+    if (dots.length > 0 && !this.#refuses && local === null) writer.made?.(record, dots)
   }
 
   #forget(entry: Entry, record: ObjectRecord, writer: Writer): void {

@@ -9,13 +9,16 @@ import {
   actorOf,
   amend,
   type Dot,
+  firstReleaseActorOf,
   isNothing,
   type Millis,
   merge,
   type ObjectRecord,
-  prune
+  prune,
+  sameDatabase,
+  withoutState
 } from '@halley/model'
-import type { Change } from './copy.ts'
+import type { Change, Copy } from './copy.ts'
 
 export interface VectorOptions {
   /** Entries of an object's version vector that are kept however old they are. The same at all nodes. */
@@ -41,6 +44,8 @@ export interface RevisionRules {
 
 export interface Revision {
   readonly record: ObjectRecord
+  /** The record before the new versions were added. */
+  readonly merged: ObjectRecord
   /** Those of the new versions. */
   readonly dots: readonly Dot[]
   readonly epoch: number
@@ -54,14 +59,10 @@ export function revise(
   renew: () => number
 ): Revision {
   let { record, epoch } = before
-  const pruned = (next: ObjectRecord): ObjectRecord =>
-    prune(next, { keep: vectors.vectorKeep, graceMs: vectors.vectorGraceMs })
   const replaceRecord = (next: ObjectRecord): void => {
-    const isPruned = (name: Actor): boolean => {
-      const own = actorOf(name, epoch)
-      return record.context[own] !== undefined && next.context[own] === undefined
-    }
-    const isForgotten = isPruned(actor) || isPruned(database)
+    const isPruned = (own: Actor): boolean =>
+      record.context[own] !== undefined && next.context[own] === undefined
+    const isForgotten = isPruned(actorOf(actor, epoch)) || isPruned(firstReleaseActorOf(database, epoch))
     record = next
     if (isForgotten) epoch = renew()
   }
@@ -70,14 +71,38 @@ export function revise(
   const isWorthless = (other: ObjectRecord): boolean =>
     isNothing(record) && edits.length === 0 && isPurgeable(other)
   const merged = incoming === undefined || isWorthless(incoming) ? record : merge(record, incoming)
-  replaceRecord(pruned(merged))
-  if (edits.length === 0) return { record, dots: [], epoch }
+  replaceRecord(pruned(merged, vectors))
+  if (edits.length === 0) return { record, merged, dots: [], epoch }
 
   const writer = actorOf(actor, epoch)
   const known = record.context[writer] ?? 0
   const amended = amend(record, writer, edits, now())
   const made = (amended.context[writer] ?? 0) - known
-  replaceRecord(pruned(amended))
+  replaceRecord(pruned(amended, vectors))
   const dots = Array.from({ length: made }, (_, at) => ({ actor: writer, counter: known + at + 1 }))
-  return { record, dots, epoch }
+  return { record, merged, dots, epoch }
+}
+
+/**
+ * The copy's `local`, or what remains of it without its state if the disk has gone back in time. That shows when `record` knows a version
+ * which this database made and the copy does not know: the node runs on a snapshot. A crash does not look like this, because a copy with
+ * `local` tells other nodes only of durable versions (replica.ts).
+ *
+ * @param record the copy's record, merged with those of other nodes
+ */
+export function trustedLocal(
+  copy: Copy,
+  record: ObjectRecord,
+  { actor, vectors }: RevisionRules
+): Copy['local'] {
+  if (copy.local === null || record === copy.record) return copy.local
+  // Another node may still have entries that this copy has pruned.
+  const isFromThePast = Object.entries(pruned(record, vectors).context).some(
+    ([name, counter]) => sameDatabase(name, actor) && counter > (copy.record.context[name] ?? 0)
+  )
+  return isFromThePast ? withoutState(copy.local) : copy.local
+}
+
+function pruned(record: ObjectRecord, { vectorKeep, vectorGraceMs }: VectorOptions): ObjectRecord {
+  return prune(record, { keep: vectorKeep, graceMs: vectorGraceMs })
 }

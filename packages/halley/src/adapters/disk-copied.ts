@@ -1,0 +1,62 @@
+// Prepares a database that is a backup, or a copy of a data folder. The node may have continued after the copy was taken. Replicated
+// records catch up from the other homes, but nothing brings `local` up to date, so handlers begin without it.
+import {
+  holdingsOf,
+  indexKey,
+  indexValue,
+  keyFromBytes,
+  ModelError,
+  readIndexEntry,
+  withoutState
+} from '@halley/model'
+import { type Change, type Storage, StorageError } from '@halley/storage'
+import type { Said } from '../health/watch.ts'
+import { readCopy } from './disk.ts'
+
+/** Changes in one write. */
+const BATCH = 1_000
+
+/** Removes `local` from all objects, and logs that. Idempotent, so the process may end at any time. */
+export async function dropLocals(storage: Storage, say: (event: Said) => void): Promise<void> {
+  const changes: Change[] = []
+  let objects = 0
+  const onCorrupt = ({ key }: { readonly key: Uint8Array }) =>
+    changes.push({ space: 'local', key, value: null })
+  for (const { key, value } of storage.scan('local', { onCorrupt })) {
+    const rest = withoutState(value)
+    if (rest === value) continue
+    objects++
+    changes.push({ space: 'local', key, value: rest }, ...recounted(storage, key, rest))
+    if (changes.length >= BATCH) await storage.write(changes.splice(0))
+  }
+  await storage.write(changes)
+  if (objects === 0) return
+  say({
+    level: 'warn',
+    event: 'local-dropped',
+    message: `this replica's \`local\` was emptied in ${objects} of its objects`,
+    cause: 'the data folder is a backup or a copy, so it may be out of date',
+    remedy:
+      'To move a stopped node to another disk and keep `local`, start it there with --moved the first time',
+    details: { objects }
+  })
+}
+
+/** The index entry of a copy, with the space that it takes with this `local`. */
+function recounted(storage: Storage, name: Uint8Array, local: Uint8Array): Change[] {
+  try {
+    const bytes = storage.read('record', name)
+    const { record, mark } = bytes === undefined ? {} : readCopy(bytes)
+    if (record === undefined || mark === undefined) return []
+    const key = indexKey(mark.n, keyFromBytes(name))
+    const value = storage.read('index', key)
+    const entry = value && readIndexEntry(key, value)
+    if (entry === undefined) return []
+    return [{ space: 'index', key, value: indexValue({ ...entry, held: holdingsOf(record, local) }) }]
+  } catch (error) {
+    // A damaged copy is reported and replaced when it is first read.
+    if (error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE'))
+      return []
+    throw error
+  }
+}

@@ -1,0 +1,36 @@
+// Tells a database file from a copy of it. The database holds a stamp of the file that it lives in: something that the file system gives
+// each new file, and that `cp`, `rsync` and `tar` cannot carry over. Renaming the file or its folder keeps the stamp.
+//
+// A snapshot of the disk, or an old file written over this one in place, has a matching stamp and is not recognised.
+import { statSync } from 'node:fs'
+import type { LmdbEngine } from '../lmdb/engine.ts'
+
+const NOTE = 'file'
+
+/** Whether the database was last used in another file. One without a stamp, from an older version, counts as the original. */
+export function isCopied(engine: LmdbEngine, file: string): boolean {
+  const stamp = engine.notes.get(NOTE)
+  return stamp !== undefined && !stampsOf(file).includes(stamp)
+}
+
+/** Makes this file the original. */
+export async function stampFile(engine: LmdbEngine, file: string): Promise<void> {
+  const [born, inode] = stampsOf(file)
+  // Linux reuses inode numbers, and some of its file systems renumber them at each mount, so the time of birth is better there. Without
+  // one, Node reports 0 or the time of the last change. Elsewhere a copy may inherit the time.
+  const { birthtimeNs, ctimeNs } = statSync(file, { bigint: true })
+  const hasBirth = process.platform === 'linux' && birthtimeNs !== 0n && birthtimeNs !== ctimeNs
+  const stamp = hasBirth ? born : inode
+  const known = engine.notes.get(NOTE)
+  if (known !== stamp && known !== born) await engine.notes.set(NOTE, stamp)
+}
+
+/** Makes the database a copy, whatever file it is in. */
+export function stampAsCopy(engine: LmdbEngine): Promise<void> {
+  return engine.notes.set(NOTE, 'none')
+}
+
+function stampsOf(file: string): [born: string, inode: string] {
+  const { birthtimeNs, ino } = statSync(file, { bigint: true })
+  return [`born ${birthtimeNs}`, `inode ${ino}`]
+}
