@@ -47,7 +47,7 @@ const DRIVER_COUNTS = {
   corruptIndexEntries: 'entries of the index found damaged on the disk at the start. Replace the disk',
   corruptMemberships: 'times the disk could not tell at the start what it knew of the ring. Replace the disk',
   protocolFaults:
-    'streams closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers'
+    'connections closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers'
 } as const
 
 type DriverCount = keyof typeof DRIVER_COUNTS

@@ -1,4 +1,4 @@
-// Checks the multiaddrs that operators type, before libp2p sees them. So a typing error leads to one clear message.
+// Checks multiaddrs before libp2p uses them: those that operators type, so that a typo leads to one clear message, and those that peers name.
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -32,6 +32,27 @@ export function peerOf(address: Multiaddr): PeerId | undefined {
   } catch (error) {
     throw badAddress(address.toString(), `${id} is not a peer id`, error)
   }
+}
+
+/** Most addresses of one peer that are kept and dialled. */
+export const PEER_ADDRESSES = 16
+/** Enough for the longest host name with a relay and two peer ids. */
+const ADDRESS_CHARACTERS = 400
+
+/** Whether an address that a peer names may be kept and dialled. libp2p would dial Unix sockets, too. */
+export function isUsable(address: Multiaddr): boolean {
+  try {
+    const text = address.toString()
+    return text.length <= ADDRESS_CHARACTERS && /^[!-~]+$/.test(text) && parseAddress(text).equals(address)
+  } catch {
+    return false
+  }
+}
+
+/** The addresses that are kept of those that a peer names. Relays come last in such a list, and may be the only way to the peer. */
+export function usable(addresses: readonly Multiaddr[]): Multiaddr[] {
+  const all = addresses.filter(isUsable)
+  return all.toSpliced(PEER_ADDRESSES / 2, Math.max(0, all.length - PEER_ADDRESSES))
 }
 
 function badAddress(address: string, why: string, cause?: unknown): NetworkError {

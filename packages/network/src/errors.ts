@@ -48,6 +48,11 @@ export const NETWORK_ERRORS = {
     advice: 'Nothing: the node asks again.',
     retry: true
   },
+  PROTOCOL_VIOLATED: {
+    means: 'another node sent an invalid message, or one that could not be handled; details: peer, protocol',
+    advice: 'Nothing: the node closes that connection.',
+    retry: false
+  },
   UNREACHABLE: {
     means: 'no address of another node answers, or none is known',
     advice: '`halley peers` shows which nodes are connected.',

@@ -10,6 +10,7 @@ import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
 import type { ClusterOptions } from './cluster/terms.ts'
+import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
 import { Lanes } from './links/lanes.ts'
@@ -28,7 +29,8 @@ import {
   LARGE_PROTOCOL,
   MOVED_PROTOCOL,
   RELAY_PROTOCOL,
-  STREAMS_PER_CONNECTION
+  STREAMS_PER_CONNECTION,
+  streamLimit
 } from './protocol.ts'
 import { DialBack } from './reach/dial-back.ts'
 import { Moves } from './reach/moves.ts'
@@ -139,6 +141,9 @@ class Libp2pNetwork implements Network {
     this.#host = host
     this.#tuning = tuning
     this.#roster = new Roster(this.self, tuning.forgetAfterMs)
+    watchStreams(host, (fault) => {
+      if (this.#stopped === undefined) events.onFault?.(fault)
+    })
     const { dht } = host.services
     this.#directory = new Directory(host, (peer) => this.#roster.has(peer))
     this.#dialBack = dialBack
@@ -195,24 +200,15 @@ class Libp2pNetwork implements Network {
 
   async acceptStreams(): Promise<void> {
     await this.#gate.guard()
-    await this.#host.handle(
-      [HALLEY_PROTOCOL, LARGE_PROTOCOL],
-      (stream, connection) => this.#links.accept(stream, connection),
-      { maxInboundStreams: STREAMS_PER_CONNECTION, maxOutboundStreams: STREAMS_PER_CONNECTION }
-    )
-    await this.#host.handle(DIAL_BACK_PROTOCOL, (stream, connection) =>
-      this.#dialBack.accept(this.#host, stream, connection)
-    )
-    await this.#host.handle(MOVED_PROTOCOL, (stream, connection) => this.#moves.accept(stream, connection))
-    const { relayConnections } = this.#tuning
-    if (relayConnections > 0)
-      await this.#host.handle(
-        RELAY_PROTOCOL,
-        (stream, connection) => this.#relay.accept(stream, connection),
-        {
-          maxInboundStreams: relayConnections
-        }
-      )
+    const host = this.#host
+    const few = streamLimit(STREAMS_PER_CONNECTION)
+    await host.handle([HALLEY_PROTOCOL, LARGE_PROTOCOL], (...from) => this.#links.accept(...from), few)
+    await host.handle(DIAL_BACK_PROTOCOL, (...from) => this.#dialBack.accept(host, ...from), few)
+    await host.handle(MOVED_PROTOCOL, (...from) => this.#moves.accept(...from), few)
+    // How much this node relays says nothing about how many peers it reaches through another relay.
+    const many = streamLimit(this.#tuning.maxConnections)
+    if (this.#tuning.relayConnections > 0)
+      await host.handle(RELAY_PROTOCOL, (...from) => this.#relay.accept(...from), many)
   }
 
   /** Nodes on loopback need no way through routers. */

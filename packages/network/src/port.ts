@@ -113,7 +113,7 @@ export interface ClusterClash extends Explained {
   readonly clash: Clash
 }
 
-/** Callbacks of the network's owner. They must not throw: an error would end the process as an uncaught exception. */
+/** Callbacks of the network's owner. If `onFrame` throws, the sender's connection ends as a fault. The others must not throw. */
 export interface NetworkEvents {
   /**
    * A frame has arrived. It is a view of a receive buffer of up to 64 KB, to which nobody writes any more. So it is safe to keep it. But
@@ -132,7 +132,7 @@ export interface NetworkEvents {
   onProgress?(peer: NodeId): void
   /** The TCP ports on which the node listens, in the order of the addresses in `listen`. Called once, before any peer is connected. */
   onListening?(ports: readonly number[]): void
-  /** A peer broke the protocol, and its stream was closed. */
+  /** A peer broke the protocol, and its connection was closed. */
   onFault?(fault: NetworkError): void
   /** A peer does not fit into the cluster. Called once for each peer and reason, and again if that returns after ten minutes. */
   onClash?(clash: ClusterClash): void

@@ -36,6 +36,14 @@ export function peerTimeoutMs(lookupTimeoutMs: number): number {
 /** Most Halley streams on one connection. Usually there is one; more exist for a moment while an old one is not yet known to be dead. */
 export const STREAMS_PER_CONNECTION = 4
 
+/**
+ * Options for the handler of a protocol: so many streams on one connection, in each direction. Once a protocol has a handler, libp2p
+ * ignores the limit that `newStream` is given, and allows 64 outbound streams unless the handler says otherwise.
+ */
+export function streamLimit(streams: number): { maxInboundStreams: number; maxOutboundStreams: number } {
+  return { maxInboundStreams: streams, maxOutboundStreams: streams }
+}
+
 /** The protocol by which a node asks another one to relay for it, or to connect it with a client of that relay (reach/relay.ts). */
 export const RELAY_PROTOCOL = '/halley/relay/1.0.0'
 

@@ -6,14 +6,14 @@ import { after, afterEach, before, describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { noise } from '@chainsafe/libp2p-noise'
 import { identify } from '@libp2p/identify'
-import type { Libp2p, Stream } from '@libp2p/interface'
+import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../src/protocol.ts'
-import { bytes, Recorder } from './recorder.ts'
+import { bytes, eventually, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
 after(stopAll)
@@ -23,6 +23,8 @@ describe('a node under attack', () => {
   let victim: Network
   let friend: Network
   let stranger: Libp2p
+  /** The connection of the stream that was opened last. */
+  let connection: Connection
   let port: number
   const sockets: Socket[] = []
 
@@ -61,15 +63,11 @@ describe('a node under attack', () => {
     return socket
   }
   const open = async (protocol = HALLEY_PROTOCOL): Promise<Stream> => {
-    const connection = await stranger.dial(multiaddr(victim.addresses()[0]!))
+    connection = await stranger.dial(multiaddr(victim.addresses()[0]!))
     return connection.newStream(protocol)
   }
   const faultCodes = () => atVictim.faults.map((fault) => fault.code)
-  const closed = (stream: Stream) =>
-    new Promise<void>((resolve) => {
-      if (stream.status !== 'open') resolve()
-      else stream.addEventListener('close', () => resolve())
-    })
+  const hungUp = () => eventually('the end of the connection', () => connection.status !== 'open')
 
   it('survives random bytes on its port', async () => {
     for (let index = 0; index < 20; index++) {
@@ -88,7 +86,7 @@ describe('a node under attack', () => {
     await Promise.all(hanging.map((socket) => new Promise((resolve) => socket.on('connect', resolve))))
     const recorder = new Recorder()
     const late = await startNode(recorder, { bootstrap: victim.addresses() })
-    await recorder.until('the victim', () => recorder.connected.has(victim.self), 1_900)
+    await recorder.until('the victim', () => recorder.connected.has(victim.self))
     await late.stop()
     await Promise.all(cut)
   })
@@ -105,14 +103,14 @@ describe('a node under attack', () => {
     }
   })
 
-  it('reports an announced length above its limit, and cuts the stream', async () => {
+  it('reports an announced length above its limit, and hangs up', async () => {
     const stream = await open()
     stream.send(Buffer.from([0, 0, 0x10, 1]))
     await atVictim.until('the fault', () => atVictim.faults.length === 1)
     assert.deepEqual(faultCodes(), ['FRAME_TOO_LARGE'])
     assert.equal(atVictim.faults[0]!.peer, stranger.peerId.toString())
     assert.equal(atVictim.faults[0]!.details.announced, 4097)
-    await closed(stream)
+    await hungUp()
   })
 
   it('reports garbage as what it looks like', async () => {
@@ -120,7 +118,7 @@ describe('a node under attack', () => {
     stream.send(Buffer.from('GET / HTTP/1.1\r\nHost: example.org\r\n\r\n'))
     await atVictim.until('the fault', () => atVictim.faults.length === 1)
     assert.deepEqual(faultCodes(), ['FRAME_TOO_LARGE'])
-    await closed(stream)
+    await hungUp()
   })
 
   it('reports a stream that ends in the middle of a frame, not one that breaks', async () => {
@@ -133,6 +131,7 @@ describe('a node under attack', () => {
     await atVictim.until('the fault', () => atVictim.faults.length === 1)
     assert.deepEqual(faultCodes(), ['FRAME_TRUNCATED'])
     assert.equal(atVictim.faults[0]!.details.wanted, 13)
+    await hungUp()
   })
 
   it('takes a thousand tiny frames, byte by byte if need be', async () => {
@@ -181,7 +180,7 @@ describe('a node under attack', () => {
     for (const type of [0, 2]) {
       const stream = await open(KAD_PROTOCOL)
       stream.send(Buffer.from([6, 8, type, 0x12, 2, 65, 66]))
-      await closed(stream)
+      await hungUp()
       assert.equal(stream.status, 'reset')
     }
   })

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { isProven, keyOf, type Meeting, prove } from '../src/cluster/secret.ts'
+import { isProven, keyOf, type Meeting, prove, readProofs } from '../src/cluster/secret.ts'
 import { type Greeting, judge, NO_ID, readGreeting } from '../src/cluster/terms.ts'
 
 function greeting(more: Partial<Greeting> = {}): Greeting {
@@ -114,6 +114,7 @@ describe('a proof of the secret', () => {
       !isProven([key], { ...meeting, greetings: ['{"nonce":"1"}', '{"nonce":"3"}'] }, 0, proofs),
       'later'
     )
-    assert.ok(!isProven([key], meeting, 0, [null, 1, '', {}, 'f'.repeat(64)]))
+    assert.ok(!isProven([key], meeting, 0, ['', 'f'.repeat(64)]))
+    for (const text of ['null', '[1]', '[{"toString":1}]']) assert.throws(() => readProofs(text))
   })
 })

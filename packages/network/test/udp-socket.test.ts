@@ -19,9 +19,9 @@ const B = { token: 'b', itsToken: 'a' }
 
 it('a node learns at which address others see it', async (t) => {
   const [a, b] = [await open(t), await open(t)]
-  assert.deepEqual(await a.seenBy(at(b), 'token', LONG_MS), at(a))
+  assert.deepEqual(await a.seenBy(at(b), 'c', LONG_MS), at(a))
   // An answer to the first question may still be on its way.
-  assert.equal(await a.seenBy(NOBODY, 'other', 10), undefined)
+  assert.equal(await a.seenBy(NOBODY, 'd', 10), undefined)
 })
 
 it('two nodes that knock at the same time find the way, although one does not know the address of the other', async (t) => {
@@ -36,8 +36,14 @@ it('two nodes that knock at the same time find the way, although one does not kn
 
 it('a node does not answer who knocks with another token', async (t) => {
   const [a, b] = [await open(t), await open(t)]
-  const ways = [a.knock([at(b)], A, 200), b.knock([at(a)], { ...B, token: 'other' }, 200)]
+  const ways = [a.knock([at(b)], A, 200), b.knock([at(a)], { ...B, token: 'c' }, 200)]
   assert.deepEqual(await Promise.all(ways), [at(b), undefined])
+})
+
+it('an address that the library cannot send to is a lost packet, also in a timer', async (t) => {
+  const socket = await open(t)
+  const odd = ['localhost', '::1'].map((host) => ({ host, port: socket.port }))
+  assert.equal(await socket.knock(odd, A, 250), undefined)
 })
 
 it('a taken port is no obstacle to the start of a node', async (t) => {

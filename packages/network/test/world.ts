@@ -1,6 +1,8 @@
 // Libp2p nodes on loopback for tests: the first one is everybody's bootstrap.
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
+import type { TestContext } from 'node:test'
+import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createIdentity, parsePrivateKey } from '../src/identity.ts'
 import { createHost, type Host, type HostSettings } from '../src/libp2p/host.ts'
 import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../src/network.ts'
@@ -54,6 +56,18 @@ export async function plainHost(settings: Partial<HostSettings> = {}): Promise<H
     tuning: tuned({}),
     ...settings
   })
+}
+
+/** A plain host that runs until the end of the test. */
+export async function startHost(t: TestContext, settings: Partial<HostSettings> = {}): Promise<Host> {
+  const host = await plainHost(settings)
+  t.after(() => host.stop())
+  await host.start()
+  return host
+}
+
+export function addressOf(network: Network): Multiaddr {
+  return multiaddr(network.addresses()[0])
 }
 
 export async function libp2pWorld(): Promise<World> {

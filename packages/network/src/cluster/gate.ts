@@ -16,8 +16,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
+import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
-import { encodeFrames, readFrames } from '../links/frames.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.ts'
 import {
@@ -30,9 +30,11 @@ import {
   PUNCH_PROTOCOL,
   RELAY_PROTOCOL,
   RELAYED_PROTOCOL,
-  STREAMS_PER_CONNECTION
+  STREAMS_PER_CONNECTION,
+  streamLimit
 } from '../protocol.ts'
-import { isProven, keyOf, type Meeting, prove } from './secret.ts'
+import { Exchange } from './exchange.ts'
+import { isProven, keyOf, type Meeting, prove, readProofs } from './secret.ts'
 import {
   areRelated,
   type Clash,
@@ -69,8 +71,6 @@ const GUARDED = [
   RELAY_PROTOCOL,
   RELAYED_PROTOCOL
 ]
-/** Largest message of a meeting, in bytes. */
-const MESSAGE_BYTES = 8_192
 /** Earlier ids that a node remembers. */
 const FORMER_AT_MOST = 8
 /** A clash is told again if it has not occurred for so long. */
@@ -140,9 +140,8 @@ export class Gate {
         await this.passed(connection)
         next(stream, connection)
       })
-    const meet = (stream: Stream, connection: Connection): Promise<void> =>
-      this.#meet(stream, connection, 1).catch((error: Error) => stream.abort(error))
-    await this.#host.handle(MEETING_PROTOCOL, meet, { maxInboundStreams: STREAMS_PER_CONNECTION })
+    const meet = (stream: Stream, connection: Connection): Promise<void> => this.#meet(stream, connection, 1)
+    await this.#host.handle(MEETING_PROTOCOL, meet, streamLimit(STREAMS_PER_CONNECTION))
   }
 
   /** Resolves when the peer is admitted. @throws Error if it is refused */
@@ -241,12 +240,11 @@ export class Gate {
       const acquaintance = this.#acquaintance(connection)
       acquaintance.canMeet = true
       const peer = connection.remotePeer.toString()
-      const talk = new Talk(stream)
+      const talk = new Exchange(stream)
       const before = this.#kept
       const own = this.#greeting(connection)
       const said = talk.say(own)
-      const heard = await talk.hear()
-      const other = readGreeting(heard)
+      const [heard, other] = await talk.hear((text) => [text, readGreeting(text)] as const)
       const judgement = judge(own, other)
       if (judgement.is === 'refused') return this.#refuse(connection, side, judgement.clash, own, other)
       const inOrder = (mine: string, its: string): [string, string] =>
@@ -298,11 +296,10 @@ export class Gate {
   }
 
   /** Resolves to whether the peer knows a secret that this node knows, too. */
-  async #exchangeProofs(talk: Talk, meeting: Meeting, side: 0 | 1): Promise<boolean> {
+  async #exchangeProofs(talk: Exchange, meeting: Meeting, side: 0 | 1): Promise<boolean> {
     if (side === 0) talk.say(prove(this.#keys, meeting, 0))
     const other = side === 0 ? 1 : 0
-    const proofs: unknown = JSON.parse(await talk.hear())
-    const isKnown = Array.isArray(proofs) && isProven(this.#keys, meeting, other, proofs)
+    const isKnown = isProven(this.#keys, meeting, other, await talk.hear(readProofs))
     if (side === 1) talk.say(isKnown ? prove(this.#keys, meeting, 1) : [])
     return isKnown
   }
@@ -345,7 +342,8 @@ export class Gate {
   /** Closes the connection. The side that began the meeting does it first, when it has heard everything. */
   #dismiss(connection: Connection, side: 0 | 1): void {
     this.#acquaintance(connection).decide(false)
-    const close = (): void => void connection.close().catch((error: Error) => connection.abort(error))
+    const close = (): void =>
+      void connection.close().catch((error: Error) => hangUp(connection, error.message))
     if (side === 0) close()
     else setTimeout(close, LAST_WORDS_MS).unref()
   }
@@ -389,7 +387,7 @@ export class Gate {
   #meetAgain(isWanted: (peer: Acquaintance) => boolean): void {
     for (const [connection, peer] of this.#connections())
       if (peer.canMeet && isWanted(peer))
-        this.#begin(connection).catch((error: Error) => connection.abort(error))
+        this.#begin(connection).catch((error: Error) => hangUp(connection, error.message))
   }
 
   // ── what operators are told ──
@@ -471,43 +469,4 @@ function usualQuorum(quorums: ReadonlyMap<NodeId, QuorumTerms>): QuorumTerms {
   const groups = [...Map.groupBy(inOrder, (quorum) => quorum.join()).values()]
   const [most] = groups.sort((a, b) => b.length - a.length) as [QuorumTerms[]]
   return most[0] as QuorumTerms
-}
-
-/** The messages of a meeting: one text of JSON in each frame. */
-class Talk {
-  readonly #stream: Stream
-  readonly #heard: string[] = []
-  #isOver = false
-  #wake = (): void => {}
-
-  constructor(stream: Stream) {
-    this.#stream = stream
-    const onFrame = (frame: Uint8Array): void => {
-      this.#heard.push(Buffer.from(frame).toString())
-      this.#wake()
-    }
-    const end = (): void => {
-      this.#isOver = true
-      this.#wake()
-    }
-    readFrames(stream, MESSAGE_BYTES, onFrame).then(end, end)
-  }
-
-  /** Returns the text as it was sent. */
-  say(message: object): string {
-    const text = JSON.stringify(message)
-    this.#stream.send(encodeFrames([Buffer.from(text)]))
-    return text
-  }
-
-  /** @throws Error if the peer ends the meeting instead */
-  async hear(): Promise<string> {
-    while (this.#heard.length === 0) {
-      if (this.#isOver) throw new Error('the peer has ended the meeting')
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
-    }
-    return this.#heard.shift() as string
-  }
 }

@@ -25,15 +25,22 @@ export function prove(keys: readonly Uint8Array[], meeting: Meeting, side: 0 | 1
   return keys.map((key) => createHmac('sha256', key).update(said).digest('hex'))
 }
 
+/** @throws Error if the text is not a list of proofs */
+export function readProofs(text: string): string[] {
+  const proofs: unknown = JSON.parse(text)
+  if (Array.isArray(proofs) && proofs.every((proof) => typeof proof === 'string')) return proofs
+  throw new Error('the proofs are not a list of texts')
+}
+
 /** Whether one of the proofs that the node on this side gave belongs to one of the keys. */
 export function isProven(
   keys: readonly Uint8Array[],
   meeting: Meeting,
   side: 0 | 1,
-  proofs: readonly unknown[]
+  proofs: readonly string[]
 ): boolean {
   const valid = prove(keys, meeting, side).map((proof) => Buffer.from(proof))
-  const given = proofs.slice(0, SECRETS_AT_MOST).map((proof) => Buffer.from(String(proof)))
+  const given = proofs.slice(0, SECRETS_AT_MOST).map((proof) => Buffer.from(proof))
   return given.some((proof) =>
     valid.some((one) => one.length === proof.length && timingSafeEqual(one, proof))
   )

@@ -185,7 +185,7 @@ const FORMER_AT_MOST = 16
 
 /** Reads a greeting. Another node wrote it, so nothing in it is taken for granted. @throws Error if it is none */
 export function readGreeting(text: string): Greeting {
-  const said = JSON.parse(text) as Partial<Record<keyof Greeting, unknown>>
+  const said = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
   const { former, quorum, secret } = said
   if (!Array.isArray(former) || former.length > FORMER_AT_MOST)
     throw new Error('the greeting has no list of former ids')
@@ -218,5 +218,5 @@ export function isName(text: string): boolean {
 
 function isQuorum(said: unknown): said is QuorumTerms {
   if (!Array.isArray(said) || said.length < 3 || said.length > 4) return false
-  return said.every((term, at) => (at === 3 ? term === 'strict' : Number.isInteger(term)))
+  return said.every((term, at) => (at === 3 ? term === 'strict' : Number.isSafeInteger(term) && term > 0))
 }

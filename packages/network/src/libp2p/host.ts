@@ -23,16 +23,18 @@ import { loopbackAddressLast, publicAddressesFirst } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import { isUsable } from '../addresses.ts'
 import { messageOf, NetworkError } from '../errors.ts'
 import type { NetworkTuning } from '../options.ts'
-import { refuseRecords } from '../overlay/kad-dht.ts'
+import { checkAnswers, refuseRecords } from '../overlay/kad-dht.ts'
 import {
   BUCKET_BITS,
   BUCKET_SIZE,
   KAD_PROTOCOL,
   LOOKUP_CONCURRENCY,
   peerTimeoutMs,
-  STREAMS_PER_CONNECTION
+  STREAMS_PER_CONNECTION,
+  streamLimit
 } from '../protocol.ts'
 import { isRelayed, relayedTransport } from '../reach/relayed-transport.ts'
 import { channelCrypto } from './ciphers.ts'
@@ -115,14 +117,18 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     },
     connectionMonitor: { pingInterval: tuning.heartbeatMs, pingTimeout: fixed(tuning.dialTimeoutMs) },
     // Ages are measured by the wall clock, which may jump. The directory limits the number of peers instead.
-    peerStore: { maxAddressAge: Number.POSITIVE_INFINITY, maxPeerAge: Number.POSITIVE_INFINITY },
+    peerStore: {
+      maxAddressAge: Number.POSITIVE_INFINITY,
+      maxPeerAge: Number.POSITIVE_INFINITY,
+      addressFilter: (_peer, address) => isUsable(address)
+    },
     services: {
       // `Presence` sends the question, and repeats it until there is an answer.
       identify: identify({ runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
       // Tells the peers when the addresses of this node have changed.
       push: identifyPush({ runOnSelfUpdate: false, debounce: PUSH_MS }),
       // kad-dht pings, too. If a heartbeat found the only stream in use, libp2p would close the connection.
-      ping: ping({ maxInboundStreams: STREAMS_PER_CONNECTION, maxOutboundStreams: STREAMS_PER_CONNECTION }),
+      ping: ping(streamLimit(STREAMS_PER_CONNECTION)),
       // Makes connections of what no transport of libp2p knows (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
       dht: kadDHT({
@@ -144,6 +150,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     // The default would tell strangers the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
+  checkAnswers(host.services.dht)
   refuseRecords(host.services.dht)
   return host
 }

@@ -28,11 +28,11 @@ export interface LinkOwner {
   readonly settleTimeoutMs: number
   /** Streams to the same peers with other owners go first. */
   readonly isPatient: boolean
+  /** @throws NetworkError PROTOCOL_VIOLATED if the frame could not be handled */
   onFrame(from: NodeId, frame: Uint8Array): void
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
   /** A patient owner is told when bytes were written to a stream of the peer, or have come from it. */
   onProgress(peer: NodeId): void
-  onFault(fault: NetworkError): void
   /** Frames wait, and there is no stream. The owner opens one and calls `adopt`, or else `giveUp`. */
   openStream(link: Link): void
   /** The stream has ended, no other one replaced it, and no frames wait. */
@@ -228,9 +228,13 @@ export class Link {
 
   /** Delivers the frames that were held. */
   #release(): void {
-    const frames = this.#held?.frames ?? []
+    const held = this.#held
     this.#held = undefined
-    for (const frame of frames) this.#owner.onFrame(this.peer, frame)
+    try {
+      for (const frame of held?.frames ?? []) this.#owner.onFrame(this.peer, frame)
+    } catch (error) {
+      held?.from.stream.abort(error as Error)
+    }
   }
 
   #onFrame(channel: Channel, frame: Uint8Array): void {
@@ -249,12 +253,6 @@ export class Link {
       endWriting(channel)
     } catch (error) {
       stream.abort(error instanceof Error ? error : new Error(messageOf(error)))
-      // Only a NetworkError means that the peer broke the protocol. Other errors are resets and lost connections.
-      if (error instanceof NetworkError) {
-        this.#owner.onFault(
-          new NetworkError(error.code, error.message, { ...error.details, peer: this.peer })
-        )
-      }
     }
   }
 

@@ -10,10 +10,11 @@ import { steadyMs } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { messageOf, NetworkError } from '../errors.ts'
+import { violation } from '../faults.ts'
 import { dialPeer } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
-import { HALLEY_PROTOCOL, STREAMS_PER_CONNECTION } from '../protocol.ts'
+import { HALLEY_PROTOCOL } from '../protocol.ts'
 import type { Frame } from './frames.ts'
 import { Link, type LinkOwner } from './link.ts'
 
@@ -138,10 +139,9 @@ export class Links implements LinkOwner {
     try {
       this.#events.onFrame(from, frame)
     } catch (error) {
-      // This is a bug of the owner, not of the peer. It must not break the peer's stream, and it must not stay hidden either.
-      process.nextTick(() => {
-        throw error
-      })
+      // A frame of this node itself has no connection to end, so the bug must not stay hidden.
+      if (from === this.self) throw error
+      throw violation(`a frame could not be handled: ${messageOf(error)}`, error)
     }
   }
 
@@ -151,10 +151,6 @@ export class Links implements LinkOwner {
 
   onProgress(peer: NodeId): void {
     if (!this.#stopped) this.#events.onProgress?.(peer)
-  }
-
-  onFault(fault: NetworkError): void {
-    if (!this.#stopped) this.#events.onFault?.(fault)
   }
 
   onIdle(link: Link): void {
@@ -175,7 +171,6 @@ export class Links implements LinkOwner {
   async #open(link: Link): Promise<void> {
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     const peer = peerIdFromString(link.peer)
-    const options = { signal, maxOutboundStreams: STREAMS_PER_CONNECTION }
     const protocol = this.#lane?.protocol ?? HALLEY_PROTOCOL
     // Without any connection there is no overlay to search, and libp2p would wait for one until the signal aborts.
     if (this.#libp2p.getPeers().length === 0 && !(await this.#libp2p.peerStore.has(peer))) {
@@ -188,13 +183,13 @@ export class Links implements LinkOwner {
     if (link.hasStream) return
     let stream: Stream
     try {
-      stream = await connection.newStream(protocol, options)
+      stream = await connection.newStream(protocol, { signal })
     } catch (error) {
       // For a moment libp2p still offers a connection that is being closed. The peer itself may have restarted already.
       if (!CLOSING.has((error as Error).name)) throw error
       connection = await this.#libp2p.dial(peer, { signal, force: true })
       await this.#passed(connection)
-      stream = await connection.newStream(protocol, options)
+      stream = await connection.newStream(protocol, { signal })
     }
     if (this.#stopped) stream.abort(new Error('stopped'))
     else link.adopt(stream, true)

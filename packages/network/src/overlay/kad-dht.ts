@@ -1,13 +1,28 @@
-// What Halley needs of kad-dht that the library does not offer: to ask one node a question, to decide who is in the routing table, and to
-// refuse records. This file reaches into private parts of the library, and is the only one that does. Tests check each of these parts with
-// the real library, so an update that changes one of them is noticed.
-import type { PeerId } from '@libp2p/interface'
+// What Halley needs of kad-dht that the library does not offer: to ask one node a question, to decide who is in the routing table, to check
+// answers, and to refuse records. This is the only file that reaches into private parts of the library. Tests check each of these parts
+// with the real library, whose version is pinned.
+import type { PeerId, PeerInfo, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { usable } from '../addresses.ts'
+import { violation } from '../faults.ts'
 import type { NodeId } from '../port.ts'
+import { BUCKET_SIZE } from '../protocol.ts'
+
+/** An answer as it is on the wire. */
+interface Answer {
+  readonly closer: { multiaddrs: Uint8Array[] }[]
+  readonly providers: readonly unknown[]
+}
+
+/** kad-dht stores and dials each peer that it is told of by this event. */
+interface Discovery {
+  safeDispatchEvent(name: 'peer', event: { readonly detail: PeerInfo }): void
+}
 
 interface Internals {
-  readonly network: {
+  readonly network: Discovery & {
+    _writeReadMessage(this: Discovery, stream: Stream, question: unknown, options: unknown): Promise<Answer>
     sendRequest(
       to: PeerId,
       message: { readonly type: 'FIND_NODE'; readonly key: Uint8Array },
@@ -71,6 +86,36 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
       if ((await routingTable.find(peer)) === undefined) throw new Error('the peer did not answer')
     },
     remove: (peer) => routingTable.remove(peer)
+  }
+}
+
+/** An honest answer names k peers, and perhaps the one whose id is the key. */
+const ANSWER_PEERS = 2 * BUCKET_SIZE
+const ANSWER_BYTES = 512 * 1024
+
+/** kad-dht takes answers of 4 MB, and stores and dials every peer and address in them. This checks each answer before it does. */
+export function checkAnswers(dht: KadDHT): void {
+  const { network } = internalsOf(dht)
+  const exchange = network._writeReadMessage
+  network._writeReadMessage = async (stream, question, options) => {
+    let bytes = 0
+    stream.addEventListener('message', ({ data }) => {
+      bytes += data.byteLength
+      if (bytes > ANSWER_BYTES) stream.abort(violation(`the answer has more than ${ANSWER_BYTES} bytes`))
+    })
+    const named: PeerInfo[] = []
+    const collector: Discovery = { safeDispatchEvent: (_, { detail }) => named.push(detail) }
+    const answer = await exchange.call(collector, stream, question, options)
+    if (named.length > ANSWER_PEERS || answer.providers.length > 0)
+      throw violation(
+        `the answer names ${answer.closer.length} peers and ${answer.providers.length} providers`
+      )
+    for (const [at, peer] of named.entries()) {
+      const multiaddrs = usable(peer.multiaddrs)
+      answer.closer[at]!.multiaddrs = multiaddrs.map((address) => address.bytes)
+      network.safeDispatchEvent('peer', { detail: { ...peer, multiaddrs } })
+    }
+    return answer
   }
 }
 

@@ -3,20 +3,26 @@
 // Addresses come from other nodes (`learn`) and from the peers themselves (libp2p's identify protocol). They do not expire, because a
 // member of a ring may be away for days, and because libp2p measures ages by the wall clock, which may jump. Instead the number of peers is
 // limited.
-import type { IdentifyResult, Libp2p, PeerId } from '@libp2p/interface'
+import type { IdentifyResult, Libp2p, Peer, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
-import { parseAddress } from '../addresses.ts'
+import { PEER_ADDRESSES, parseAddress, usable } from '../addresses.ts'
 import { messageOf } from '../errors.ts'
 import type { NodeId } from '../port.ts'
 
 /** A peer takes about 1 KB. */
 const MAX_PEERS = 8192
+/** Most peers from `learn` that stay in the store, however many others the overlay names: as many as a ring may have members. */
+const MAX_LEARNED = 4096
+/** Most characters of protocol names that are kept for a peer. A node has about 300. */
+const PROTOCOL_CHARACTERS = 1024
 
 export class Directory {
   readonly #libp2p: Libp2p
   readonly #isNeeded: (peer: NodeId) => boolean
   /** The peers in the store. Those that were added or found to be needed last are at the end. */
   readonly #peers = new Map<NodeId, PeerId>()
+  /** The peers that `learn` was told of, the latest at the end. */
+  readonly #learned = new Set<NodeId>()
 
   /** @param isNeeded whether a peer must stay in the store, even if there are too many */
   constructor(libp2p: Libp2p, isNeeded: (peer: NodeId) => boolean) {
@@ -24,10 +30,14 @@ export class Directory {
     this.#isNeeded = isNeeded
     libp2p.addEventListener('peer:identify', ({ detail }) => this.#log(this.#confirm(detail)))
     libp2p.addEventListener('peer:discovery', ({ detail }) => this.#log(this.#count(detail.id)))
+    libp2p.addEventListener('peer:update', ({ detail }) => this.#log(this.#trim(detail.peer)))
   }
 
   /** Another node says that the peer can be dialled at these addresses. Addresses that are not valid are ignored. */
   learn(peer: NodeId, addresses: readonly string[]): void {
+    this.#learned.delete(peer)
+    this.#learned.add(peer)
+    if (this.#learned.size > MAX_LEARNED) this.#learned.delete(this.#learned.values().next().value!)
     this.#log(this.#learn(peer, addresses))
   }
 
@@ -52,9 +62,26 @@ export class Directory {
    * has a higher number than the last one. The number is the time of the peer's wall clock, so libp2p would keep old addresses after that
    * clock was set back.
    */
-  async #confirm({ peerId, listenAddrs }: IdentifyResult): Promise<void> {
-    const addresses = listenAddrs.map((multiaddr) => ({ multiaddr, isCertified: true }))
-    if (addresses.length > 0) await this.#libp2p.peerStore.patch(peerId, { addresses })
+  async #confirm({ peerId, listenAddrs, protocols }: IdentifyResult): Promise<void> {
+    const addresses = usable(listenAddrs).map((multiaddr) => ({ multiaddr, isCertified: true }))
+    let room = PROTOCOL_CHARACTERS
+    const fits = (name: string): boolean => {
+      room -= name.length + 1
+      return room >= 0
+    }
+    // libp2p stores all that the peer has said, which may be 80 KB.
+    await this.#libp2p.peerStore.patch(peerId, {
+      ...(addresses.length > 0 ? { addresses } : {}),
+      ...(protocols.length > 0 ? { protocols: protocols.filter(fits) } : {}),
+      metadata: {}
+    })
+  }
+
+  /** Every answer in the overlay can add addresses to a peer. If there are too many, only those that the peer itself has told stay. */
+  async #trim({ id, addresses }: Peer): Promise<void> {
+    if (addresses.length <= 2 * PEER_ADDRESSES || id.equals(this.#libp2p.peerId)) return
+    const own = addresses.filter(({ isCertified }) => isCertified)
+    if (own.length < addresses.length) await this.#libp2p.peerStore.patch(id, { addresses: own })
   }
 
   // Drops the peers that were added first, once there are too many.
@@ -63,7 +90,7 @@ export class Directory {
     for (const [id, oldest] of this.#peers) {
       if (this.#peers.size <= MAX_PEERS) return
       this.#peers.delete(id)
-      if (this.#isNeeded(id)) this.#peers.set(id, oldest)
+      if (this.#isNeeded(id) || this.#learned.has(id)) this.#peers.set(id, oldest)
       else await this.#libp2p.peerStore.delete(oldest)
     }
   }

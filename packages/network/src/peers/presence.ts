@@ -10,6 +10,7 @@ import { steadyMs } from '@halley/clock'
 import type { AbortOptions, Connection, IdentifyResult, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
+import { usable } from '../addresses.ts'
 import type { Gate } from '../cluster/gate.ts'
 import { dialPeer, type Host } from '../libp2p/host.ts'
 import type { NetworkTuning } from '../options.ts'
@@ -33,6 +34,8 @@ export interface PresenceOwner {
 
 /** How long it may take to reach a peer on another way. */
 const NEXT_WAY_MS = 2_000
+/** So much is kept of what a peer says about its program. */
+const AGENT_CHARACTERS = 128
 
 export class Presence {
   readonly #libp2p: Host
@@ -146,15 +149,21 @@ export class Presence {
     const { remotePeer } = connection
     const told = await this.#retry(connection, () => this.#libp2p.services.identify.identify(connection))
     if (told === undefined) return
-    const { protocols, listenAddrs, agentVersion = '' } = told
+    const { protocols, agentVersion = '' } = told
+    const listenAddrs = usable(told.listenAddrs)
     if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols)))) {
       // Other nodes are no longer told of a peer that now belongs to another cluster.
       await this.#routingTable.remove(remotePeer)
       return
     }
-    this.#owner.onMet(connection, told)
+    this.#owner.onMet(connection, { ...told, listenAddrs })
     const addresses = listenAddrs.map((address) => address.toString())
-    this.#onIdentified(connection, protocols.includes(HALLEY_PROTOCOL), addresses, agentVersion)
+    this.#onIdentified(
+      connection,
+      protocols.includes(HALLEY_PROTOCOL),
+      addresses,
+      agentVersion.slice(0, AGENT_CHARACTERS)
+    )
     if (this.#roster.has(remotePeer.toString())) {
       await this.#retry(connection, () => this.#routingTable.add(remotePeer))
     }
@@ -195,8 +204,8 @@ export class Presence {
   /** A connected peer tells other addresses than before. It may have found its first relay, and can be dialled from now on. */
   #onNewAddresses({ connection, peerId, listenAddrs }: IdentifyResult): void {
     const id = peerId.toString()
-    if (this.#identified.get(id) === undefined || listenAddrs.length === 0) return
-    const addresses = listenAddrs.map((address) => address.toString())
+    const addresses = usable(listenAddrs).map((address) => address.toString())
+    if (this.#identified.get(id) === undefined || addresses.length === 0) return
     if (!this.#roster.reached(id, addresses, steadyMs())) return
     this.#owner.onNewNode(id)
     void this.#retry(connection, () => this.#routingTable.add(peerId))

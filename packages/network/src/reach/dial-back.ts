@@ -9,13 +9,9 @@ import type { Connection, ConnectionGater, Libp2p, Stream } from '@libp2p/interf
 import { multiaddr } from '@multiformats/multiaddr'
 import type { NodeId } from '../port.ts'
 import { DIAL_BACK_PROTOCOL } from '../protocol.ts'
+import { holdersOf, Shares } from '../shares.ts'
+import { type DialledBack, readDialBackAnswer, readDialBackRequest } from './messages.ts'
 import { Talk } from './talk.ts'
-
-/** Whether a peer could dial this node, and at which address. */
-export interface DialledBack {
-  readonly at: string
-  readonly isOpen: boolean
-}
 
 /** A router that lets nobody in usually does not say so. */
 const DIAL_MS = 4_000
@@ -26,6 +22,7 @@ export class DialBack {
   /** The addresses that are being dialled, and whether the node has answered there. */
   readonly #dials = new Map<string, boolean>()
   readonly #dialling = new Set<NodeId>()
+  readonly #shares = new Shares(DIALS)
 
   /** Ends a dial when the peer's identity is proved, before it becomes a connection. */
   readonly gater: ConnectionGater = {
@@ -44,9 +41,9 @@ export class DialBack {
     try {
       const talk = new Talk(stream, 2 * DIAL_MS)
       await talk.say({ port })
-      const { at, isOpen, refusal } = await talk.hear()
-      if (refusal !== undefined) throw new Error(String(refusal))
-      return { at: String(at), isOpen: isOpen === true }
+      const answer = await talk.hear((fields) => readDialBackAnswer(fields, port))
+      if (answer === undefined) throw new Error('the peer refuses to dial back')
+      return answer
     } finally {
       stream.close().catch((error: Error) => stream.abort(error))
     }
@@ -55,21 +52,25 @@ export class DialBack {
   /** Answers a peer. */
   async accept(libp2p: Libp2p, stream: Stream, connection: Connection): Promise<void> {
     const talk = new Talk(stream, 2 * DIAL_MS)
-    const { port } = await talk.hear()
+    const port = await talk.hear(readDialBackRequest)
     const peer = connection.remotePeer.toString()
     const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(connection.remoteAddr.toString())?.[0]
-    const isPort = Number.isInteger(port) && Number(port) > 0 && Number(port) < 65_536
-    if (host === undefined || !isPort || this.#dialling.has(peer) || this.#dialling.size >= DIALS) {
+    const isServed = host !== undefined && connection.direct && !this.#dialling.has(peer)
+    const release = isServed ? this.#shares.tryTake(holdersOf(connection)) : undefined
+    if (release === undefined) {
       await talk.say({ refusal: 'not at present' })
     } else {
       this.#dialling.add(peer)
       const at = `${host}tcp/${port}`
-      const isOpen = await this.#dial(libp2p, `${at}/p2p/${peer}`).finally(() => this.#dialling.delete(peer))
+      const isOpen = await this.#dial(libp2p, `${at}/p2p/${peer}`)
+      this.#dialling.delete(peer)
+      release()
       await talk.say({ at, isOpen })
     }
     await stream.close()
   }
 
+  /** Never rejects. */
   async #dial(libp2p: Libp2p, address: string): Promise<boolean> {
     this.#dials.set(address, false)
     try {

@@ -7,6 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { every } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
+import { hangUp } from '../faults.ts'
 import type { NodeId } from '../port.ts'
 import { MOVED_PROTOCOL } from '../protocol.ts'
 import { OwnNetworks } from './own-networks.ts'
@@ -82,7 +83,7 @@ export class Moves {
   /** A peer has given up its older connections, and says so on its new one. */
   async accept(stream: Stream, { id, remotePeer }: Connection): Promise<void> {
     for (const other of this.#libp2p.getConnections(remotePeer))
-      if (other.id !== id) other.abort(new Error('the peer has given up this connection'))
+      if (other.id !== id) hangUp(other, 'the peer has given up this connection')
     await stream.close()
   }
 
@@ -99,7 +100,7 @@ export class Moves {
         this.#untold.add(peer.toString())
         if (ms < BUSY_MS) this.#onGivenUp(peer.toString())
       }
-    connection.abort(new Error('the peer gives no sign of life'))
+    hangUp(connection, 'the peer gives no sign of life')
   }
 }
 

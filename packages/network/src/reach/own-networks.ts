@@ -2,7 +2,7 @@
 import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import type { Endpoint } from './udp-socket.ts'
+import type { Endpoint } from './messages.ts'
 
 export class OwnNetworks {
   /** For each address of this machine, those of its neighbours. */

@@ -13,21 +13,24 @@ import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { Host } from '../libp2p/host.ts'
-import { PUNCH_PROTOCOL } from '../protocol.ts'
+import { PUNCH_PROTOCOL, STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
+import { holdersOf, Shares } from '../shares.ts'
+import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
 import { OwnNetworks } from './own-networks.ts'
 import { Talk } from './talk.ts'
-import { type Endpoint, UdpSocket } from './udp-socket.ts'
+import { UdpSocket, type UdxStream } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
 const SEEN_MS = 1_000
 const KNOCK_MS = 4_000
 const ALL_MS = 20_000
-/** So few addresses of a peer are tried, because it could name those of others. */
-const ADDRESSES = 4
+/** Most punches that peers may have begun at a time. Each sends up to 80 packets a second. */
+const PUNCHES = 64
 
 export class Punch {
   readonly #host: Host
   readonly #observers: () => readonly Endpoint[]
+  readonly #shares = new Shares(PUNCHES)
   #socket: UdpSocket | undefined
 
   /** @param observers nodes that can say at which address they see this one */
@@ -40,9 +43,12 @@ export class Punch {
   async start(listen: Endpoint): Promise<void> {
     this.#socket = await UdpSocket.open(listen)
     if (this.#socket === undefined) return
-    await this.#host.handle(PUNCH_PROTOCOL, async (stream, connection) => {
-      await this.#meet(stream, connection, false)
-    })
+    const accept = async (stream: Stream, connection: Connection): Promise<void> => {
+      const release = this.#shares.tryTake(holdersOf(connection))
+      if (release === undefined) throw new Error('too many punches')
+      await this.#meet(stream, connection, false).finally(release)
+    }
+    await this.#host.handle(PUNCH_PROTOCOL, accept, streamLimit(STREAMS_PER_CONNECTION))
   }
 
   async stop(): Promise<void> {
@@ -56,7 +62,7 @@ export class Punch {
       const stream = await relayed.newStream(PUNCH_PROTOCOL, { signal: AbortSignal.timeout(ALL_MS) })
       return await this.#meet(stream, relayed, true)
     } catch {
-      // The peer is of an earlier version, or the relayed connection is gone.
+      // The peer is busy or of an earlier version, or the relayed connection is gone.
       return false
     }
   }
@@ -68,20 +74,19 @@ export class Punch {
     const id = randomInt(1, 2 ** 32)
     const token = randomBytes(8).toString('hex')
     let itsToken = ''
+    let direct: UdxStream | undefined
+    let isConnected = false
     try {
       await talk.say({ token, id, at: await this.#addresses(socket) })
-      const other = await talk.hear()
-      itsToken = String(other.token)
+      const other = await talk.hear(readPunchOffer)
+      itsToken = other.token
       await this.#begin(talk, isFirst)
-      const way = await socket.knock(endpointsIn(other.at), { token, itsToken }, KNOCK_MS)
+      const way = await socket.knock(other.at, { token, itsToken }, KNOCK_MS)
       // The stream has to be there before the peer sends something.
-      const direct = way && socket.connect(id, Number(other.id), way)
+      direct = way && socket.connect(id, other.id, way)
       await talk.say({ isFound: direct !== undefined })
-      const isFound = (await talk.hear()).isFound === true
-      if (way === undefined || direct === undefined || !isFound) {
-        direct?.destroy()
-        return false
-      }
+      const isFound = await talk.hear(readPunchResult)
+      if (way === undefined || direct === undefined || !isFound) return false
       const address = multiaddr(
         `/ip${isIP(way.host)}/${way.host}/udp/${way.port}/p2p/${remotePeer.toString()}`
       )
@@ -91,8 +96,10 @@ export class Punch {
       const { upgrader } = this.#host.services
       if (isFirst) await upgrader.upgradeOutbound(connection, { signal })
       else await upgrader.upgradeInbound(connection, { signal })
+      isConnected = true
       return true
     } finally {
+      if (!isConnected) direct?.destroy()
       socket.forget(itsToken)
       stream.close().catch((error: Error) => stream.abort(error))
     }
@@ -103,14 +110,14 @@ export class Punch {
     if (isFirst) {
       const from = steadyMs()
       await talk.say({})
-      await talk.hear()
+      await talk.hear(readSignal)
       const roundTripMs = steadyMs() - from
       await talk.say({})
       await pause(roundTripMs / 2)
     } else {
-      await talk.hear()
+      await talk.hear(readSignal)
       await talk.say({})
-      await talk.hear()
+      await talk.hear(readSignal)
     }
   }
 
@@ -121,15 +128,6 @@ export class Punch {
     )
     const own = new OwnNetworks().addresses.map((host) => ({ host, port: socket.port }))
     const all = [...seen.filter((one) => one !== undefined), ...own]
-    return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(0, ADDRESSES)
+    return [...new Map(all.map((one) => [`${one.host} ${one.port}`, one])).values()].slice(0, PUNCH_ADDRESSES)
   }
-}
-
-function endpointsIn(told: unknown): Endpoint[] {
-  if (!Array.isArray(told)) return []
-  return told
-    .filter(
-      ({ host, port }: Endpoint) => isIP(host) !== 0 && Number.isInteger(port) && port > 0 && port < 65_536
-    )
-    .slice(0, ADDRESSES)
 }

@@ -14,11 +14,11 @@ import type { Host } from '../libp2p/host.ts'
 import type { NodeId, ReachView } from '../port.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
+import { type Endpoint, readRefusal } from './messages.ts'
 import { endpointOf, ipOf, OwnNetworks } from './own-networks.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { behindRelay, isRelayed } from './relayed-transport.ts'
 import { Talk } from './talk.ts'
-import type { Endpoint } from './udp-socket.ts'
 
 /** So many peers are asked, and so many relays are used: one of them may be gone, and another one lie. */
 const PEERS = 3
@@ -280,7 +280,7 @@ export class Reachability {
       })
       const talk = new Talk(stream, RELAY_ANSWER_MS)
       await talk.say({})
-      const { refusal } = await talk.hear()
+      const refusal = await talk.hear(readRefusal)
       await stream.close()
       if (refusal !== undefined) return false
       return connection.status === 'open' || undefined

@@ -4,12 +4,16 @@
 //
 // That connection is encrypted from A to B, and its two ends meet at their gates like all others (cluster/gate.ts). The relay reads nothing.
 //
-// Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`. If more bytes
-// arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays frames and never loses them.
+// Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`, or beyond
+// the share of one peer or address (shares.ts). If more bytes arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays
+// frames and never loses them.
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
+import { passedOn } from '../faults.ts'
 import type { NodeId, RelayView } from '../port.ts'
 import { RELAYED_PROTOCOL } from '../protocol.ts'
+import { holdersOf, Shares, sourceOf } from '../shares.ts'
+import { readRefusal, readRelayRequest } from './messages.ts'
 import { Talk } from './talk.ts'
 
 export interface RelayLimits {
@@ -21,12 +25,19 @@ export interface RelayLimits {
 /** How long the relay and both nodes may take until a relayed connection begins, in milliseconds. */
 export const RELAY_ANSWER_MS = 5_000
 
+interface Client {
+  readonly connection: Connection
+  /** Frees the client's slot. */
+  readonly release: () => void
+}
+
 export class Relay {
   readonly #limits: RelayLimits
   readonly #canBeDialled: () => boolean
   readonly #budget: Budget
-  readonly #clients = new Map<NodeId, Connection>()
-  #connections = 0
+  readonly #clients = new Map<NodeId, Client>()
+  readonly #reservations: Shares
+  readonly #connections: Shares
   #bytes = 0
   #refused = 0
 
@@ -34,6 +45,8 @@ export class Relay {
   constructor(limits: RelayLimits, canBeDialled: () => boolean) {
     this.#limits = limits
     this.#canBeDialled = canBeDialled
+    this.#reservations = new Shares(limits.connections)
+    this.#connections = new Shares(limits.connections)
     this.#budget = new Budget(limits.bytesPerSecond)
   }
 
@@ -41,7 +54,7 @@ export class Relay {
     return {
       ...this.#limits,
       clients: this.#clients.size,
-      relayed: this.#connections,
+      relayed: this.#connections.taken,
       relayedBytes: this.#bytes,
       refused: this.#refused
     }
@@ -50,60 +63,73 @@ export class Relay {
   /** Answers a node that wants to become a client, or to reach one. */
   async accept(stream: Stream, connection: Connection): Promise<void> {
     const talk = new Talk(stream, RELAY_ANSWER_MS)
-    const { to } = await talk.hear()
-    const refusal = to === undefined ? this.#admit(connection) : this.#refusalOf(String(to))
+    const to = await talk.hear(readRelayRequest)
+    const refusal = to === undefined ? this.#admit(connection) : await this.#connect(talk, connection, to)
     if (refusal !== undefined) this.#refused++
-    if (to === undefined || refusal !== undefined) {
-      await talk.say(refusal === undefined ? {} : { refusal })
-      await stream.close()
-      return
-    }
-    this.#connections++
-    try {
-      const client = this.#clients.get(String(to)) as Connection
-      const onward = await client.newStream(RELAYED_PROTOCOL, {
-        signal: AbortSignal.timeout(RELAY_ANSWER_MS),
-        maxOutboundStreams: this.#limits.connections
-      })
-      const introduction = new Talk(onward, RELAY_ANSWER_MS)
-      await introduction.say({ from: connection.remotePeer.toString() })
-      await introduction.hear()
-      await talk.say({})
-      await this.#join(talk.end(), introduction.end())
-    } finally {
-      this.#connections--
-    }
+    if (to !== undefined && refusal === undefined) return
+    await talk.say(refusal === undefined ? {} : { refusal })
+    await stream.close()
   }
 
+  /** Returns the reason if the peer cannot become a client. */
   #admit(connection: Connection): string | undefined {
-    const client = connection.remotePeer.toString()
+    const id = connection.remotePeer.toString()
     if (!connection.direct || !this.#canBeDialled()) return 'this node cannot be dialled itself'
-    if (!this.#clients.has(client) && this.#clients.size >= this.#limits.connections) return 'full'
-    this.#clients.set(client, connection)
+    if (connection.status !== 'open') return 'the connection is closed'
+    const before = this.#clients.get(id)
+    if (before?.connection === connection) return undefined
+    before?.release()
+    this.#clients.delete(id)
+    const release = this.#reservations.tryTake(holdersOf(connection))
+    if (release === undefined) return 'full'
+    this.#clients.set(id, { connection, release })
     connection.addEventListener('close', () => {
-      if (this.#clients.get(client) === connection) this.#clients.delete(client)
+      release()
+      if (this.#clients.get(id)?.release === release) this.#clients.delete(id)
     })
     return undefined
   }
 
-  #refusalOf(client: NodeId): string | undefined {
-    if (!this.#clients.has(client)) return 'that node is no client of this relay'
-    return this.#connections >= this.#limits.connections ? 'full' : undefined
+  /** Relays one connection to a client. Resolves when it is over, or to the reason why it does not begin. */
+  async #connect(talk: Talk, from: Connection, to: NodeId): Promise<string | undefined> {
+    const client = this.#clients.get(to)?.connection
+    if (client === undefined) return 'that node is no client of this relay'
+    // The client's address is charged too. Otherwise one machine could fill the relay by having honest nodes dial it.
+    const release = this.#connections.tryTake([...holdersOf(from), sourceOf(client.remoteAddr)])
+    if (release === undefined) return 'full'
+    let onward: Stream | undefined
+    try {
+      onward = await handOver(client, from.remotePeer.toString())
+      if (onward === undefined) return 'that node does not take the connection'
+      await talk.say({})
+      const inward = talk.end()
+      await Promise.all([this.#pass(inward, onward), this.#pass(onward, inward)])
+      return undefined
+    } catch (error) {
+      onward?.abort(passedOn(error))
+      throw error
+    } finally {
+      release()
+    }
   }
 
-  /** Resolves when the connection is over. */
-  async #join(a: Stream, b: Stream): Promise<void> {
-    await Promise.all([this.#pass(a, b), this.#pass(b, a)])
-  }
-
+  /** Resolves when `from` is closed. */
   #pass(from: Stream, to: Stream): Promise<void> {
-    const end = (error?: Error): void => {
+    const end = (error?: unknown): void => {
       if (error === undefined) to.close().catch((failure: Error) => to.abort(failure))
-      else to.abort(error)
+      else to.abort(passedOn(error))
+    }
+    // Listeners and timers have no caller that would catch an error.
+    const guarded = (step: () => void): void => {
+      try {
+        step()
+      } catch (error) {
+        end(error)
+      }
     }
     let isOverdrawn = false
     const goOn = (): void => {
-      if (from.readStatus === 'paused' && !to.writableNeedsDrain && !isOverdrawn) from.resume()
+      if (from.readStatus === 'paused' && !to.writableNeedsDrain && !isOverdrawn) guarded(() => from.resume())
     }
     const wait = (ms: number): void => {
       isOverdrawn = true
@@ -113,21 +139,42 @@ export class Relay {
       }, ms).unref()
     }
     to.addEventListener('drain', goOn)
-    from.addEventListener('message', ({ data }) => {
-      if (to.writeStatus !== 'writable') return
-      this.#bytes += data.byteLength
-      const waitMs = this.#budget.spend(data.byteLength, steadyMs())
-      const isFull = !to.send(data)
-      if ((isFull || waitMs > 0) && from.readStatus === 'readable') from.pause()
-      if (waitMs > 0 && !isOverdrawn) wait(waitMs)
-    })
+    from.addEventListener('message', ({ data }) =>
+      guarded(() => {
+        if (to.writeStatus !== 'writable') return
+        this.#bytes += data.byteLength
+        const waitMs = this.#budget.spend(data.byteLength, steadyMs())
+        const isFull = !to.send(data)
+        if ((isFull || waitMs > 0) && from.readStatus === 'readable') from.pause()
+        if (waitMs > 0 && !isOverdrawn) wait(waitMs)
+      })
+    )
     from.addEventListener('remoteCloseWrite', () => end())
-    return new Promise((resolve) =>
+    // The peer may have ended its stream during the handover, and those events do not come again.
+    if (from.remoteWriteStatus === 'closed') end(new Error('the peer has left during the handover'))
+    return new Promise((resolve) => {
+      if (from.timeline.close !== undefined) return resolve()
       from.addEventListener('close', ({ error }) => {
         end(error)
         resolve()
       })
-    )
+    })
+  }
+}
+
+/** Opens a stream to a client for a connection of the peer `from`. Undefined if the client refuses it, or does not answer. */
+async function handOver(client: Connection, from: NodeId): Promise<Stream | undefined> {
+  let stream: Stream | undefined
+  try {
+    stream = await client.newStream(RELAYED_PROTOCOL, { signal: AbortSignal.timeout(RELAY_ANSWER_MS) })
+    const talk = new Talk(stream, RELAY_ANSWER_MS)
+    await talk.say({ from })
+    const refusal = await talk.hear(readRefusal)
+    if (refusal !== undefined) throw new Error(refusal)
+    return talk.end()
+  } catch (error) {
+    stream?.abort(error as Error)
+    return undefined
   }
 }
 

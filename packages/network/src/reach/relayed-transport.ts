@@ -11,7 +11,9 @@ import {
 } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { RELAY_PROTOCOL, RELAYED_PROTOCOL } from '../protocol.ts'
+import { passedOn } from '../faults.ts'
+import { RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../protocol.ts'
+import { readHandover, readRefusal } from './messages.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { StreamConnection } from './stream-connection.ts'
 import { Talk } from './talk.ts'
@@ -43,12 +45,12 @@ interface Components {
     handle(
       protocol: string,
       handler: (stream: Stream, connection: Connection) => Promise<void>,
-      options: { maxInboundStreams: number }
+      options: ReturnType<typeof streamLimit>
     ): Promise<void>
   }
 }
 
-/** @param connections most connections that one relay may hand over */
+/** @param connections most relayed connections on one connection, at the relay and at its client */
 export function relayedTransport(connections: number): (components: Components) => Transport {
   return (components) => new RelayedTransport(components, connections)
 }
@@ -67,9 +69,7 @@ class RelayedTransport implements Transport {
   /** Called by libp2p when the host starts. */
   async start(): Promise<void> {
     const accept = (stream: Stream, connection: Connection): Promise<void> => this.#accept(stream, connection)
-    await this.#components.registrar.handle(RELAYED_PROTOCOL, accept, {
-      maxInboundStreams: this.#connections
-    })
+    await this.#components.registrar.handle(RELAYED_PROTOCOL, accept, streamLimit(this.#connections))
   }
 
   stop(): void {}
@@ -83,19 +83,20 @@ class RelayedTransport implements Transport {
     const connection = await this.#reach(relay as Multiaddr, options.signal)
     const stream = await connection.newStream(RELAY_PROTOCOL, {
       signal: options.signal,
+      // Counts only at a node that does not relay, and so has no handler.
       maxOutboundStreams: this.#connections
     })
     try {
       const talk = new Talk(stream, RELAY_ANSWER_MS)
       await talk.say({ to })
-      const { refusal } = await talk.hear()
+      const refusal = await talk.hear(readRefusal)
       if (refusal !== undefined) throw new Error(`the relay refuses: ${refusal}`)
       return await options.upgrader.upgradeOutbound(
         new StreamConnection(talk.end(), address, 'outbound'),
         options
       )
     } catch (error) {
-      stream.abort(error as Error)
+      stream.abort(passedOn(error))
       throw error
     }
   }
@@ -111,15 +112,18 @@ class RelayedTransport implements Transport {
   }
 
   async #accept(stream: Stream, relay: Connection): Promise<void> {
+    if (!relay.direct) throw new Error('a relay is connected directly')
     const talk = new Talk(stream, RELAY_ANSWER_MS)
-    const from = peerIdFromString(String((await talk.hear()).from))
+    const from = await talk.hear(readHandover)
     await talk.say({})
     // Not the address at which this node would dial the peer. If both dial at once, libp2p would take the two connections for the same one,
-    // and end the first while the peer already uses it.
-    const address = multiaddr(`/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from.toString()}`)
+    // and end the first while the peer already uses it. It begins with the relay's IP address, which is charged for it (shares.ts).
+    const source = relay.remoteAddr.toString().split('/').slice(0, 3).join('/')
+    const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
     const signal = AbortSignal.timeout(RELAY_ANSWER_MS)
     const { upgrader } = this.#components
-    await upgrader.upgradeInbound(new StreamConnection(talk.end(), address, 'inbound'), { signal })
+    const connection = new StreamConnection(talk.end(), address, 'inbound')
+    await upgrader.upgradeInbound(connection, { signal }).catch((error: Error) => connection.abort(error))
   }
 
   createListener(): never {

@@ -3,6 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
+import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
 import { ipOf, OwnNetworks } from './own-networks.ts'
@@ -79,7 +80,7 @@ export class Shortcuts {
     this.#leave(relayed)
     setTimeout(() => {
       if (relayed.streams.some(({ protocol }) => protocol === HALLEY_PROTOCOL)) this.#replace(relayed)
-      else relayed.close().catch((error: Error) => relayed.abort(error))
+      else relayed.close().catch((error: Error) => hangUp(relayed, error.message))
     }, CLOSE_MS).unref()
   }
 }

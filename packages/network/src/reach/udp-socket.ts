@@ -7,20 +7,18 @@
 //     see TOKEN    →   seen TOKEN HOST PORT     what is my address?
 //     knock TOKEN  →   heard TOKEN              does this way work, in both directions?
 //
-// A question is as long as its answer, so nobody can use a node to send more to a third one than he has to send himself.
+// A question is as long as its answer, so nobody can use a node to send more to a third one than they have to send themselves.
 /// <reference path="./udx-native.d.ts" />
 import type { UdxSocket, UdxStream } from 'udx-native'
+import { type Endpoint, isEndpoint, isToken } from './messages.ts'
 
 export type { UdxStream }
-
-export interface Endpoint {
-  readonly host: string
-  readonly port: number
-}
 
 const PACKET_BYTES = 96
 const ASK_MS = 250
 const KNOCK_MS = 100
+/** Most addresses that one punch knocks at. The peer can forge the source of its packets. */
+const WAYS = 8
 
 export class UdpSocket {
   readonly #socket: UdxSocket
@@ -53,17 +51,17 @@ export class UdpSocket {
     return this.#socket.address()?.port ?? 0
   }
 
-  /** The address at which another node sees this socket. Undefined: it did not answer in time. */
+  /** The address at which another node sees this socket. Undefined: it gave no valid answer in time. */
   async seenBy(node: Endpoint, token: string, ms: number): Promise<Endpoint | undefined> {
     return this.#repeat(
       `seen ${token}`,
       ms,
       ASK_MS,
       () => this.#send(`see ${token}`, node),
-      (_, rest) => ({
-        host: rest[0] ?? '',
-        port: Number(rest[1])
-      })
+      (_, [host, port]) => {
+        const seen = { host, port: Number(port) }
+        return isEndpoint(seen) ? seen : undefined
+      }
     )
   }
 
@@ -80,7 +78,7 @@ export class UdpSocket {
     const ways = new Map(addresses.map((address) => [`${address.host} ${address.port}`, address]))
     // The router of the peer may have given it another port than others see.
     this.#awaited.set(`knock ${itsToken}`, (from) => {
-      ways.set(`${from.host} ${from.port}`, from)
+      if (ways.size < WAYS) ways.set(`${from.host} ${from.port}`, from)
       this.#send(`heard ${itsToken}`, from)
     })
     const knockAtAll = (): void => {
@@ -111,7 +109,11 @@ export class UdpSocket {
   }
 
   #send(text: string, { host, port }: Endpoint): void {
-    this.#socket.trySend(Buffer.from(text.padEnd(PACKET_BYTES)), port, host)
+    try {
+      this.#socket.trySend(Buffer.from(text.padEnd(PACKET_BYTES)), port, host)
+    } catch {
+      // The library throws for a host name, and for an address that the socket cannot reach. That is a lost packet like any other.
+    }
   }
 
   #repeat<T>(
@@ -136,8 +138,9 @@ export class UdpSocket {
   }
 
   #onPacket(bytes: Uint8Array, { host, port }: Endpoint): void {
-    if (bytes.length !== PACKET_BYTES) return
+    if (bytes.length !== PACKET_BYTES || !isEndpoint({ host, port })) return
     const [verb, token, ...rest] = Buffer.from(bytes).toString('latin1').trim().split(' ')
+    if (!isToken(token)) return
     if (verb === 'see') this.#send(`seen ${token} ${host} ${port}`, { host, port })
     else this.#awaited.get(`${verb} ${token}`)?.({ host, port }, rest)
   }

@@ -11,8 +11,8 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { messageOf } from '../errors.ts'
+import type { Endpoint } from './messages.ts'
 import { OwnNetworks } from './own-networks.ts'
-import type { Endpoint } from './udp-socket.ts'
 
 const EVERYBODY: Endpoint = { host: '239.255.255.250', port: 1900 }
 const DEVICES = [1, 2].map((version) => `urn:schemas-upnp-org:device:InternetGatewayDevice:${version}`)

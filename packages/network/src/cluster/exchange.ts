@@ -1,0 +1,57 @@
+// The messages of a meeting (gate.ts): one JSON text in each frame. No message is read without a parser, and an invalid one aborts the
+// stream as a fault of the peer (faults.ts).
+import type { Stream } from '@libp2p/interface'
+import { messageOf } from '../errors.ts'
+import { violation } from '../faults.ts'
+import { encodeFrames, readFrames } from '../links/frames.ts'
+
+const MESSAGE_BYTES = 8_192
+/** A greeting, and the proofs. */
+const MESSAGES = 2
+
+export class Exchange {
+  readonly #stream: Stream
+  readonly #heard: string[] = []
+  #read = 0
+  #isOver = false
+  #wake = (): void => {}
+
+  constructor(stream: Stream) {
+    this.#stream = stream
+    const onFrame = (frame: Uint8Array): void => {
+      if (this.#heard.length === MESSAGES) throw violation(`a meeting has only ${MESSAGES} messages`)
+      this.#heard.push(Buffer.from(frame).toString())
+      this.#wake()
+    }
+    void readFrames(stream, MESSAGE_BYTES, onFrame)
+      .catch((error: Error) => stream.abort(error))
+      .finally(() => {
+        this.#isOver = true
+        this.#wake()
+      })
+  }
+
+  /** Returns the text as it was sent. */
+  say(message: object): string {
+    const text = JSON.stringify(message)
+    this.#stream.send(encodeFrames([Buffer.from(text)]))
+    return text
+  }
+
+  /** @throws Error if the peer ends the meeting instead, or if `parse` throws */
+  async hear<Message>(parse: (text: string) => Message): Promise<Message> {
+    while (this.#heard.length === this.#read) {
+      if (this.#isOver) throw new Error('the peer has ended the meeting')
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve
+      })
+    }
+    try {
+      return parse(this.#heard[this.#read++] as string)
+    } catch (error) {
+      const fault = violation(`invalid message: ${messageOf(error)}`, error)
+      this.#stream.abort(fault)
+      throw fault
+    }
+  }
+}

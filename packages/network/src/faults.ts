@@ -1,0 +1,58 @@
+// Ends the connection of a peer that breaks a protocol, and reports the fault.
+//
+// Code that meets an invalid message aborts its stream with the error; libp2p does the same when a protocol handler throws. One middleware
+// watches how every stream ends, so this covers libp2p's own protocols too. Timeouts, resets and lost connections are not faults.
+import type { Connection, Libp2p } from '@libp2p/interface'
+import { messageOf, NetworkError, type NetworkErrorCode } from './errors.ts'
+
+const FAULT_CODES: ReadonlySet<NetworkErrorCode> = new Set([
+  'FRAME_TOO_LARGE',
+  'FRAME_TRUNCATED',
+  'PROTOCOL_VIOLATED'
+])
+
+/** What libp2p's decoders throw, and what a bug throws that a message has exposed. */
+const FAULT_NAMES = /^(Invalid\w*|Type|Range|Syntax)Error$/
+
+/** The reason may quote the peer, and ends up in the log. */
+const REASON_CHARACTERS = 200
+
+export function violation(reason: string, cause?: unknown): NetworkError {
+  return new NetworkError('PROTOCOL_VIOLATED', reason, {}, cause)
+}
+
+/** Reports at most one fault for each connection. */
+export function watchStreams(libp2p: Libp2p, onFault: (fault: NetworkError) => void): void {
+  const ended = new WeakSet<Connection>()
+  libp2p.use((stream, connection, next) => {
+    stream.addEventListener('close', ({ error }) => {
+      if (error === undefined || !isFault(error) || ended.has(connection)) return
+      ended.add(connection)
+      const { code, details } = error instanceof NetworkError ? error : violation('')
+      const reason = error.message.slice(0, REASON_CHARACTERS).replace(/[^ -~]/g, '?')
+      const where = { peer: connection.remotePeer.toString(), protocol: stream.protocol }
+      onFault(new NetworkError(code, reason, { ...details, ...where }, error))
+      // The muxer may be in the middle of a frame.
+      queueMicrotask(() => hangUp(connection, 'the peer broke the protocol'))
+    })
+    next(stream, connection)
+  })
+}
+
+function isFault(error: Error): boolean {
+  return error instanceof NetworkError ? FAULT_CODES.has(error.code) : FAULT_NAMES.test(error.name)
+}
+
+/** The reason to abort a stream with when another stream has failed, whose peer is the one to blame. */
+export function passedOn(error: unknown): Error {
+  return new Error(messageOf(error), { cause: error })
+}
+
+/** Aborts a connection. Never throws. */
+export function hangUp(connection: Connection, reason: string): void {
+  try {
+    connection.abort(new Error(reason))
+  } catch {
+    // The muxer could not send its goodbye, because the transport is closing already.
+  }
+}

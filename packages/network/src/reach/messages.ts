@@ -1,0 +1,115 @@
+// Parsers for every message of dial-back, relay and hole punching (docs/wire.md). Unknown fields are ignored, because a later version may
+// add some.
+import { isIP } from 'node:net'
+import { peerIdFromString } from '@libp2p/peer-id'
+import { multiaddr } from '@multiformats/multiaddr'
+import type { NodeId } from '../port.ts'
+
+export type Fields = Readonly<Record<string, unknown>>
+
+/** @throws Error that names the invalid field */
+export type Parser<Message> = (fields: Fields) => Message
+
+export interface Endpoint {
+  readonly host: string
+  readonly port: number
+}
+
+/** Whether a peer could dial this node, and at which address. */
+export interface DialledBack {
+  readonly at: string
+  readonly isOpen: boolean
+}
+
+export interface PunchOffer {
+  readonly token: string
+  /** The id of the sender's UDX stream. */
+  readonly id: number
+  readonly at: readonly Endpoint[]
+}
+
+/** So few addresses of a peer are knocked at, because it could name those of others. */
+export const PUNCH_ADDRESSES = 4
+
+/** A message whose arrival is all that it says. */
+export function readSignal(): void {}
+
+/** The reason for a refusal, or undefined for yes. */
+export function readRefusal({ refusal }: Fields): string | undefined {
+  if (refusal === undefined || (typeof refusal === 'string' && /^[ -~]{0,200}$/.test(refusal))) return refusal
+  throw invalid('refusal', 'a short text')
+}
+
+export function readDialBackRequest({ port }: Fields): number {
+  if (isPort(port)) return port
+  throw invalid('port', 'a port number')
+}
+
+/** Undefined if the peer refuses. @param port the port that this node asked to be dialled at */
+export function readDialBackAnswer(fields: Fields, port: number): DialledBack | undefined {
+  if (readRefusal(fields) !== undefined) return undefined
+  const { at, isOpen } = fields
+  const [, family, host, dialled] =
+    (typeof at === 'string' && /^\/ip([46])\/([^/]+)\/tcp\/(\d+)$/.exec(at)) || []
+  if (!isHost(host) || isIP(host) !== Number(family) || dialled !== String(port))
+    throw invalid('at', `an IP address with the TCP port ${port}`)
+  if (typeof isOpen !== 'boolean') throw invalid('isOpen', 'true or false')
+  return { at: multiaddr(at as string).toString(), isOpen }
+}
+
+/** The client to connect to, or undefined if the sender wants to become a client. */
+export function readRelayRequest({ to }: Fields): NodeId | undefined {
+  return to === undefined ? undefined : peerIn('to', to)
+}
+
+/** The peer whose connection a relay hands over. */
+export function readHandover({ from }: Fields): NodeId {
+  return peerIn('from', from)
+}
+
+export function readPunchOffer({ token, id, at }: Fields): PunchOffer {
+  if (!isToken(token)) throw invalid('token', 'up to 16 hex digits')
+  if (!isWhole(id, 2 ** 32 - 1)) throw invalid('id', 'a stream id')
+  if (!Array.isArray(at)) throw invalid('at', 'a list')
+  // Earlier versions pass on unchecked what third nodes told them, so a bad entry is not the sender's fault.
+  const endpoints = at.filter(isEndpoint).map(({ host, port }) => ({ host, port }))
+  return { token, id, at: endpoints.slice(0, PUNCH_ADDRESSES) }
+}
+
+/** Whether the peer's knocking was answered. */
+export function readPunchResult({ isFound }: Fields): boolean {
+  if (typeof isFound === 'boolean') return isFound
+  throw invalid('isFound', 'true or false')
+}
+
+export function isToken(value: unknown): value is string {
+  return typeof value === 'string' && /^[0-9a-f]{1,16}$/.test(value)
+}
+
+export function isEndpoint(value: unknown): value is Endpoint {
+  const { host, port } = (value ?? {}) as Fields
+  return isHost(host) && isPort(port)
+}
+
+/** A zone, as in fe80::1%eth0, means nothing on another machine. */
+function isHost(value: unknown): value is string {
+  return typeof value === 'string' && isIP(value) !== 0 && !value.includes('%')
+}
+
+function isPort(value: unknown): value is number {
+  return isWhole(value, 65_535)
+}
+
+function isWhole(value: unknown, max: number): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max
+}
+
+function peerIn(field: string, value: unknown): NodeId {
+  // Decoding base58 takes quadratic time.
+  if (typeof value === 'string' && /^[1Q]\w{1,127}$/.test(value)) return peerIdFromString(value).toString()
+  throw invalid(field, 'a peer id')
+}
+
+function invalid(field: string, expected: string): Error {
+  return new Error(`"${field}" is not ${expected}`)
+}

@@ -1,0 +1,76 @@
+// Divides a limited resource so that no peer and no address can take all of it.
+//
+// A holder gets another slot only while it holds less than a multiple of what is still free (a dynamic threshold, as in the packet buffers
+// of switches). So one peer gets at most two thirds, one address four fifths, and the next holder the same part of the rest. Fixed quotas
+// would have to be small, and would turn away the many honest nodes behind one router or on one machine.
+//
+// Peer ids are free to make, so the address is what stops an attacker. The peer's share protects others at the same address.
+import { isIPv6 } from 'node:net'
+import type { Connection } from '@libp2p/interface'
+import type { Multiaddr } from '@multiformats/multiaddr'
+
+const MULTIPLES = { peer: 2, address: 4 } as const
+
+/** Who is charged for a slot. */
+export type Holder = `${keyof typeof MULTIPLES} ${string}`
+
+export class Shares {
+  readonly #capacity: number
+  readonly #held = new Map<Holder, number>()
+  #taken = 0
+
+  constructor(capacity: number) {
+    this.#capacity = capacity
+  }
+
+  get taken(): number {
+    return this.#taken
+  }
+
+  hasRoomFor(holders: readonly Holder[]): boolean {
+    const free = this.#capacity - this.#taken
+    const multipleOf = (holder: Holder): number => MULTIPLES[holder.startsWith('peer') ? 'peer' : 'address']
+    return free > 0 && holders.every((holder) => (this.#held.get(holder) ?? 0) < multipleOf(holder) * free)
+  }
+
+  /** Charges a slot to each of the holders, room or not. Returns a function that frees it, which is idempotent. */
+  take(holders: readonly Holder[]): () => void {
+    let isFree = false
+    this.#count(holders, 1)
+    return () => {
+      if (!isFree) this.#count(holders, -1)
+      isFree = true
+    }
+  }
+
+  /** Like `take`, but undefined if there is no room. */
+  tryTake(holders: readonly Holder[]): (() => void) | undefined {
+    return this.hasRoomFor(holders) ? this.take(holders) : undefined
+  }
+
+  #count(holders: readonly Holder[], change: 1 | -1): void {
+    this.#taken += change
+    for (const holder of new Set(holders)) {
+      const held = (this.#held.get(holder) ?? 0) + change
+      if (held === 0) this.#held.delete(holder)
+      else this.#held.set(holder, held)
+    }
+  }
+}
+
+export function holdersOf({
+  remotePeer,
+  remoteAddr
+}: Pick<Connection, 'remotePeer' | 'remoteAddr'>): Holder[] {
+  return [`peer ${remotePeer.toString()}`, sourceOf(remoteAddr)]
+}
+
+/** The IP address at the far end of a connection; for a relayed one, that of the relay. An IPv6 /64 is one address: a machine has all of it. */
+export function sourceOf(address: Multiaddr | string): Holder {
+  const [, , host = ''] = address.toString().split('/')
+  if (!isIPv6(host)) return `address ${host}`
+  const [before = [], after = []] = host.split('::').map((half) => half.split(':').filter(Boolean))
+  const groups = [...before, ...Array<string>(8 - before.length - after.length).fill('0'), ...after]
+  const isIPv4Mapped = host.startsWith('::ffff:')
+  return `address ${isIPv4Mapped ? host : groups.slice(0, 4).join(':')}`
+}

@@ -1,0 +1,178 @@
+// Peers that send well-formed messages with odd fields. Each loses its connection, is reported, and the node goes on.
+import assert from 'node:assert/strict'
+import { after, describe, it, type TestContext } from 'node:test'
+import type { Connection, Stream } from '@libp2p/interface'
+import { multiaddr } from '@multiformats/multiaddr'
+import fc from 'fast-check'
+import { PEER_ADDRESSES, usable } from '../src/addresses.ts'
+import type { Host } from '../src/libp2p/host.ts'
+import { encodeFrames } from '../src/links/frames.ts'
+import type { Network } from '../src/port.ts'
+import {
+  DIAL_BACK_PROTOCOL,
+  HALLEY_PROTOCOL,
+  MEETING_PROTOCOL,
+  RELAY_PROTOCOL,
+  RELAYED_PROTOCOL
+} from '../src/protocol.ts'
+import {
+  isEndpoint,
+  readDialBackAnswer,
+  readPunchOffer,
+  readRefusal,
+  readSignal
+} from '../src/reach/messages.ts'
+import { Talk } from '../src/reach/talk.ts'
+import { bytes, eventually, Recorder } from './recorder.ts'
+import { addressOf, startHost, startNode, stopAll } from './world.ts'
+
+after(stopAll)
+
+const LONG_MS = 60_000
+const GREETING = { former: [], isFree: true, placement: 'any', nonce: 'n' }
+
+const talking = (message: object) => (stream: Stream) => new Talk(stream, LONG_MS).say(message)
+const framing =
+  (...messages: readonly unknown[]) =>
+  (stream: Stream) =>
+    stream.send(encodeFrames(messages.map((message) => bytes(JSON.stringify(message)))))
+
+async function meet(t: TestContext): Promise<[Recorder, Network, Host]> {
+  const recorder = new Recorder()
+  return [recorder, await startNode(recorder), await startHost(t)]
+}
+
+async function blamed(recorder: Recorder, peer: Host, connection: Connection, protocol: string) {
+  await recorder.until('a fault', () => recorder.faults.length > 0)
+  await eventually('the end of the connection', () => connection.status !== 'open')
+  assert.deepEqual(
+    recorder.faults.map((fault) => [fault.peer, fault.details.protocol]),
+    [[peer.peerId.toString(), protocol]]
+  )
+}
+
+describe('an invalid request ends its connection', () => {
+  for (const [what, protocol, send] of [
+    ['a port that is text', DIAL_BACK_PROTOCOL, talking({ port: '1' })],
+    ['a list', DIAL_BACK_PROTOCOL, talking([])],
+    ['a client that is an object', RELAY_PROTOCOL, talking({ to: { toString: 1 } })],
+    ['a long message', RELAY_PROTOCOL, talking({ to: 'x'.repeat(5_000) })],
+    ['a sender that is no peer', RELAYED_PROTOCOL, talking({ from: '12/../x' })],
+    ['a greeting that is null', MEETING_PROTOCOL, framing(null)],
+    ['greetings without end', MEETING_PROTOCOL, framing(GREETING, GREETING, GREETING)]
+  ] as const)
+    it(what, async (t) => {
+      const [recorder, node, peer] = await meet(t)
+      const connection = await peer.dial(addressOf(node))
+      await send(await connection.newStream(protocol))
+      await blamed(recorder, peer, connection, protocol)
+    })
+
+  it('a frame that the node fails to handle', async (t) => {
+    const [recorder, node, peer] = await meet(t)
+    recorder.answer = () => {
+      throw new Error('a bug\nwith two lines')
+    }
+    const connection = await peer.dial(addressOf(node))
+    framing(1)(await connection.newStream(HALLEY_PROTOCOL))
+    await blamed(recorder, peer, connection, HALLEY_PROTOCOL)
+    assert.equal(recorder.faults[0]?.message, 'a frame could not be handled: a bug?with two lines')
+  })
+})
+
+describe('an invalid answer ends its connection', () => {
+  const answering = (answer: object) => async (stream: Stream) => {
+    const talk = new Talk(stream, LONG_MS)
+    await talk.hear(readSignal)
+    await talk.say(answer)
+  }
+
+  for (const answer of [{ isOpen: true }, { isOpen: true, at: '/ip4/203.0.113.1/tcp/1' }, { refusal: {} }])
+    it(`${JSON.stringify(answer)} to a dial-back`, async (t) => {
+      const peer = await startHost(t)
+      await peer.handle(DIAL_BACK_PROTOCOL, answering(answer))
+      const recorder = new Recorder()
+      const node = await startNode(recorder, {
+        bootstrap: peer.getMultiaddrs().map(String),
+        joinTimeoutMs: 0
+      })
+      await recorder.until('a fault', () => recorder.faults.length > 0)
+      assert.equal(recorder.faults[0]?.details.protocol, DIAL_BACK_PROTOCOL)
+      assert.equal(node.addresses().length, 1)
+      await node.stop()
+    })
+
+  it('of the client of a relay, and not that of the peer that wants to reach it', async (t) => {
+    const [recorder, relay, client] = await meet(t)
+    await client.handle(RELAYED_PROTOCOL, answering([]), { force: true })
+    const ask = async (connection: Connection, request: object): Promise<string | undefined> => {
+      const talk = new Talk(await connection.newStream(RELAY_PROTOCOL), LONG_MS)
+      await talk.say(request)
+      return talk.hear(readRefusal)
+    }
+    const [guilty, innocent] = [
+      await client.dial(addressOf(relay)),
+      await (await startHost(t)).dial(addressOf(relay))
+    ]
+    assert.equal(await ask(guilty, {}), undefined)
+    assert.equal(
+      await ask(innocent, { to: client.peerId.toString() }),
+      'that node does not take the connection'
+    )
+    await blamed(recorder, client, guilty, RELAYED_PROTOCOL)
+    assert.equal(innocent.status, 'open')
+  })
+})
+
+describe('a parser', () => {
+  const odd = (...likely: readonly unknown[]) => fc.oneof(fc.constantFrom(...likely), fc.jsonValue())
+  const host = odd('127.0.0.1', '::1', 'fe80::1%eth0', '1.2.3', 'localhost', '::ffff:1.2.3.4')
+  const attempt = <T>(parse: () => T): T | undefined => {
+    try {
+      return parse()
+    } catch (error) {
+      assert.match(String(error), /^Error: "\w+" is not /)
+      return undefined
+    }
+  }
+
+  it('passes on only offers that the UDP socket can use', () => {
+    const at = fc.array(fc.oneof(fc.record({ host, port: odd(0, 1, 65_536, 1.5) }), fc.jsonValue()))
+    const offers = fc.record({ token: odd('0a', 'a b'), id: odd(1, 2 ** 32, -1), at })
+    const isSafe = (fields: Record<string, unknown>): boolean => {
+      const offer = attempt(() => readPunchOffer(fields))
+      return (
+        offer === undefined ||
+        (offer.id >>> 0 === offer.id && offer.at.length <= 4 && offer.at.every(isEndpoint))
+      )
+    }
+    fc.assert(fc.property(offers, isSafe), { seed: 1, numRuns: 1_000 })
+  })
+
+  it('passes on only dialled addresses that can be announced', () => {
+    const at = fc.tuple(
+      fc.constantFrom('ip4', 'ip6', 'dns'),
+      host,
+      fc.constantFrom('4001', '1', '4001/p2p-circuit')
+    )
+    const isSafe = ([family, ip, rest]: [string, unknown, string]): boolean => {
+      const fields = { at: `/${family}/${typeof ip === 'string' ? ip : ''}/tcp/${rest}`, isOpen: true }
+      const answer = attempt(() => readDialBackAnswer(fields, 4001))
+      return answer === undefined || usable([multiaddr(answer.at)]).length === 1
+    }
+    fc.assert(fc.property(at, isSafe), { seed: 1, numRuns: 1_000 })
+  })
+})
+
+it('of the addresses that a peer names, a few TCP addresses are kept, and its relays', () => {
+  const relayed =
+    '/ip4/203.0.113.7/tcp/1/p2p/12D3KooWLoSG7mFMvkiUuRQDPaTWQCUmQG6bkzuXXLTwV4yyFr99/p2p-circuit'
+  const many = Array.from({ length: 100 }, (_, port) => `/ip4/203.0.113.1/tcp/${port + 1}`)
+  const odd = ['/unix/socket', '/ip4/203.0.113.1/udp/1', `/dns/${'x'.repeat(500)}/tcp/1`, '/dns/a\nb/tcp/1']
+  const kept = (addresses: string[]) => usable(addresses.map((address) => multiaddr(address))).map(String)
+  assert.deepEqual(kept(odd), [])
+  assert.deepEqual(
+    [kept([...many, relayed]).length, kept([...many, relayed]).at(-1)],
+    [PEER_ADDRESSES, relayed]
+  )
+})
