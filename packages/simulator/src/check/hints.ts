@@ -100,8 +100,7 @@ class Keeping {
     if (message.type !== 'stored') return
     const hint = this.#sent.get(`${node} ${to} ${message.id}`)
     if (hint === undefined || this.#kept.has(hint)) return
-    const [, key, home] = hint.split(' ')
-    const problem = `${node} says that it keeps ${key} for ${home}, and has no hint of it`
+    const problem = `${node} says that it keeps a copy for a home, and has no hint of it: ${hint}`
     this.violations.push({ check: 'hints', message: problem, at })
   }
 

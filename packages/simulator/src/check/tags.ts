@@ -8,6 +8,7 @@ import {
   type Key,
   type Millis,
   type ObjectRecord,
+  PLAIN_VALUE_BYTES,
   type Value,
   type VersionVector
 } from '@halley/model'
@@ -20,7 +21,7 @@ const known = new WeakMap<EncodedValue, readonly string[]>()
 export function tagsIn(encoded: EncodedValue): readonly string[] {
   let tags = known.get(encoded)
   if (tags === undefined) {
-    tags = encoded.length === 0 ? [] : tagsOf(decodeValue(encoded))
+    tags = encoded.length === 0 ? [] : tagsOf(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))
     known.set(encoded, tags)
   }
   return tags

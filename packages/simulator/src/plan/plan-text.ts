@@ -12,7 +12,7 @@
 //   faults
 //     @19473 die node=n2                        milliseconds since the clients began
 //
-// Empty lines are ignored, and so is everything after a #.
+// Keys are percent-encoded. Empty lines are ignored, and so is everything after a #.
 import type { Quorum } from '@halley/model'
 import type { NodeOptions } from '@halley/node'
 import type { ClockOptions } from '../world/clock.ts'
@@ -30,14 +30,17 @@ export function planText(plan: Plan): string {
     `node ${JSON.stringify(changedOptions(node))}`,
     ...Object.entries(parts).map(([name, value]) => `${name} ${JSON.stringify(value)}`),
     ...nodes.map((id, at) => `clock ${id} ${JSON.stringify(clocks[at])}`),
-    ...keys.map(({ key, program, quorum }) => `key ${key}${wordsOf({ program, quorum: listOf(quorum) })}`)
+    ...keys.map(
+      ({ key, program, quorum }) =>
+        `key ${encodeURIComponent(key)}${wordsOf({ program, quorum: listOf(quorum) })}`
+    )
   ]
   for (const { name, steps } of clients) {
     lines.push(`client ${name}`)
     for (const { thinkMs, node: at, op, key, ...rest } of steps)
-      lines.push(`  +${thinkMs} ${at} ${op} ${key}${wordsOf(rest)}`)
+      lines.push(`  +${thinkMs} ${at} ${op} ${encodeURIComponent(key)}${wordsOf(rest)}`)
   }
-  for (const { node, key } of watchers) lines.push(`watcher ${node} ${key}`)
+  for (const { node, key } of watchers) lines.push(`watcher ${node} ${encodeURIComponent(key)}`)
   lines.push('faults')
   for (const { atMs, do: what, ...rest } of faults) lines.push(`  @${atMs} ${what}${wordsOf(rest)}`)
   return `${lines.join('\n')}\n`
@@ -80,7 +83,8 @@ class Reading {
     else if (head === 'behind-nat') this.#hide(words)
     else if (head === 'clock') this.#clocks.set(words[0] ?? '', JSON.parse(words.slice(1).join(' ')))
     else if (head === 'key') this.#key(words)
-    else if (head === 'watcher') this.#watchers.push({ node: words[0] ?? '', key: words[1] ?? '' })
+    else if (head === 'watcher')
+      this.#watchers.push({ node: words[0] ?? '', key: decodeURIComponent(words[1] ?? '') })
     else if (head === 'client') this.#clients.push({ name: rest, steps: [] })
     else if (PARTS.has(head)) this.#parts[head] = JSON.parse(rest)
     else if (head !== 'faults') throw new Error(`"${head}" begins no line of a plan`)
@@ -123,7 +127,7 @@ class Reading {
       .split(',')
       .map(Number)
     this.#keys.push({
-      key,
+      key: decodeURIComponent(key),
       ...(program === undefined ? {} : { program: String(program) }),
       ...(quorum === undefined ? {} : { quorum: { n, r, w } })
     })
@@ -133,7 +137,7 @@ class Reading {
     const client = this.#clients.at(-1)
     if (client === undefined) throw new Error('no client takes this step')
     const values = { knowing: false, ...valuesOf(words) }
-    client.steps.push({ thinkMs, node, op: op as ClientStep['op'], key, ...values })
+    client.steps.push({ thinkMs, node, op: op as ClientStep['op'], key: decodeURIComponent(key), ...values })
   }
 
   #fault(atMs: number, [what = '', ...words]: string[]): void {
@@ -169,6 +173,7 @@ function changedOptions(node: NodeOptions): Partial<NodeOptions> {
 function wordsOf(values: Readonly<Record<string, unknown>>): string {
   return Object.entries(values)
     .filter(([, value]) => value !== undefined && value !== false)
+    .map(([name, value]) => [name, name === 'key' ? encodeURIComponent(String(value)) : value])
     .map(([name, value]) => (value === true ? ` ${name}` : ` ${name}=${String(value)}`))
     .join('')
 }
@@ -178,6 +183,7 @@ function valuesOf(words: readonly string[]): Record<string, unknown> {
     words.map((word): [string, unknown] => {
       const [name = '', value] = word.split('=')
       if (value === undefined) return [name, true]
+      if (name === 'key') return [name, decodeURIComponent(value)]
       return [name, name !== 'tag' && /^-?\d+(\.\d+)?$/.test(value) ? Number(value) : value]
     })
   )

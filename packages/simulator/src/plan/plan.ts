@@ -54,6 +54,8 @@ export interface ClientStep {
   readonly knowing: boolean
   /** For a put: the text that it writes, which no other put writes. */
   readonly tag?: string
+  /** For a put to a key without code: how many bytes its value has besides the tag. */
+  readonly padding?: number
   /** For a put: whether it carries the code of the key's program. */
   readonly code?: boolean
   /** For a put: whether it has the condition that there is no object. */
@@ -91,8 +93,16 @@ export type FaultStep =
   | (Lasting & { readonly do: 'restore'; readonly node: NodeId })
   /** The process stalls. Its inputs wait. */
   | (Lasting & { readonly do: 'stall'; readonly node: NodeId })
-  /** The machine is suspended, or switched off if `off`, for longer than the grace time. The run waits until it is back. */
-  | (Lasting & { readonly do: 'sleep'; readonly node: NodeId; readonly off?: true })
+  /**
+   * The node is away for longer than the grace time: its machine is suspended, switched off if `off`, or running without a network if
+   * `unplugged`. The run waits until it is back.
+   */
+  | (Lasting & {
+      readonly do: 'sleep'
+      readonly node: NodeId
+      readonly off?: true
+      readonly unplugged?: true
+    })
   /** The wall clock is set forwards or backwards. */
   | (At & { readonly do: 'clock'; readonly node: NodeId; readonly byMs: Millis })
   /** A connection breaks, and is set up again. Messages that are on their way are lost. */

@@ -5,6 +5,7 @@ import {
   type ClientResponse,
   encodeValue,
   type Key,
+  PLAIN_VALUE_BYTES,
   type PutRequest,
   type VersionVector
 } from '@halley/model'
@@ -73,13 +74,14 @@ export class Client {
     return { op, key, ...context, ...(knowing ? { payload: encodeValue(OPENS) } : {}) }
   }
 
-  #put({ key, node, tag = '', code = false, absent = false, ttlMs }: ClientStep): PutRequest {
+  #put({ key, node, tag = '', padding, code = false, absent = false, ttlMs }: ClientStep): PutRequest {
     const { program, quorum } = this.#keys.get(key) ?? {}
-    const state = program === undefined ? tag : COLLECTING.has(program) ? { items: [tag] } : { tag }
+    const plain = padding === undefined ? tag : [tag, new Uint8Array(padding)]
+    const state = program === undefined ? plain : COLLECTING.has(program) ? { items: [tag] } : { tag }
     return {
       op: 'put',
       key,
-      value: encodeValue(state),
+      value: encodeValue(state, 'the value', PLAIN_VALUE_BYTES),
       ...(code && program !== undefined ? { code: sourceOf(program) } : {}),
       ...(quorum === undefined ? {} : { quorum }),
       ...(absent ? { conditions: { noneMatch: '*' } } : {}),

@@ -1,14 +1,19 @@
 // The two indexes that a simulated disk keeps beside its copies, in the order in which packages/storage keeps them: the keys by N and
-// position, and the timers by the time when they are due. A node reads both in pages.
+// position, and the timers by the time when they are due. A node reads both in pages. Each entry is encoded and decoded as on a real disk.
 import {
   compareBits64,
   compareWakes,
   type IndexEntry,
   type IndexMark,
+  indexKey,
+  indexValue,
   inRegion,
   type Key,
   positionOf,
-  type Wake
+  readIndexEntry,
+  readWake,
+  type Wake,
+  wakeKey
 } from '@halley/model'
 import type { Effect, Input } from '@halley/node'
 
@@ -20,7 +25,10 @@ export class KeyIndex {
   #sorted: IndexEntry[] | undefined
 
   put(key: Key, mark: IndexMark): void {
-    this.#entries.set(`${mark.n} ${key}`, { ...mark, key, position: positionOf(key) })
+    this.#entries.set(
+      `${mark.n} ${key}`,
+      readIndexEntry(indexKey(mark.n, key), indexValue(mark)) as IndexEntry
+    )
     this.#sorted = undefined
   }
 
@@ -68,7 +76,7 @@ export class TimerIndex {
   readonly #wakes = new Map<string, Wake>()
 
   put(wake: Wake): void {
-    this.#wakes.set(nameOf(wake), wake)
+    this.#wakes.set(nameOf(wake), readWake(wakeKey(wake)) as Wake)
   }
 
   remove(wake: Wake): void {

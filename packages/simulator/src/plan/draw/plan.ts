@@ -4,6 +4,7 @@ import { createPrng, type Millis } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
 import { withCounting } from './counting.ts'
+import { withLargeValues, withOddKeys } from './extremes.ts'
 import { drawFaults, drawRestores, drawRingSteps } from './faults.ts'
 import { withNat } from './nat.ts'
 import { withSleep } from './sleep.ts'
@@ -13,6 +14,14 @@ import { drawWorld } from './world.ts'
 export interface Wishes {
   /** Nothing goes wrong. */
   readonly fair?: boolean
+}
+
+/** What some plans get in the end, in this order, by the name of its random stream. */
+const VARIATIONS = {
+  nat: withNat,
+  counting: withCounting,
+  'large values': withLargeValues,
+  'odd keys': withOddKeys
 }
 
 export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {
@@ -66,10 +75,11 @@ export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {
   const isLasting = calm || long || deaths > 0 || isRing
   const away = isLasting ? 0 : Math.min(1, count - joins - most)
   const rested = withSleep(prng.fork('sleep'), plan, { most: away, spanMs: spanOf(clients) })
-  const hide = (whole: Plan): Plan => withCounting(prng.fork('counting'), withNat(prng.fork('nat'), whole))
-  if (calm || rested !== plan) return hide(rested)
+  const vary = (whole: Plan): Plan =>
+    Object.entries(VARIATIONS).reduce((varied, [name, add]) => add(prng.fork(name), varied), whole)
+  if (calm || rested !== plan) return vary(rested)
   const restores = drawRestores(prng.fork('restores'), { nodes, ...times })
-  return hide({ ...plan, faults: [...plan.faults, ...restores].sort((a, b) => a.atMs - b.atMs) })
+  return vary({ ...plan, faults: [...plan.faults, ...restores].sort((a, b) => a.atMs - b.atMs) })
 }
 
 /**
