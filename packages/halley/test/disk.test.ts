@@ -170,9 +170,17 @@ describe('disk: the index', () => {
 it('disk: remembers that the node was there', async () => {
   const storage = createMemoryStorage()
   assert.equal(attendanceOf(storage), undefined)
-  const attendance = { since: 1_900_000_000_123, seenAt: 1_900_000_099_456 }
+  const doubt = { since: 1_900_000_000_789, wasAwake: true }
+  const attendance = { since: 1_900_000_000_123, seenAt: 1_900_000_099_456, heardAt: doubt.since, doubt }
   remember(storage, attendance)
   // Writes become durable in their order.
   await storage.write([{ space: 'meta', key: Buffer.from('next'), value: null }])
   assert.deepEqual(attendanceOf(storage), attendance)
+
+  // An earlier version runs on the folder, and renews only the entry that it knows.
+  const value = Buffer.alloc(16)
+  value.writeDoubleBE(attendance.since, 0)
+  value.writeDoubleBE(1_950_000_000_000, 8)
+  await storage.write([{ space: 'meta', key: Buffer.from('attendance'), value }])
+  assert.deepEqual(attendanceOf(storage), { since: attendance.since, seenAt: 1_950_000_000_000 })
 })

@@ -134,17 +134,23 @@ export class Background {
     this.#homeRanges = new HomeRanges(self, options, (...changed) => this.rangesChanged(...changed))
 
     const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
-    this.#quarantine = new Quarantine({ ...parts, graceMs, keepsFor })
     this.#absence = new Absence({
       graceMs,
       known: init.attendance,
-      returned: (awaySince) => {
-        this.#quarantine.begin(awaySince)
+      doubted: () => {
+        this.#quarantine.distrustAll()
         // What was compared before the absence counts no more.
         this.#exchanges.compareAll()
       },
       resumed: () => questions.expire(Number.POSITIVE_INFINITY),
       emit
+    })
+    this.#quarantine = new Quarantine({
+      ...parts,
+      quorum: options.quorum,
+      graceMs,
+      keepsFor,
+      absence: this.#absence
     })
     this.#serving = new Serving({
       ...parts,
@@ -158,7 +164,7 @@ export class Background {
       ...parts,
       prng: prng.fork('exchanges'),
       roundCompleted: () => {
-        if (this.#leftovers.count === 0) this.#quarantine.end()
+        if (this.#leftovers.count === 0) this.#absence.compared()
       }
     })
     const vouching = new Vouching({ ...parts, keepsFor, isOld: (record) => this.#isOld(record) })
@@ -223,7 +229,7 @@ export class Background {
 
   /** A message arrived. Returns false if it is no question about the copies here. */
   receive(from: NodeId, message: Message, now: Millis): boolean {
-    this.#absence.running(now, this.#init.wall())
+    this.#absence.heard(now, this.#init.wall())
     return this.#serving.receive(from, message)
   }
 

@@ -109,10 +109,21 @@ export interface Page {
 
 /** When this node was running, as its disk remembers it (see repair/long-absence.ts). */
 export interface Attendance {
-  /** When this database began. */
+  /** When this database began, or when the node returned from its latest long absence. */
   readonly since: Millis
   /** The last time at which the node is known to have run. */
   readonly seenAt: Millis
+  /** When the node last heard from another one. Absent if it never has. */
+  readonly heardAt?: Millis | undefined
+  readonly doubt?: Doubt | undefined
+}
+
+/** A node was away for longer than the grace time, and has not yet compared all its copies with the other homes. */
+export interface Doubt {
+  /** When the absence began. */
+  readonly since: Millis
+  /** The node was running, but cut off from all others. */
+  readonly wasAwake: boolean
 }
 
 /** What the repair of one key did. */

@@ -12,7 +12,7 @@ function placed(): { absence: Absence; resumed: () => number } {
   const absence = new Absence({
     graceMs: 7 * DAY,
     known: undefined,
-    returned: () => {},
+    doubted: () => {},
     resumed: () => times++,
     emit: () => {}
   })

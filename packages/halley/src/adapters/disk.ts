@@ -144,22 +144,34 @@ export function attendanceOf(storage: Storage): Attendance | undefined {
   const bytes = storage.read('meta', ATTENDANCE)
   if (bytes?.length !== 16) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset)
-  return { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
+  const attendance = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
+  const text = storage.read('meta', ABSENCE)
+  const whole = text && (JSON.parse(Buffer.from(text).toString()) as Attendance)
+  // They differ if an earlier version has run since, which writes only the first entry.
+  return whole?.seenAt === attendance.seenAt ? whole : attendance
 }
 
 /** Carries out `storage.remember`. A refusal is ignored: a disk that refuses this refuses requests as well, which report it. */
-export function remember(storage: Storage, { since, seenAt }: Attendance): void {
+export function remember(storage: Storage, attendance: Attendance): void {
   const value = new Uint8Array(16)
   const view = new DataView(value.buffer)
-  view.setFloat64(0, since)
-  view.setFloat64(8, seenAt)
-  storage.write([{ space: 'meta', key: ATTENDANCE, value }]).catch((error: unknown) => failureOf(error))
+  view.setFloat64(0, attendance.since)
+  view.setFloat64(8, attendance.seenAt)
+  storage
+    .write([
+      { space: 'meta', key: ATTENDANCE, value },
+      { space: 'meta', key: ABSENCE, value: Buffer.from(JSON.stringify(attendance)) }
+    ])
+    .catch((error: unknown) => failureOf(error))
 }
 
 const ATTENDANCE = new TextEncoder().encode('attendance')
 
+/** The whole attendance as JSON. Earlier versions accept only 16 bytes under `ATTENDANCE`. */
+const ABSENCE = new TextEncoder().encode('absence')
+
 /** Without these entries a database is refused: it could issue dots twice, or answer for writes that it has missed. */
-export const VITAL_NOTES: readonly Uint8Array[] = [EPOCH, ATTENDANCE]
+export const VITAL_NOTES: readonly Uint8Array[] = [EPOCH, ATTENDANCE, ABSENCE]
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5

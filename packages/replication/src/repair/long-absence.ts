@@ -1,5 +1,6 @@
 // A node that was away for longer than the grace time must not bring deleted objects back: it may still hold them, while the tombstones are
-// purged everywhere else (see replica/grace.ts). `Absence` finds out that the node was away. `Quarantine` then doubts its copies.
+// purged everywhere else (see replica/grace.ts). A node is away while it does not run, and while it hears from no other node. `Absence`
+// finds out that the node was away. `Quarantine` then doubts its copies.
 import {
   type Deadline,
   type Failure,
@@ -10,10 +11,11 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  ownQuorum
+  ownQuorum,
+  type Quorum
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
-import type { Attendance, ReplicationEffect } from '../effects.ts'
+import type { Attendance, Doubt, ReplicationEffect } from '../effects.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
@@ -29,8 +31,8 @@ export interface AbsenceInit {
   readonly graceMs: Millis
   /** The last note on the disk. */
   readonly known: Attendance | undefined
-  /** The node was away for longer than the grace time, from then on. */
-  readonly returned: (awaySince: Millis) => void
+  /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
+  readonly doubted: () => void
   /** The node goes on after it stood still. */
   readonly resumed: () => void
   readonly emit: (effect: ReplicationEffect & { type: 'storage.remember' }) => void
@@ -38,7 +40,8 @@ export interface AbsenceInit {
 
 /**
  * Notices when this node was away. The node notes now and then that it is running. After a start, the last note tells how long it was away.
- * The same holds after the clock has leapt: the machine slept, or the process stood still.
+ * The same holds after the clock has leapt: the machine slept, or the process stood still. The note also says when the node last heard
+ * from another one, and whether its copies are still in doubt, so that a restart hides neither.
  *
  * What others sent to a process that stood still reaches it when it goes on, however long ago that was. That may include a copy of an object
  * whose deletion is forgotten. So for a while the node takes no old copies of keys of which it has nothing, and the sender tries
@@ -48,6 +51,10 @@ export class Absence {
   readonly #init: AbsenceInit
   #since: Millis | undefined
   #seenAt: Millis | undefined
+  #heardAt: Millis | undefined
+  #doubt: Doubt | undefined
+  /** Whether another node was heard since the start, and since the latest absence. */
+  #isInTouch = false
   #noteAt: Millis | undefined
   /** When the node went on after a standstill, by the monotonic clock. */
   #resumedAt = Number.NEGATIVE_INFINITY
@@ -59,6 +66,8 @@ export class Absence {
     const { known } = init
     this.#since = known?.since
     this.#seenAt = known?.seenAt
+    this.#heardAt = known?.heardAt
+    this.#doubt = known?.doubt
   }
 
   /** The node knows its neighbours now. */
@@ -69,10 +78,12 @@ export class Absence {
 
   /** The node is running. To be called before any input is looked at. */
   running(now: Millis, wall: Millis): void {
-    const { graceMs, returned, resumed, emit } = this.#init
+    const { graceMs, resumed, emit } = this.#init
     const seenAt = this.#seenAt ?? wall
     this.#since ??= wall
-    if (wall - seenAt > graceMs) returned(seenAt)
+    if (wall - seenAt > graceMs) this.#beginDoubt(seenAt, false)
+    const heardAt = this.#heardAt ?? wall
+    if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt) this.#beginDoubt(heardAt, true)
     this.#seenAt = Math.max(seenAt, wall)
     const everyMs = Math.min(NOTE_EVERY_MS, Math.ceil(graceMs / NOTES_IN_GRACE))
     const noteAt = this.#noteAt ?? now
@@ -83,7 +94,47 @@ export class Absence {
     }
     if (!this.#isPlaced || now < noteAt) return
     this.#noteAt = now + everyMs
-    emit({ type: 'storage.remember', attendance: { since: this.#since, seenAt: this.#seenAt } })
+    const attendance = {
+      since: this.#since,
+      seenAt: this.#seenAt,
+      heardAt: this.#heardAt,
+      doubt: this.#doubt
+    }
+    emit({ type: 'storage.remember', attendance })
+  }
+
+  /** A message of another node has arrived. To be called instead of `running`. */
+  heard(now: Millis, wall: Millis): void {
+    this.running(now, wall)
+    this.#heardAt = Math.max(this.#heardAt ?? wall, wall)
+    if (this.#isInTouch) return
+    this.#isInTouch = true
+    if (this.#doubt === undefined) return
+    // This node has missed writes, so its ignorance of a key proves no deletion to others (survey.ts).
+    this.#since = Math.max(this.#since ?? wall, wall)
+    this.#init.doubted()
+  }
+
+  /** All copies were compared with the other homes. That means nothing while the node has yet to find them again. */
+  compared(): void {
+    if (this.#isInTouch || this.#heardAt === undefined) this.#doubt = undefined
+  }
+
+  #beginDoubt(since: Millis, wasAwake: boolean): void {
+    const earlier = this.#doubt ?? { since, wasAwake }
+    this.#doubt = { since: Math.max(earlier.since, since), wasAwake: earlier.wasAwake && wasAwake }
+    this.#isInTouch = false
+    this.#init.doubted()
+  }
+
+  /** Undefined if no copy is in doubt. */
+  get doubt(): Doubt | undefined {
+    return this.#doubt
+  }
+
+  /** Whether the node has been running, and has heard from no other node for longer than the grace time. */
+  get isCutOff(): boolean {
+    return this.#doubt?.wasAwake === true && !this.#isInTouch
   }
 
   /** Whether a message that arrives now may have been sent before a long standstill. */
@@ -91,7 +142,7 @@ export class Absence {
     return now < this.#resumedAt + BACKLOG_MS
   }
 
-  /** When this database began. */
+  /** Since when this node has been present without a long absence. */
   get since(): Millis {
     return this.#since ?? Number.POSITIVE_INFINITY
   }
@@ -106,9 +157,11 @@ export interface QuarantineInit extends SurveyInit {
   readonly self: NodeId
   readonly preferences: PreferenceLists
   readonly counts: ReplicationCounts
-  /** The N of objects that do not choose their own. */
-  readonly n: number
+  /** The quorum of objects that do not choose their own. */
+  readonly quorum: Quorum
   readonly graceMs: Millis
+  readonly absence: Pick<Absence, 'doubt' | 'isCutOff'>
+  readonly isDown: (node: NodeId) => boolean
   readonly now: () => Millis
 }
 
@@ -141,11 +194,12 @@ const UNSURE: Failure = {
  *
  * The price: an object that only this node still held, because all its other copies were lost meanwhile, is dropped if two homes are
  * witnesses. No object with fewer than three copies is dropped.
+ *
+ * A node that was awake and cut off differs in two ways. It may have acknowledged writes with W = 1 by itself, so it doubts no such object.
+ * And while it is still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
  */
 export class Quarantine {
   readonly #init: QuarantineInit
-  /** When the node ran for the last time before its absence. Undefined if no copy is doubted. */
-  #awaySince: Millis | undefined
   #trusted = new LruMap<Key, true>(TRUSTED)
   readonly #doubted = new Map<Key, ObjectRecord>()
 
@@ -153,22 +207,18 @@ export class Quarantine {
     this.#init = init
   }
 
-  begin(awaySince: Millis): void {
-    this.#awaySince = Math.max(this.#awaySince ?? awaySince, awaySince)
+  /** Forgets which copies were found to be good. */
+  distrustAll(): void {
     this.#trusted = new LruMap(TRUSTED)
-  }
-
-  /** Everything was compared. */
-  end(): void {
-    this.#awaySince = undefined
   }
 
   /** Whether the other homes have to be asked about the copy before it is used. */
   doubts(key: Key, { record }: Copy): boolean {
-    const since = this.#awaySince
-    if (since === undefined || isNothing(record) || this.#trusted.get(key) === true) return false
+    const { doubt } = this.#init.absence
+    if (doubt === undefined || isNothing(record) || this.#trusted.get(key) === true) return false
+    if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
     // Notes are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the absence, too.
-    const before = since + this.#init.graceMs / 2
+    const before = doubt.since + this.#init.graceMs / 2
     return goneSince(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < before)
   }
 
@@ -178,17 +228,19 @@ export class Quarantine {
   }
 
   examine(key: Key, { record }: Copy, verdict: Verdict): void {
-    const { self, preferences, now, n } = this.#init
+    const { self, preferences, now, quorum, absence, isDown } = this.#init
     this.#doubted.set(key, record)
     preferences.find(key, now(), (list) => {
-      const others = list.slice(0, ownQuorum(record)?.n ?? n).filter((home) => home !== self)
+      const others = list.slice(0, (ownQuorum(record) ?? quorum).n).filter((home) => home !== self)
       if (others.length < WITNESSES) this.#trust(key, verdict)
+      else if (absence.isCutOff && others.every(isDown)) this.#trust(key, verdict, false)
       else this.#ask(key, record, others, verdict)
     })
   }
 
   #ask(key: Key, record: ObjectRecord, homes: readonly NodeId[], verdict: Verdict): void {
-    const subject = { homes, n: this.#init.n, key, record, awaySince: () => this.#awaySince ?? 0 }
+    const { quorum, absence } = this.#init
+    const subject = { homes, n: quorum.n, key, record, awaySince: () => absence.doubt?.since ?? 0 }
     surveyHomes(this.#init, subject, ({ isKnown, isSuperseded, witnesses, silent }) => {
       if (isKnown) this.#trust(key, verdict, !isSuperseded)
       else if (witnesses >= WITNESSES) {

@@ -4,13 +4,13 @@
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Vectors dropped entries while a fault lasted (bringsBack in versions.ts).
-// - A node slept past the grace time, and fewer than two homes were up all the time to tell it about the deletion. The rules are in
-//   replication/src/repair/long-absence.ts.
+// - A node was away past the grace time, and fewer than two homes were there all the time to tell it about the deletion; or it was awake
+//   and cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { Holders } from './holders.ts'
 import { homesOf } from './homes.ts'
-import { absentees, WITNESSES, wasKeptForAll } from './sleepers.ts'
+import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
 import { bringsBack, nameOf, supersedes } from './versions.ts'
 
@@ -27,9 +27,10 @@ export const buried: Checker = (story, plan) => {
   const tombstones = tombstonesOf(story)
   if (tombstones.length === 0 || bringsBack(plan)) return []
   const holders = new Holders(story, plan)
-  const absent = absentees(plan)
+  const { absentees: absent, cutOff } = new Absences(story, plan)
   const isWitnessed = (key: Key): boolean => {
     if (absent.size === 0) return true
+    if (cutOff.size > 0 && quorumOf(plan, key).w === 1) return false
     const homes = homesOf(story, plan, key)
     return (
       homes.filter((home) => !absent.has(home)).length >= WITNESSES &&

@@ -9,7 +9,7 @@
 import type { Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
-import { isFromBeforeItsSleep } from './sleepers.ts'
+import { Absences } from './sleepers.ts'
 import type { Checker, Operation, Violation } from './story.ts'
 import { knowsAll, remembered } from './versions.ts'
 
@@ -17,7 +17,9 @@ type Disks = Map<NodeId, VersionVector>
 
 const NOTHING: VersionVector = {}
 
-export const fresh: Checker = ({ events, byCall }, plan) => {
+export const fresh: Checker = (story, plan) => {
+  const { events, byCall } = story
+  const absences = new Absences(story, plan)
   const disks = new Map<Key, Map<NodeId, VersionVector>>()
   /** For each open get, what the replicas covered when it began. */
   const before = new Map<number, Disks>()
@@ -66,7 +68,7 @@ export const fresh: Checker = ({ events, byCall }, plan) => {
       const own = latest.get(`${response.coordinator} ${key}`)
       // A coordinator that was asked while it slept reads its copy when it wakes.
       const heardAt = operation.askedAt + operation.stalledMs
-      if (own !== undefined && isFromBeforeItsSleep(own, response.coordinator, heardAt, plan))
+      if (own !== undefined && absences.isFromBefore(own, response.coordinator, heardAt))
         told.delete(response.coordinator)
       const missing = unread(told, replicas, response.coordinator, leastR(plan, key), response.context)
       if (missing === undefined) continue

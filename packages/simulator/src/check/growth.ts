@@ -10,21 +10,22 @@
 //   they have instead.
 import type { ObjectRecord, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
-import { isFromBeforeItsSleep } from './sleepers.ts'
+import { Absences } from './sleepers.ts'
 import type { Checker, Stored, Violation } from './story.ts'
 import { bringsBack, EVER_MS, forgetsWithin, knows, knowsAll, nameOf, resurrected } from './versions.ts'
 
-export const growth: Checker = ({ events }, plan) => {
+export const growth: Checker = (story, plan) => {
+  const absences = new Absences(story, plan)
   const disks = new Map<string, ObjectRecord>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of story.events) {
     if (event.type === 'damaged' || (event.type === 'stored' && event.forgotten === true))
       disks.delete(`${event.node} ${event.key}`)
     if (event.type !== 'stored' || event.record === undefined) continue
     const { node, key, record } = event
     const before = disks.get(`${node} ${key}`)
     disks.set(`${node} ${key}`, record)
-    if (before === undefined || before === record || isGivenUp(before, event as Stored, plan)) continue
+    if (before === undefined || before === record || isGivenUp(before, event as Stored, absences)) continue
     violations.push(...shrunk(before, event as Stored, plan))
   }
   return violations
@@ -50,9 +51,9 @@ function shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: P
 }
 
 /** Whether the node slept past the grace time, and gave up the old copy because the homes know none of its versions. */
-function isGivenUp(before: ObjectRecord, { node, record, at }: Stored, plan: Plan): boolean {
+function isGivenUp(before: ObjectRecord, { node, record, at }: Stored, absences: Absences): boolean {
   const isKnown = before.siblings.some(({ dot }) => knows(record.context, dot))
-  return !isKnown && isFromBeforeItsSleep(before, node, at, plan)
+  return !isKnown && absences.isFromBefore(before, node, at)
 }
 
 /**

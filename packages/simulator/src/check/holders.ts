@@ -2,7 +2,7 @@
 // slept past the grace time.
 import type { Dot, Key, NodeId, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
-import { isFromBeforeItsSleep } from './sleepers.ts'
+import { Absences } from './sleepers.ts'
 import type { Story } from './story.ts'
 import { joined, knows } from './versions.ts'
 
@@ -10,11 +10,11 @@ export class Holders {
   readonly #story: Story
   /** All events that a node has stored since it last dropped its copy, by key and node. */
   readonly #knew = new Map<Key, Map<NodeId, VersionVector>>()
-  readonly #plan: Plan
+  readonly #absences: Absences
 
   constructor(story: Story, plan: Plan) {
     this.#story = story
-    this.#plan = plan
+    this.#absences = new Absences(story, plan)
     for (const event of story.events) {
       if (event.type !== 'stored') continue
       const { key, node, record } = event
@@ -49,7 +49,8 @@ export class Holders {
         event.forgotten === true &&
         event.key === key &&
         event.node === first.node &&
-        isFromBeforeItsSleep(first.record, event.node, event.at, this.#plan)
+        !this.#absences.cutOff.has(event.node) &&
+        this.#absences.isFromBefore(first.record, event.node, event.at)
     )
     return gaveUp ? [first.node] : []
   }

@@ -8,17 +8,18 @@
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
-import { absentees, isFromBeforeItsSleep, WITNESSES } from './sleepers.ts'
+import { Absences, WITNESSES } from './sleepers.ts'
 import type { Checker, Violation } from './story.ts'
 import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './versions.ts'
 
-export const leftovers: Checker = ({ events, damages }, plan) => {
+export const leftovers: Checker = (story, plan) => {
+  const { events, damages } = story
   const disks = new Map<string, ObjectRecord>()
   const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
   const violations: Violation[] = []
   const stored = new Map<Key, ObjectRecord[]>()
   const { graceMs } = plan.world.node
-  const absent = absentees(plan)
+  const absences = new Absences(story, plan)
   const isKnown = (homes: readonly NodeId[], key: Key, { siblings }: ObjectRecord): boolean =>
     homes.some((home) => siblings.some(({ dot }) => knows(disks.get(`${home} ${key}`)?.context ?? {}, dot)))
   const wasSuperseded = (key: Key, dot: Dot): boolean =>
@@ -27,8 +28,8 @@ export const leftovers: Checker = ({ events, damages }, plan) => {
     siblings.every(({ writtenAt }) => writtenAt + graceMs <= readingOf(TRUE_CLOCK, at) + CLOCKS_APART_MS) &&
     siblings.every(({ dot }) => wasSuperseded(key, dot))
   const isGivenUp = (node: NodeId, homes: readonly NodeId[], before: ObjectRecord, at: number): boolean =>
-    isFromBeforeItsSleep(before, node, at, plan) &&
-    homes.filter((home) => !absent.has(home)).length >= WITNESSES
+    absences.isFromBefore(before, node, at) &&
+    homes.filter((home) => !absences.absentees.has(home)).length >= WITNESSES
   const holdsAll = (home: NodeId, key: Key, { context }: ObjectRecord): boolean => {
     const known = disks.get(`${home} ${key}`)?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))

@@ -1,6 +1,6 @@
-// Nodes that sleep for longer than the grace time. Their old copies may belong to objects that were deleted since, and whose tombstones
-// were purged. So a sleeper gives up a copy if the homes that were up all the time know none of its versions. The rules are in
-// replication/src/repair/long-absence.ts.
+// Nodes that are away for longer than the grace time, asleep or cut off. Their old copies may belong to objects that were deleted since,
+// and whose tombstones were purged. So such a node gives up a copy if the homes that were there all the time know none of its versions.
+// The rules are in replication/src/repair/long-absence.ts.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
@@ -16,26 +16,50 @@ const NOTES_IN_GRACE = 16
 /** Allows for the difference of clocks, and for the time until a new node is known as a home. */
 const NOTICE_MS = 5_000
 
-/** Whether the node slept past the grace time, and the copy is from before that. */
-export function isFromBeforeItsSleep(
-  { siblings }: ObjectRecord,
-  node: NodeId,
-  at: Millis,
-  { faults, world }: Plan
-): boolean {
-  const isSleeper = faults.some((step) => step.do === 'sleep' && step.node === node)
-  return (
-    isSleeper && siblings.every(({ writtenAt }) => writtenAt + world.node.graceMs <= readingOf(AHEAD, at))
-  )
+export class Absences {
+  /** Nodes that were away, and all that joined after the first one left, or shortly before. They cannot tell what was deleted. */
+  readonly absentees: ReadonlySet<NodeId>
+  /** Nodes that were awake, and heard from nobody. */
+  readonly cutOff: ReadonlySet<NodeId>
+  readonly #away: ReadonlySet<NodeId>
+  readonly #graceMs: Millis
+
+  constructor(story: Story, { faults, world }: Plan) {
+    const { graceMs } = world.node
+    const sleeps = faults.filter((step) => step.do === 'sleep')
+    const noticeMs = graceMs / NOTES_IN_GRACE + NOTICE_MS
+    const begin = Math.min(...sleeps.map(({ atMs }) => atMs)) - noticeMs
+    const late = faults.flatMap((step) => (step.do === 'join' && step.atMs >= begin ? [step.node] : []))
+    // All other faults are shorter than the grace time. But the sleeper may be the only relay of other nodes.
+    const cutOff = sleeps.length === 0 ? new Set<NodeId>() : unreached(story, graceMs - noticeMs)
+    for (const { node, unplugged } of sleeps)
+      if (unplugged) cutOff.add(node)
+      else cutOff.delete(node)
+    this.cutOff = cutOff
+    this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
+    this.absentees = new Set([...this.#away, ...late])
+    this.#graceMs = graceMs
+  }
+
+  /** Whether the node was away past the grace time, and the copy is from before that. */
+  isFromBefore({ siblings }: ObjectRecord, node: NodeId, at: Millis): boolean {
+    return (
+      this.#away.has(node) &&
+      siblings.every(({ writtenAt }) => writtenAt + this.#graceMs <= readingOf(AHEAD, at))
+    )
+  }
 }
 
-/** The sleepers, and all nodes that joined after the first one fell asleep, or shortly before. They cannot tell what was deleted. */
-export function absentees({ faults, world }: Plan): Set<NodeId> {
-  const sleeps = faults.filter((step) => step.do === 'sleep')
-  const noticeMs = world.node.graceMs / NOTES_IN_GRACE + NOTICE_MS
-  const begin = Math.min(...sleeps.map(({ atMs }) => atMs)) - noticeMs
-  const late = faults.flatMap((step) => (step.do === 'join' && step.atMs >= begin ? [step.node] : []))
-  return new Set([...sleeps.map(({ node }) => node), ...late])
+/** Nodes that once received no message for longer than `ms`. */
+function unreached({ events }: Story, ms: Millis): Set<NodeId> {
+  const heardAt = new Map<NodeId, Millis>()
+  const nodes = new Set<NodeId>()
+  for (const { type, node, at } of events) {
+    if (type !== 'received') continue
+    if (at - (heardAt.get(node) ?? at) > ms) nodes.add(node)
+    heardAt.set(node, at)
+  }
+  return nodes
 }
 
 /** Whether a sleeper once kept copies of the key for all other homes. Then it cannot know that any home has received the key. */

@@ -138,9 +138,10 @@ export class Faults {
   }
 
   // A suspended machine is also cut off, because on a real network, connections to it would break.
-  #sleep({ node, forMs, off }: FaultStep & { do: 'sleep' }): void {
+  #sleep({ node, forMs, off, unplugged }: FaultStep & { do: 'sleep' }): void {
     const host = this.#at(node)
     if (host === undefined) return
+    if (unplugged) return this.#partition([node], forMs)
     this.#asleep.set(node, this.#world.agenda.now + forMs)
     if (off) {
       this.#crash(node)

@@ -87,7 +87,7 @@ export class Disk {
   index = new KeyIndex()
   timers = new TimerIndex()
   /** When the node last noted that it was up. */
-  attendance: { readonly since: Millis; readonly seenAt: Millis } | undefined
+  attendance: Extract<Effect, { type: 'storage.remember' }>['attendance'] | undefined
   membership: Membership | undefined
   /** The highest epoch of any copy. */
   epoch = 0

@@ -405,26 +405,32 @@ const ABSENCE: readonly Mutation[] = [
   {
     what: 'trusts its copies after a long absence',
     file: 'replication/src/repair/long-absence.ts',
-    find: 'since === undefined ||',
-    replace: 'since === undefined || since > 0 ||'
+    find: 'doubt === undefined || isNothing',
+    replace: 'doubt === undefined || doubt.since > 0 || isNothing'
   },
   {
     what: 'forgets at its start when it was last up',
     file: 'replication/src/repair/long-absence.ts',
-    find: 'this.#seenAt = known?.seenAt',
-    replace: 'this.#seenAt = undefined'
+    find: 'const { known } = init',
+    replace: 'const known = init.known && { since: init.known.since }'
+  },
+  {
+    what: 'does not count it as an absence when it hears from nobody',
+    file: 'replication/src/repair/long-absence.ts',
+    find: 'wall - heardAt > graceMs',
+    replace: 'false'
   },
   {
     what: 'trusts copies that it wrote after its last note of being up',
     file: 'replication/src/repair/long-absence.ts',
-    find: 'since + this.#init.graceMs / 2',
-    replace: 'since'
+    find: 'doubt.since + this.#init.graceMs / 2',
+    replace: 'doubt.since'
   },
   {
     what: 'trusts its copies again at once after a long absence',
     file: 'replication/src/background.ts',
-    find: 'this.#quarantine.begin(awaySince)',
-    replace: 'this.#quarantine.begin(awaySince), this.#quarantine.end()'
+    find: 'this.#quarantine.distrustAll()',
+    replace: 'this.#absence.compared()'
   },
   {
     what: 'never compares its copies again with a home that was down for long',

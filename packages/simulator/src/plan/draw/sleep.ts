@@ -33,7 +33,8 @@ export function withSleep(prng: Prng, plan: Plan, { most, spanMs }: SleepWishes)
     // By then the last tombstone is older than the grace time, and the other nodes have purged it.
     const untilMs = spanMs + graceMs + 3 * world.node.reclaimEveryMs + prng.below(30_000)
     const off = prng.chance(0.5) ? ({ off: true } as const) : {}
-    return { atMs, do: 'sleep', node, forMs: Math.round(untilMs - atMs), ...off }
+    const how = prng.fork('unplugged').chance(1 / 3) ? ({ unplugged: true } as const) : off
+    return { atMs, do: 'sleep', node, forMs: Math.round(untilMs - atMs), ...how }
   })
   const awake = nodes.slice(0, founders).filter((node) => !sleepers.has(node))
   const atMs = Math.min(...sleeps.map((sleep) => sleep.atMs))

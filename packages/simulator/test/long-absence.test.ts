@@ -1,0 +1,110 @@
+// A node that runs without a network for longer than the grace time brings no deleted object back, and loses no write.
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { decodeValue, encodeValue, type Quorum } from '@halley/model'
+import { createSimulation, type Simulation } from '../src/index.ts'
+
+const GRACE_MS = 5 * 60_000
+
+/** What happens to n0 while it is away, and right after the network is back. */
+const ABSENCES: Record<string, { away?: Step; back?: Step }> = {
+  'runs without a network': {},
+  'is restarted without a network': { away: restart },
+  'is read without a network': {
+    away: (simulation) => void simulation.answer(simulation.get('n0', { key: 'deleted' }))
+  },
+  'is restarted as soon as the network is back': { back: restart },
+  'is switched off, and starts twice before it has a network': {
+    away(simulation) {
+      simulation.crash('n0')
+      simulation.advance(2 * GRACE_MS)
+      simulation.restart('n0')
+      simulation.advance(GRACE_MS / 2)
+      restart(simulation)
+    }
+  }
+}
+
+type Step = (simulation: Simulation) => void
+
+for (const placement of ['xor', 'ring'] as const)
+  describe(placement, () => {
+    const begin = (quorum: Quorum): Simulation => {
+      const simulation = createSimulation({
+        nodes: 3,
+        options: { placement, quorum, graceMs: GRACE_MS },
+        story: false
+      })
+      simulation.advance(2 * GRACE_MS)
+      return simulation
+    }
+
+    // A ring keeps its tombstones for as long as a member is missing.
+    for (const [what, { away, back }] of placement === 'xor' ? Object.entries(ABSENCES) : [])
+      it(`a deleted object stays deleted when a home ${what}`, () => {
+        const simulation = begin({ n: 3, r: 1, w: 2 })
+        for (const key of ['deleted', 'kept']) put(simulation, 'n1', key)
+        simulation.advance(1_000)
+        simulation.partition(['n0'])
+        simulation.advance(20_000)
+        assert.ok(simulation.answer(simulation.delete('n1', { key: 'deleted' })).ok)
+        simulation.advance(3 * GRACE_MS)
+        assert.deepEqual(versions(simulation, 'deleted'), [1, 0, 0], 'the tombstones are purged')
+        away?.(simulation)
+        simulation.heal()
+        back?.(simulation)
+        simulation.advance(GRACE_MS)
+        assert.deepEqual(versions(simulation, 'deleted'), [0, 0, 0])
+        assert.deepEqual(versions(simulation, 'kept'), [1, 1, 1])
+      })
+
+    it('a node that is cut off serves its copies, and keeps what it acknowledged alone', () => {
+      const simulation = begin({ n: 3, r: 1, w: 1 })
+      put(simulation, 'n0', 'shared', { n: 3, r: 1, w: 2 })
+      simulation.partition(['n0'])
+      simulation.advance(20_000)
+      put(simulation, 'n0', 'alone')
+      simulation.advance(3 * GRACE_MS)
+      for (const key of ['shared', 'alone']) {
+        const response = simulation.answer(simulation.get('n0', { key }))
+        assert.ok(response.ok && response.op === 'get', JSON.stringify(response))
+        assert.deepEqual(
+          response.replies.map(({ value }) => decodeValue(value)),
+          [key]
+        )
+      }
+      simulation.heal()
+      simulation.advance(GRACE_MS)
+      assert.deepEqual(versions(simulation, 'alone'), [1, 1, 1])
+    })
+
+    it('homes that were away themselves do not testify that an object was deleted', () => {
+      const simulation = begin({ n: 3, r: 1, w: 1 })
+      simulation.crash('n2')
+      simulation.crash('n1')
+      put(simulation, 'n0', 'last copy')
+      simulation.advance(GRACE_MS / 2)
+      simulation.crash('n0')
+      simulation.advance(3 * GRACE_MS)
+      for (const node of simulation.nodes) simulation.restart(node)
+      simulation.advance(GRACE_MS)
+      assert.deepEqual(versions(simulation, 'last copy'), [1, 1, 1])
+    })
+  })
+
+function put(simulation: Simulation, node: string, key: string, quorum?: Quorum): void {
+  const response = simulation.answer(
+    simulation.put(node, { key, value: encodeValue(key), ...(quorum && { quorum }) })
+  )
+  assert.ok(response.ok, JSON.stringify(response))
+}
+
+function restart(simulation: Simulation): void {
+  simulation.crash('n0')
+  simulation.restart('n0')
+}
+
+/** How many versions each node has on its disk. */
+function versions(simulation: Simulation, key: string): number[] {
+  return simulation.nodes.map((node) => simulation.copy(node, key).record.siblings.length)
+}
