@@ -21,26 +21,9 @@ export async function checkReadme(
   const shown = blocks[command + 1]
   assert.ok(command >= 0 && shown !== undefined, 'the README shows the command, and then what it prints')
   const lines = shown.split('\n')
-  const printed = await run(tell, (line, at) => withinTolerance(line, lines[at] ?? '', tolerances))
+  const printed: string[] = []
+  await tell((line) => printed.push(withinTolerance(line, lines[printed.length] ?? '', tolerances)))
   assert.equal(`${printed.join('\n')}\n`, shown)
-}
-
-/** On a busy machine, requests may time out. Then the script is run again. */
-const ATTEMPTS = 3
-
-async function run(
-  tell: (say: Say) => Promise<void>,
-  adjust: (line: string, at: number) => string
-): Promise<string[]> {
-  for (let attempt = 1; ; attempt++) {
-    const printed: string[] = []
-    try {
-      await tell((line) => printed.push(adjust(line, printed.length)))
-      return printed
-    } catch (error) {
-      if (attempt === ATTEMPTS) throw error
-    }
-  }
 }
 
 /** Returns the line of the README if the printed one differs only within the tolerance, otherwise the printed one. */

@@ -37,14 +37,9 @@ const EXAMPLES = {
 for (const [name, tell] of Object.entries(EXAMPLES))
   test(`${name}: the script prints what the README shows`, () => checkReadme(folderOf(name), tell))
 
-test('time-release: the script prints what the README shows', () => {
-  // On a busy machine, the script may look at the bid too late. So each attempt has twice as much time.
-  let ms = 1_250
-  return checkReadme(folderOf('time-release'), (say) => {
-    ms *= 2
-    return timeRelease(say, ms)
-  })
-})
+// The bid is sealed for twice as long as in the script, so that a busy machine does not look at it too late.
+test('time-release: the script prints what the README shows', () =>
+  checkReadme(folderOf('time-release'), (say) => timeRelease(say, 5_000)))
 
 function folderOf(name: string): string {
   return new URL(`${name}/`, import.meta.url).href

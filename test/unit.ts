@@ -3,13 +3,13 @@
 //   node test/unit.ts            all files
 //   node test/unit.ts FILE …     only these files; the files of a pattern share a process
 //
-// Tests with real processes measure time, and can fail when the others take all cores. So files that failed run once more, alone, and
-// what failed at first is reported all the same. This does not hold for the tests that look for lost writes, which must never fail.
+// A test that fails makes the run fail. Only the files of second-try.ts run once more, alone; their first failure is reported all the same.
 import { globSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join, matchesGlob, relative } from 'node:path'
 import { run } from 'node:test'
 import { spec } from 'node:test/reporters'
+import { SECOND_TRY } from './second-try.ts'
 
 /**
  * The files of each pattern share a process and run one after the other, because loading the common code takes longer than most tests.
@@ -42,9 +42,6 @@ const ALL = [
   'benchmarks/test/**/*.test.ts'
 ]
 
-/** Files that are not run again after a failure. */
-const ONCE = 'test/force/*.test.ts'
-
 /** The limit of a single test. That of a file is longer, because the message of a test says more. */
 const TEST_MS = 9 * 60_000
 
@@ -76,10 +73,10 @@ process.stdout.write(`the slowest files\n${lines.join('\n')}\n`)
 // The failures come last, because a log is often read from its end, or cut.
 if (failed.size > 0) {
   say('the failed tests', failed)
-  const mayRepeat = asked.length === 0 && ![...failed.keys()].some((file) => matchesGlob(file, ONCE))
-  if (!mayRepeat) process.exitCode = 1
+  if ([...failed.keys()].some((file) => SECOND_TRY[file] === undefined)) process.exitCode = 1
   else {
-    process.stdout.write('\nthe files with these tests once more, alone\n')
+    for (const file of failed.keys())
+      process.stdout.write(`\n${file} gets a second try: ${SECOND_TRY[file]}\n`)
     const still = await runFiles([...failed.keys()], 1)
     if (still.size === 0)
       process.stdout.write('the tests above failed at first, and passed when they ran alone\n')

@@ -68,7 +68,7 @@ test('nohup and services are recognized, and a terminal is not mistaken for them
     await writeFile(join(folder, 'stat'), `42 (a (b) c) S 41 42 ${session} ${terminal} 42 4194304`)
     await writeFile(join(folder, 'fdinfo/0'), `pos:\t0\nflags:\t${flags}\nmnt_id:\t23\n`)
     await symlink(input, join(folder, 'fd/0'))
-    return outlivesTerminal(undefined, folder)
+    return outlivesTerminal('/usr/bin/node', folder)
   }
   assert.equal(await told(7, 34_816, '02100001', '/dev/null'), true, 'nohup')
   assert.equal(await told(7, 34_816, '0100002', '/dev/pts/0'), false, 'a terminal')
