@@ -7,9 +7,10 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
+import type { Connections } from './connections.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 
-export function deliverEarlyAnswers(app: FastifyInstance): void {
+export function deliverEarlyAnswers(app: FastifyInstance, connections: Connections): void {
   // A client that sends `Expect: 100-continue` waits before it sends the body. It is told to continue when a route begins to read the body.
   app.server.on('checkContinue', (request, response) => {
     request.once('resume', () => {
@@ -24,24 +25,22 @@ export function deliverEarlyAnswers(app: FastifyInstance): void {
     if (request.complete || !hasBody || payload instanceof Readable) return done()
     const body = (payload ?? '') as string | Buffer
     reply.header('connection', 'close').header('content-length', Buffer.byteLength(body))
-    done(null, Readable.from(answerThenDrain(body, request)))
+    done(null, Readable.from(answerThenDrain(body, request, connections)))
   })
 }
 
 async function* answerThenDrain(
   body: string | Buffer,
-  request: IncomingMessage
+  request: IncomingMessage,
+  connections: Connections
 ): AsyncGenerator<string | Buffer> {
   yield body
+  connections.of(request.socket).isDraining = true
   await drained(request, request.socket)
 }
 
-/** Connections that got their answer early. They get no second one. */
-export const answered = new WeakSet<Socket>()
-
 /** Reads and drops the rest of a request. Resolves at its end, or when a drain limit is reached. */
 export function drained(source: Readable, socket: Socket): Promise<void> {
-  answered.add(socket)
   // The HTTP server closes a connection when its socket times out.
   socket.setTimeout(GATEWAY_LIMITS.drainIdleMs)
   const { promise, resolve } = Promise.withResolvers<void>()

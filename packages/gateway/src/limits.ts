@@ -16,8 +16,22 @@ export const GATEWAY_LIMITS = {
   connections: 1_024,
   /** Time without a request after which a connection is closed if another client needs its place, in milliseconds. */
   idleMs: 1_000,
-  /** Further connections that are told so (connections.ts). Those beyond these are reset. */
-  refusals: 4_096,
+  /** Further connections, which have yet to show a token or to be told that there is no room (connections.ts). */
+  lobby: 4_096,
+  /** Time for a new connection to show a token, in milliseconds: four round trips with TLS, and a lost packet or two. */
+  strangerMs: 5_000,
+  /** Bytes that it may send until then: a TLS handshake takes 2 KiB, and a browser's headers with cookies up to 8 KiB. */
+  strangerBytes: 16 * KiB,
+  /** Bytes beyond that, for all such connections together: sixteen of the longest URLs. */
+  strangersReserveBytes: 4 * KiB * KiB,
+  /** Interval at which such connections are checked, in milliseconds. */
+  strangerPollMs: 50,
+  /** Bytes that the requests and unread answers of all clients may hold: some 180 of the largest binary values. */
+  memoryBytes: 256 * KiB * KiB,
+  /** An HTTP body or answer below this size is not counted: a connection has only one at a time. */
+  unchargedBytes: 16 * KiB,
+  /** Least time between two log lines about connections that were ended for the same kind of reason, in milliseconds. */
+  noticeMs: 10_000,
   /** Interval at which tokens and certificates are read again, in milliseconds. */
   reloadMs: 2_000,
   /** Time for a client to send all headers, in milliseconds. */
@@ -37,7 +51,7 @@ export const GATEWAY_LIMITS = {
    * proxy sends a request into a connection that is just being closed. When connections run short, idle ones are closed earlier.
    */
   keepAliveMs: 72_000,
-  /** Requests under way on one WebSocket. */
+  /** Requests in flight on one connection. */
   socketRequests: 1_024,
   /** Bytes of answers that wait for a client of a WebSocket to read them. It is cut off if there are more. */
   socketBufferBytes: 64 * KiB * KiB,
@@ -47,6 +61,8 @@ export const GATEWAY_LIMITS = {
   socketCloseMs: 1_000,
   /** Interval at which a client that watches an object gets a sign of life, in milliseconds. Many proxies wait for a minute. */
   heartbeatMs: 15_000,
+  /** The shortest such interval that a client may ask for, in milliseconds. */
+  leastHeartbeatMs: 1_000,
   /** Time after which a client that watches is disconnected if it does not read what it is sent, in milliseconds. */
   unreadMs: 60_000,
   /** Least time after which such a client connects again, in milliseconds. The longest is twice as long. */

@@ -1,7 +1,7 @@
 // The routes for operators, which only read: status, peers, hints, lookup and metrics.
 import type { FastifyInstance } from 'fastify'
 import type { HalleyNode } from 'halley'
-import type { Connections } from './connections.ts'
+import type { ConnectionCounts } from './connections.ts'
 import type { Metrics } from './metrics.ts'
 import { keyOf, readQuery } from './read-request.ts'
 import type { RouteDescription } from './routes.ts'
@@ -80,7 +80,7 @@ export function serveOperators(
   app: FastifyInstance,
   node: HalleyNode,
   metrics: Metrics,
-  http: Connections & { readonly open: boolean }
+  http: ConnectionCounts & { readonly open: boolean }
 ): void {
   app.get('/v1/status', { config: { about: STATUS } }, async () => ({ ...node.status(), http }))
 

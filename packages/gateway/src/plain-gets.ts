@@ -3,12 +3,13 @@
 // The first get of a connection goes the usual way: through all hooks, which may refuse it. A later one is plain if it has the very same
 // headers and a simple path. Then the hooks would come to the same, so they are not asked again, and the headers are not read again. All
 // other requests go the usual way. The answer is the same, to the last byte.
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
+import type { Source } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { GetOptions, HalleyNode } from 'halley'
-import type { Busy } from './connections.ts'
+import type { Connections } from './connections.ts'
 import type { ErrorAnswer } from './error-answers.ts'
 import type { Metrics } from './metrics.ts'
 import { notFound, OBJECT_PATH, shown } from './objects.ts'
@@ -20,7 +21,7 @@ import type { Tokens } from './tokens.ts'
 interface Gateway {
   readonly app: FastifyInstance
   readonly node: HalleyNode
-  readonly busy: Busy
+  readonly connections: Connections
   readonly metrics: Metrics
   /** Absent: clients need no token. */
   readonly tokens: (() => Tokens) | undefined
@@ -36,6 +37,7 @@ interface Passed {
   /** Names and values in turn, as they came. */
   readonly headers: readonly string[]
   readonly tokens: Tokens | undefined
+  readonly source: Source
   readonly options: GetOptions
 }
 
@@ -48,20 +50,21 @@ const SPECIAL_HEADERS = ['x-request-id', 'if-none-match', 'content-length', 'tra
 /** The headers that each answer gets from the hooks. For the page of an allowed origin there are more. */
 const USUAL_HEADERS = 'cache-control x-request-id'
 
-export function servePlainGets(gateway: Gateway): void {
-  const { app, tokens, isStopping } = gateway
+/** @returns serves any request, a plain get or another one */
+export function servePlainGets(gateway: Gateway): RequestListener {
+  const { app, connections, tokens, isStopping } = gateway
   const passed = new WeakMap<Socket, Passed>()
   app.addHook('preHandler', (request, reply, done) => {
     if (isPlain(request) && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS)
       passed.set(request.socket, {
         headers: request.raw.rawHeaders,
         tokens: tokens?.(),
+        source: connections.of(request.socket).source,
         options: readGet(request)
       })
     done()
   })
-  app.server.off('request', app.routing)
-  app.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+  return (request, response) => {
     const last = passed.get(request.socket)
     const [, key] = (last && request.method === 'GET' && PLAIN_PATH.exec(request.url ?? '')) || []
     const isPassed =
@@ -70,9 +73,11 @@ export function servePlainGets(gateway: Gateway): void {
       !isStopping() &&
       last.tokens === tokens?.() &&
       isSame(last.headers, request.rawHeaders)
-    if (isPassed) void answer(gateway, request.socket, response, key, last.options)
-    else app.routing(request, response)
-  })
+    if (!isPassed) return app.routing(request, response)
+    const connection = connections.of(request.socket)
+    connections.move(connection, last.source)
+    answer(gateway, response, key, last.options).catch((error) => connections.fail(connection, error))
+  }
 }
 
 function isPlain({ method, url, headers }: FastifyRequest): boolean {
@@ -86,8 +91,7 @@ function isSame(some: readonly string[], others: readonly string[]): boolean {
 }
 
 async function answer(
-  { node, busy, metrics, isStopping, nextId, failed }: Gateway,
-  socket: Socket,
+  { node, connections, metrics, isStopping, nextId, failed }: Gateway,
   response: ServerResponse,
   key: string,
   options: GetOptions
@@ -95,10 +99,8 @@ async function answer(
   const startMs = steadyMs()
   const requestId = nextId()
   const headers = ['cache-control', 'no-store', 'x-request-id', requestId]
-  busy.began(socket)
   response.once('finish', () => {
     metrics.answered(OBJECT_PATH, 'GET', response.statusCode, (steadyMs() - startMs) / 1_000)
-    busy.ended(socket)
   })
   const send = (status: number, body: object) => {
     const text = JSON.stringify(body)
@@ -106,6 +108,7 @@ async function answer(
     // An idle connection that is kept alive would delay the stop until it times out.
     if (isStopping()) headers.push('connection', 'close')
     headers.push('content-length', String(Buffer.byteLength(text)))
+    connections.holdFor(response, text.length)
     response.writeHead(status, headers).end(text)
   }
   try {

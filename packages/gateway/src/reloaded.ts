@@ -16,24 +16,27 @@ type Code = 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
 
 /**
  * @param code of the error if the files cannot be read, or `parse` throws
- * @param parse gets the texts of all files, one after the other
+ * @param parse gets the texts of all files, one after the other, and whether it has refused the same at the last reload: then the files
+ *   were not just caught while they were being written
  * @param notice is called with a line for the log
  * @throws GatewayError
  */
 export async function readReloaded<T>(
   code: Code,
   files: readonly string[],
-  parse: (text: string) => T,
+  parse: (text: string, isSettled: boolean) => T,
   notice: (line: string) => void
 ): Promise<Reloaded<T>> {
   // A certificate and its key may be in the same file.
   const each = [...new Set(files)]
   const names = each.join(' and ')
   const read = async () => (await Promise.all(each.map((file) => textOf(code, file)))).join('\n')
+  let refused: string | undefined
   const use = (text: string) => {
     try {
-      return parse(text)
+      return parse(text, text === refused)
     } catch (error) {
+      refused = text
       const message = `cannot use ${names}: ${(error as Error).message}`
       throw new GatewayError(code, message, { file: names }, error)
     }
@@ -55,6 +58,7 @@ export async function readReloaded<T>(
           notice(`${names} changed, and the new contents are in use`)
         }
         complaint = ''
+        refused = undefined
         return isNew
       } catch (error) {
         const { message } = error as Error

@@ -11,16 +11,17 @@
 //
 // An answer without an id ends the connection, and its error says why. A page cannot read why a connection was refused by HTTP, so that is
 // told in the same way.
+//
+// Where tokens are required, a connection lasts only while it has a valid one. It has a few seconds and kilobytes to send the first.
 import { type IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Duplex } from 'node:stream'
 import { steadyMs } from '@halley/clock'
 import { isPlainObject, ModelError } from '@halley/model'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { type Change, HalleyError } from 'halley'
 import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws'
 import type { Body } from './bodies.ts'
-import type { Busy } from './connections.ts'
+import type { Connection, Connections } from './connections.ts'
 import type { ErrorAnswer } from './error-answers.ts'
 import { GatewayError } from './errors.ts'
 import { endRead } from './given-up.ts'
@@ -29,7 +30,7 @@ import type { Metrics } from './metrics.ts'
 import { parseStrictJson, readQuery } from './read-request.ts'
 import { requestIdOf } from './request-ids.ts'
 import type { Route, RouteDescription, RouteTable } from './routes.ts'
-import { checkPublic, checkRight, type Tokens } from './tokens.ts'
+import { checkPublic, checkRight, invalidToken, type Right, refusalOf, type Tokens } from './tokens.ts'
 import { opensSocket, SOCKET_PATH } from './upgrades.ts'
 import { idOf, stateBody, type Watch } from './watching.ts'
 
@@ -52,7 +53,7 @@ const OPTIONS: ServerOptions & { readonly closeTimeout: number } = {
 interface Gateway {
   readonly app: FastifyInstance
   readonly routes: RouteTable
-  readonly busy: Busy
+  readonly connections: Connections
   readonly metrics: Metrics
   /** Absent: clients need no token. */
   readonly tokens: (() => Tokens) | undefined
@@ -72,14 +73,22 @@ export class Sockets {
   readonly #server = new WebSocketServer(OPTIONS)
 
   constructor(gateway: Gateway) {
-    const { app } = gateway
+    const { app, connections } = gateway
     this.#gateway = gateway
-    app.server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-      this.#heads.set(request, head)
-      // It goes through the same hooks as any request, which refuse foreign pages and too many clients.
-      const response = new ServerResponse(request)
-      response.assignSocket(socket as Socket)
-      app.routing(request, response)
+    app.server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      const connection = connections.of(socket)
+      try {
+        this.#heads.set(request, head)
+        // The request goes through the same hooks as any other, which refuse foreign pages and too many clients.
+        const response = new ServerResponse(request)
+        // This throws if an earlier request of the connection is still being answered.
+        response.assignSocket(socket)
+        // Node.js no longer reads from the socket, so after an answer by HTTP it is of no use.
+        response.once('finish', () => socket.destroySoon())
+        app.routing(request, response)
+      } catch (error) {
+        connections.fail(connection, error)
+      }
     })
     this.#checking = setInterval(() => {
       for (const session of this.#sessions) session.check(steadyMs())
@@ -111,20 +120,17 @@ export class Sockets {
 
   /** Tells a client why it gets no WebSocket. Pages are not shown an answer by HTTP, so it is opened, and closed with the error. */
   refuse(request: FastifyRequest, reply: FastifyReply, error: ErrorAnswer): void {
-    this.#open(request, reply, (socket) => endWith(socket, error))
-  }
-
-  /** Closes all connections at once. */
-  terminate(): void {
-    for (const session of this.#sessions) session.terminate()
+    this.#open(request, reply, (socket) => endWith(socket, request.socket, error))
   }
 
   #open({ raw }: FastifyRequest, reply: FastifyReply, use: (socket: WebSocket) => void): void {
     reply.hijack()
     reply.raw.detachSocket(raw.socket)
+    const { connections } = this.#gateway
+    const connection = connections.of(raw.socket)
     this.#server.handleUpgrade(raw, raw.socket, this.#heads.get(raw) ?? Buffer.alloc(0), (socket) => {
-      // After an error, such as a message that is too large, the connection closes by itself.
-      socket.on('error', () => {})
+      // After an error, such as a message that is too large, `ws` tells the client and closes the connection.
+      socket.on('error', (error) => connections.report(connection, error))
       use(socket)
     })
   }
@@ -135,9 +141,15 @@ class Session {
   readonly #socket: WebSocket
   readonly #opened: FastifyRequest
   readonly #gateway: Gateway
-  readonly #underWay = new Map<number, SocketReply>()
+  readonly #connection: Connection
+  readonly #inFlight = new Map<number, SocketReply>()
   #token: string | undefined
-  #lastMs = steadyMs()
+  /** Bytes of the message that is arriving. Before the token: of all messages. */
+  #arrivingBytes = 0
+  /** Whether a message was completed by the bytes that came last. */
+  #hasMessage = false
+  /** Why the connection ends as soon as its writes have their answers. */
+  #revoked: GatewayError | undefined
   /** Whether something came since the last check. */
   #isHeard = true
   #isFinishing = false
@@ -150,39 +162,56 @@ class Session {
   readonly #ip: string
 
   constructor(socket: WebSocket, opened: FastifyRequest, gateway: Gateway) {
+    const { connections } = gateway
+    const connection = connections.of(opened.socket)
     this.#socket = socket
     this.#opened = opened
     this.#gateway = gateway
+    this.#connection = connection
     this.#ip = opened.ip
     socket.on('message', (data) => {
       this.#isHeard = true
+      this.#hasMessage = true
       // Nobody would get the answer to what comes after the end.
-      if (socket.readyState === socket.OPEN) this.#take(String(data))
+      if (this.#isOpen) this.#take(String(data))
     })
     socket.on('pong', () => {
       this.#isHeard = true
     })
     socket.on('close', () => {
-      for (const reply of this.#underWay.values()) reply.giveUp()
+      for (const reply of this.#inFlight.values()) reply.giveUp()
     })
-    // The request that opened the connection has its answer.
-    gateway.busy.ended(opened.socket)
+    // `ws` has its listener already, so a token in these bytes has been seen.
+    opened.socket.on('data', ({ length }: Buffer) => this.#arrived(length))
+    connection.lastMs = steadyMs()
+    connection.dismiss = () => this.#endWith(invalidToken(this.#token))
+    connection.recheck = () => this.#recheck()
+  }
+
+  get #isOpen(): boolean {
+    return this.#socket.readyState === this.#socket.OPEN && !this.#connection.isClosed
   }
 
   /** Closes the connection if it is idle. Otherwise the client has to show that it still reads. */
   check(nowMs: number): void {
-    if (this.#underWay.size === 0) {
-      if (nowMs - this.#lastMs > GATEWAY_LIMITS.keepAliveMs) this.#close(1000, 'idle')
+    if (this.#inFlight.size === 0) {
+      if (nowMs - this.#connection.lastMs > GATEWAY_LIMITS.keepAliveMs) this.#close(1000, 'idle')
     } else if (this.#isHeard) {
       this.#isHeard = false
       this.#socket.ping()
-    } else this.terminate()
+    } else this.#socket.terminate()
   }
 
   /** Closes the connection when its requests have their answers. */
   finish(): void {
     this.#isFinishing = true
-    if (this.#underWay.size === 0) this.#close(1001, 'STOPPING')
+    this.#endIfDue()
+  }
+
+  #endIfDue(): void {
+    if (this.#inFlight.size > 0) return
+    if (this.#revoked !== undefined) this.#endWith(this.#revoked)
+    else if (this.#isFinishing) this.#close(1001, 'STOPPING')
   }
 
   #close(code: number, reason: string): void {
@@ -191,51 +220,93 @@ class Session {
   }
 
   #endWith(error: unknown): void {
+    if (!this.#isOpen) return
     this.#flush()
-    endWith(this.#socket, this.#gateway.failed(error))
+    endWith(this.#socket, this.#opened.socket, this.#gateway.failed(error))
   }
 
-  terminate(): void {
-    this.#socket.terminate()
+  /** Accounts for what `ws` keeps until a message is complete. */
+  #arrived(bytes: number): void {
+    const { connections } = this.#gateway
+    const isTrusted = connections.isTrusted(this.#connection)
+    const change = this.#hasMessage && isTrusted ? -this.#arrivingBytes : bytes
+    this.#hasMessage = false
+    this.#arrivingBytes += change
+    connections.hold(this.#connection, change)
+    if (!isTrusted && this.#arrivingBytes > GATEWAY_LIMITS.strangerBytes)
+      this.#endWith(invalidToken(this.#token))
+  }
+
+  /** Ends the reads that the token no longer allows. A write that has begun cannot be taken back, so its client learns the outcome. */
+  #recheck(): void {
+    const token = this.#token
+    if (token === undefined || !this.#gateway.connections.isTrusted(this.#connection)) return
+    this.#revoked = this.#rightOf(token) === undefined ? invalidToken(token) : undefined
+    for (const [id, reply] of this.#inFlight) {
+      const refusal = reply.isGivenUp ? undefined : refusalOf(reply.readsBy, token, this.#rightOf)
+      if (refusal === undefined) continue
+      const { status, body } = this.#gateway.failed(refusal)
+      this.#send({ id, status, body })
+      reply.giveUp()
+      // A get may wait for minutes.
+      this.#forget(id, reply)
+    }
+    this.#endIfDue()
   }
 
   #take(text: string): void {
-    let message: Message
     try {
-      message = readMessage(text)
+      const message = readMessage(text)
+      const { token, cancel, id } = message
+      if (id !== undefined && this.#inFlight.has(id))
+        throw new ModelError(
+          'REQUEST_INVALID',
+          `the request ${id} is still under way; give each one its own id`
+        )
+      if (token !== undefined) this.#takeToken(token)
+      if (cancel !== undefined) this.#inFlight.get(cancel)?.giveUp()
+      if (id !== undefined)
+        this.#answer(id, message, text).catch((error) =>
+          this.#gateway.connections.fail(this.#connection, error)
+        )
     } catch (error) {
+      if (!(error instanceof GatewayError && error.code === 'CONNECTIONS_FULL'))
+        this.#gateway.connections.report(this.#connection, error)
       this.#endWith(error)
-      return
     }
-    const { token, cancel, id } = message
-    if (id !== undefined && this.#underWay.has(id)) {
-      const message = `the request ${id} is still under way; give each one its own id`
-      this.#endWith(new ModelError('REQUEST_INVALID', message))
-      return
+  }
+
+  /** @throws GatewayError CONNECTIONS_FULL */
+  #takeToken(token: string): void {
+    const { tokens, connections } = this.#gateway
+    if (tokens === undefined) return
+    this.#token = token
+    if (this.#rightOf(token) !== undefined) {
+      connections.seat(this.#connection)
+      connections.trust(this.#connection)
     }
-    if (token !== undefined) this.#token = token
-    if (cancel !== undefined) this.#underWay.get(cancel)?.giveUp()
-    if (id !== undefined) void this.#answer(id, message, text)
+    this.#recheck()
   }
 
   async #answer(id: number, message: Message, text: string): Promise<void> {
     const startMs = steadyMs()
-    const { metrics, routes, failed, busy } = this.#gateway
+    const { metrics, routes, failed, connections } = this.#gateway
+    const connection = this.#connection
     const { method = 'GET', path = '' } = message
     const parts = withoutQuery(path).split('/')
-    const reply = new SocketReply()
-    if (this.#underWay.size === 0) busy.began(this.#opened.socket)
-    this.#underWay.set(id, reply)
     const route = routes.find(method, parts)
+    const reply = new SocketReply(method === 'GET' ? route?.about?.right : undefined)
+    this.#inFlight.set(id, reply)
+    connection.requests = this.#inFlight.size
+    connections.hold(connection, text.length)
     try {
       await this.#handle(route, parts, id, message, text, reply)
     } catch (error) {
       const { status, headers, body } = failed(error)
       reply.code(status).headers(headers).send(body)
     }
-    this.#underWay.delete(id)
-    this.#lastMs = steadyMs()
-    if (this.#underWay.size === 0) busy.ended(this.#opened.socket)
+    connections.hold(connection, -text.length)
+    this.#forget(id, reply)
     if (!reply.isGivenUp) {
       // A watch lasts as long as its client likes.
       if (!route?.about?.isEndless)
@@ -243,11 +314,17 @@ class Session {
           route?.pattern ?? 'unknown',
           route?.method ?? 'unknown',
           reply.status,
-          (this.#lastMs - startMs) / 1_000
+          (connection.lastMs - startMs) / 1_000
         )
       this.#send({ id, status: reply.status, headers: reply.sentHeaders, body: reply.body })
     }
-    if (this.#isFinishing) this.finish()
+    this.#endIfDue()
+  }
+
+  #forget(id: number, reply: SocketReply): void {
+    if (this.#inFlight.get(id) === reply) this.#inFlight.delete(id)
+    this.#connection.requests = this.#inFlight.size
+    this.#connection.lastMs = steadyMs()
   }
 
   /** Does for a message what the hooks of the server do for a request by HTTP, and calls the handler of the route. */
@@ -259,13 +336,14 @@ class Session {
     text: string,
     reply: SocketReply
   ): Promise<void> {
-    const { app, routes, tokens, isPublic } = this.#gateway
-    const allowed = GATEWAY_LIMITS.socketRequests
+    const { app, routes, connections, tokens, isPublic } = this.#gateway
     // With `retryAfterMs`, clients know that the request was not begun.
     if (this.#isFinishing)
       throw new HalleyError('STOPPING', 'this node is shutting down', { retryAfterMs: 0 })
-    if (this.#underWay.size > allowed)
+    const allowed = GATEWAY_LIMITS.socketRequests
+    if (this.#inFlight.size > allowed)
       throw new HalleyError('BUSY', `${allowed} requests are under way on this connection`, { allowed })
+    connections.checkMemory(this.#connection)
     if (route === undefined) throw routes.missing(method, withoutQuery(path))
     const { about, handler, pattern } = route
     const isCarried = pattern.startsWith('/v1/objects/') || about?.right === 'read' || about?.right === 'none'
@@ -278,7 +356,7 @@ class Session {
     if (tokens !== undefined) checkRight(about.right, this.#token, this.#rightOf)
     if (method !== 'GET') {
       await endRead()
-      if (this.#socket.readyState !== this.#socket.OPEN) reply.giveUp()
+      if (!this.#isOpen) reply.giveUp()
       if (reply.isGivenUp) return
     }
     // Numbers that would be rounded, and repeated names, are errors as they are by HTTP.
@@ -289,13 +367,13 @@ class Session {
       method,
       url: path,
       params: paramsOf(route, parts),
-      headers: known,
+      headers: this.#token === undefined ? known : { ...known, authorization: `Bearer ${this.#token}` },
       body: body === undefined ? undefined : ({ type: 'json', text: '', json: body } satisfies Body),
       ip: this.#ip,
       routeOptions: { config: { about } }
     } as unknown as FastifyRequest
     const answering = reply as unknown as FastifyReply
-    if (about.isEndless) return this.#watch(id, this.#gateway.watch(request, answering), request)
+    if (about.isEndless) return this.#watch(id, this.#gateway.watch(request, answering), request, reply)
     const answer = await handler.call(app, request, answering)
     if (answer !== reply) reply.send(answer)
   }
@@ -304,10 +382,12 @@ class Session {
   async #watch(
     id: number,
     changes: AsyncIterable<Change>,
-    { headers: { 'last-event-id': known } }: FastifyRequest
+    { headers: { 'last-event-id': known } }: FastifyRequest,
+    reply: SocketReply
   ): Promise<void> {
     let last = known
     for await (const change of changes) {
+      if (reply.isGivenUp || !this.#isOpen) return
       if (change.error !== undefined) {
         const { status, body } = this.#gateway.failed(change.error)
         this.#send({ id, status, body, more: true })
@@ -337,28 +417,34 @@ class Session {
 
   /** Answers that are ready in the same round of the event loop leave in one piece. */
   #send(answer: object): void {
+    if (!this.#isOpen) return
+    const { connections } = this.#gateway
     const text = JSON.stringify(answer)
     if (this.#unsent.push(text) === 1) setImmediate(() => this.#flush())
     this.#unsentLength += text.length
-    // The client asks, but does not read the answers.
-    if (this.#unsentLength + this.#socket.bufferedAmount > GATEWAY_LIMITS.socketBufferBytes) this.terminate()
+    connections.hold(this.#connection, text.length)
+    if (this.#unsentLength + this.#socket.bufferedAmount > GATEWAY_LIMITS.socketBufferBytes)
+      connections.drop(this.#connection, 'it sends requests, but does not read the answers')
   }
 
   /** Resolves when the client has room for more. */
   #sent(): Promise<void> {
-    return new Promise((resolve) => this.#onSent.push(resolve))
+    return this.#unsent.length === 0
+      ? Promise.resolve()
+      : new Promise((resolve) => this.#onSent.push(resolve))
   }
 
   #flush(): void {
-    const [texts, sent] = [this.#unsent, this.#onSent]
+    const [texts, length, sent] = [this.#unsent, this.#unsentLength, this.#onSent]
     if (texts.length === 0) return
     this.#unsent = []
     this.#unsentLength = 0
     this.#onSent = []
     const done = () => {
+      this.#gateway.connections.hold(this.#connection, -length)
       for (const resolve of sent) resolve()
     }
-    if (this.#socket.readyState === this.#socket.OPEN) this.#opened.socket.write(framesOf(texts), done)
+    if (this.#isOpen) this.#opened.socket.write(framesOf(texts), done)
     else done()
   }
 }
@@ -393,7 +479,13 @@ class SocketReply {
   sentHeaders: Record<string, string> | undefined
   body: unknown
   isGivenUp = false
+  /** The right that the request needs for as long as it lasts. */
+  readonly readsBy: Right | 'none'
   #onClose: (() => void) | undefined
+
+  constructor(readsBy: Right | 'none' = 'none') {
+    this.readsBy = readsBy
+  }
 
   code(status: number): this {
     this.status = status
@@ -510,7 +602,10 @@ function withoutQuery(path: string): string {
   return path.split('?', 1)[0] as string
 }
 
-function endWith(socket: WebSocket, { status, body }: ErrorAnswer): void {
+/** Sends the error, and closes the connection. What the client still sends is discarded before `ws` can collect it. */
+function endWith(socket: WebSocket, below: Socket, { status, body }: ErrorAnswer): void {
   socket.send(JSON.stringify({ status, body }))
   socket.close(1008, body.error.code)
+  below.removeAllListeners('data').on('data', () => {})
+  below.end()
 }

@@ -6,44 +6,40 @@
 //   await gateway.stop()      // open requests finish; the node goes on running
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
+import { Quota } from '@halley/model'
 import type { FastifyInstance } from 'fastify'
 import { HalleyError, type HalleyNode } from 'halley'
 import { understandBodies } from './bodies.ts'
 import { serveClient } from './client-file.ts'
-import { type Connections, connectionFigures, limitConnections } from './connections.ts'
+import { type ConnectionCounts, Connections } from './connections.ts'
 import { serveConsole } from './console.ts'
 import { deliverEarlyAnswers } from './early-answers.ts'
 import { type ErrorAnswer, errorAnswer } from './error-answers.ts'
-import { GatewayError } from './errors.ts'
 import { serveExports } from './exports.ts'
 import { refuseForeignPages } from './foreign-pages.ts'
 import { dropGivenUp } from './given-up.ts'
 import { serveHealth } from './health.ts'
+import { Incidents } from './incidents.ts'
 import { serveKeys } from './keys.ts'
 import { LastHour, serveFigures } from './last-hour.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { createMetrics, type Figure, type Metrics } from './metrics.ts'
 import { serveObjects } from './objects.ts'
 import { serveOperators } from './operators.ts'
+import { serveInTurn } from './pipelining.ts'
 import { servePlainGets } from './plain-gets.ts'
 import { namedProxies } from './proxies.ts'
 import { readReloaded } from './reloaded.ts'
 import { serveRepair } from './repair.ts'
 import { nameRequests } from './request-ids.ts'
+import { connectionFigures, limitRequests } from './request-limits.ts'
 import { serveRing } from './ring.ts'
 import { RouteTable } from './routes.ts'
-import { createServer, parseCertificate } from './server.ts'
+import { type Address, answerClientErrors, createServer, listen, parseCertificate } from './server.ts'
 import { Sockets } from './socket.ts'
 import { checkTokens, parseTokens, refuseOperators } from './tokens.ts'
 import { opensSocket } from './upgrades.ts'
 import { EVENT_STREAM, serveWatching, watchesOf } from './watching.ts'
-
-interface Address {
-  /** Name or IP address to listen on. */
-  readonly host: string
-  /** TCP port; 0 takes a free one. */
-  readonly port: number
-}
 
 export interface GatewayOptions extends Address {
   /** Host names that clients may use for this gateway, besides `host` and the addresses of this machine. Default: none. */
@@ -97,8 +93,10 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const watches = new AbortController()
   const watch = watchesOf(node, watches.signal)
   const http = { connections: 0, allowed, refused: 0, open: false }
-  metrics.show(connectionFigures(http))
+  const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
+  metrics.show(connectionFigures({ counts: http, ...incidents }))
 
+  const connected: Connections[] = []
   const sockets: Sockets[] = []
   const close = () => {
     for (const each of sockets) each.finish()
@@ -106,20 +104,30 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     return Promise.all(apps.map((app) => app.close()))
   }
 
-  const create = (host: string, counts: Connections, isPublic: boolean) => {
+  const create = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
     const app = createServer(isProxy, onFault, certificate?.current)
     const routes = new RouteTable(app)
+    const connections = new Connections(app.server, {
+      ...incidents,
+      counts,
+      needsToken: tokens !== undefined,
+      isProxy,
+      memory: new Quota(GATEWAY_LIMITS.memoryBytes),
+      notice: onNotice
+    })
+    connected.push(connections)
+    answerClientErrors(app, connections, onFault)
     watchRequests(app, state, metrics)
     const nextId = nameRequests(app)
-    deliverEarlyAnswers(app)
-    const busy = limitConnections(app, counts, onNotice)
+    deliverEarlyAnswers(app, connections)
     refuseForeignPages(
       app,
       [host, ...names],
       tokens === undefined ? isProxy : () => true,
       options.origins ?? []
     )
-    if (tokens !== undefined) checkTokens(app, () => tokens.current)
+    if (tokens !== undefined) checkTokens(app, connections, () => tokens.current)
+    limitRequests(app, connections)
     understandBodies(app)
     dropGivenUp(app)
     const failed = (error: unknown) => {
@@ -128,17 +136,36 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
       return answer
     }
     const carried = tokens && (() => tokens.current)
-    const socket = new Sockets({ app, routes, busy, metrics, tokens: carried, failed, watch, isPublic })
+    const socket = new Sockets({
+      app,
+      routes,
+      connections,
+      metrics,
+      tokens: carried,
+      failed,
+      watch,
+      isPublic
+    })
     sockets.push(socket)
     answerErrors(app, routes, socket, failed)
     const isStopping = () => state.isStopping
-    servePlainGets({ app, node, busy, metrics, tokens: carried, isStopping, nextId, failed })
+    const serve = servePlainGets({
+      app,
+      node,
+      connections,
+      metrics,
+      tokens: carried,
+      isStopping,
+      nextId,
+      failed
+    })
+    serveInTurn(app, connections, serve)
     serveObjects(app, node)
     serveKeys(app, node)
     socket.serve()
     serveClient(app)
     serveConsole(app)
-    serveWatching(app, watch, onFault)
+    serveWatching(app, connections, watch, onFault)
     serveOperators(app, node, metrics, http)
     serveFigures(app, hour)
     serveHealth(app, node)
@@ -168,7 +195,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
 
   const endHour = hour.begin()
   const reload = async () => {
-    await tokens?.reload()
+    if (await tokens?.reload()) for (const connections of connected) connections.recheck()
     if (certificate === undefined || !(await certificate.reload())) return
     for (const { server } of apps) (server as HttpsServer).setSecureContext(certificate.current)
   }
@@ -179,8 +206,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     endHour()
     clearInterval(reloading)
     const grace = setTimeout(() => {
-      for (const { server } of apps) server.closeAllConnections()
-      for (const each of sockets) each.terminate()
+      for (const connections of connected) connections.closeAll()
     }, GATEWAY_LIMITS.graceMs)
     await close()
     clearTimeout(grace)
@@ -253,20 +279,6 @@ function answerErrors(
     if (error.details.allowed !== undefined) reply.header('allow', error.details.allowed)
     throw error
   })
-}
-
-async function listen(app: FastifyInstance, { host, port }: Address): Promise<void> {
-  try {
-    await app.listen({ host, port })
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    const address = `${host}:${port}`
-    if (code === 'EADDRINUSE') {
-      throw new GatewayError('PORT_IN_USE', `the HTTP address ${address} is in use`, { address }, error)
-    }
-    const why = code === 'EACCES' ? 'no permission' : (error as Error).message
-    throw new GatewayError('LISTEN_FAILED', `cannot serve HTTP on ${address}: ${why}`, { address }, error)
-  }
 }
 
 function addressOf({ server }: FastifyInstance): AddressInfo {

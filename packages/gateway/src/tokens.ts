@@ -8,6 +8,7 @@
 // Each right includes those before it. A client sends its token as `Authorization: Bearer TOKEN`. No message shows a line of the file.
 import { createHmac, randomBytes } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Connections } from './connections.ts'
 import { GatewayError } from './errors.ts'
 
 /** From the least to the greatest. Each route says which one it needs. */
@@ -17,8 +18,11 @@ export type Right = (typeof RIGHTS)[number]
 /** The right that a token gives; undefined if it is unknown. */
 export type Tokens = (token: string) => Right | undefined
 
-/** @throws Error if the text has no tokens, or a line that cannot be understood */
-export function parseTokens(text: string): Tokens {
+/**
+ * @param mayBeEmpty a text without tokens then locks everybody out
+ * @throws Error if the text has no tokens, or a line that cannot be understood
+ */
+export function parseTokens(text: string, mayBeEmpty = false): Tokens {
   // The tokens are found by a hash with a secret of this process, so the time that it takes tells nothing about them.
   const secret = randomBytes(32)
   const hashOf = (token: string) => createHmac('sha256', secret).update(token).digest('base64')
@@ -35,7 +39,7 @@ export function parseTokens(text: string): Tokens {
     if (rights.has(hash)) throw new Error(`line ${at + 1} repeats a token`)
     rights.set(hash, right)
   }
-  if (rights.size === 0) throw new Error('it has no tokens')
+  if (rights.size === 0 && !mayBeEmpty) throw new Error('it has no tokens')
   return (token) => rights.get(hashOf(token))
 }
 
@@ -44,26 +48,53 @@ export function neededRight(request: FastifyRequest): Right | 'none' {
   return request.is404 ? 'none' : (request.routeOptions.config.about?.right ?? 'operate')
 }
 
-/** Refuses requests whose token does not give the right that they need. */
-export function checkTokens(app: FastifyInstance, tokens: () => Tokens): void {
-  app.addHook('onRequest', (request, _, done) => {
-    const [, token] = /^Bearer +(\S+)\s*$/i.exec(request.headers.authorization ?? '') ?? []
-    checkRight(neededRight(request), token, tokens())
+/** Refuses requests whose token does not give the right that they need, and ends those that lose it before their answer is complete. */
+export function checkTokens(app: FastifyInstance, connections: Connections, tokens: () => Tokens): void {
+  app.addHook('onRequest', (request, reply, done) => {
+    const { raw, method, headers, socket } = request
+    const [, token] = /^Bearer +(\S+)\s*$/i.exec(headers.authorization ?? '') ?? []
+    const right = token === undefined ? undefined : tokens()(token)
+    const needed = neededRight(request)
+    const connection = connections.of(socket)
+    // Only clients with a token may keep a connection.
+    if (right === undefined) reply.header('connection', 'close')
+    else connections.trust(connection)
+    checkRight(needed, token, () => right)
+    connection.recheck = () => {
+      // A write that has begun cannot be taken back, so its client learns the outcome.
+      const isWriting = method !== 'GET' && method !== 'HEAD' && raw.complete
+      if (!isWriting && refusalOf(needed, token, tokens()) !== undefined) connections.close(connection)
+    }
+    reply.raw.once('finish', () => {
+      connection.recheck = undefined
+    })
     done()
   })
 }
 
 /** @throws GatewayError TOKEN_INVALID or RIGHT_MISSING */
 export function checkRight(needed: Right | 'none', token: string | undefined, tokens: Tokens): void {
-  if (needed === 'none') return
+  const refusal = refusalOf(needed, token, tokens)
+  if (refusal !== undefined) throw refusal
+}
+
+/** Why the token does not give the right; undefined if it does. */
+export function refusalOf(
+  needed: Right | 'none',
+  token: string | undefined,
+  tokens: Tokens
+): GatewayError | undefined {
+  if (needed === 'none') return undefined
   const right = token === undefined ? undefined : tokens(token)
-  if (right === undefined) {
-    const message = token === undefined ? 'this request needs a token' : 'this node does not know the token'
-    throw new GatewayError('TOKEN_INVALID', message)
-  }
-  if (RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return
+  if (right === undefined) return invalidToken(token)
+  if (RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return undefined
   const message = `the token gives the right "${right}", but this request needs "${needed}"`
-  throw new GatewayError('RIGHT_MISSING', message, { right, needed })
+  return new GatewayError('RIGHT_MISSING', message, { right, needed })
+}
+
+export function invalidToken(token: string | undefined): GatewayError {
+  const message = token === undefined ? 'this request needs a token' : 'this node does not know the token'
+  return new GatewayError('TOKEN_INVALID', message)
 }
 
 /** Refuses requests that watch or operate the node, because another address serves them. */

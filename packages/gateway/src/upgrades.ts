@@ -15,6 +15,7 @@ export class Upgradable extends IncomingMessage {
   get upgrade(): boolean {
     return (
       this.isAsked &&
+      this.method === 'GET' &&
       this.url?.split('?', 1)[0] === SOCKET_PATH &&
       /^websocket$/i.test(this.headers.upgrade ?? '')
     )

@@ -9,10 +9,12 @@
 //
 // A client that reads slowly misses states. Its connection holds one or two of them, because the next one is asked for only when there is
 // room.
+import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import { PAYLOAD_BYTES } from '@halley/model'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { type Change, HalleyError, type HalleyNode, toJson } from 'halley'
+import type { Connections } from './connections.ts'
 import { errorAnswer } from './error-answers.ts'
 import { whileWaiting } from './given-up.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
@@ -30,8 +32,10 @@ const WATCH: RouteDescription = {
       'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise there is an event `error` with `PIN_MISMATCH`',
     'Last-Event-ID':
       'the `id` of the last event that the client has. It is not repeated if it is still the present state',
-    'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old'
+    'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
+    'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.leastHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
   },
+  answerHeaders: { 'Halley-Heartbeat': 'the interval in use, in milliseconds' },
   statuses: { 200: 'the events follow, until the client or the node goes' },
   answer: {
     found: 'whether there is an object. It may have been deleted, or have expired',
@@ -57,7 +61,12 @@ export function watchesOf(node: HalleyNode, stopping: AbortSignal): Watch {
     })
 }
 
-export function serveWatching(app: FastifyInstance, watch: Watch, onFault: (fault: unknown) => void): void {
+export function serveWatching(
+  app: FastifyInstance,
+  connections: Connections,
+  watch: Watch,
+  onFault: (fault: unknown) => void
+): void {
   // A request for the headers alone would never end.
   const options = { config: { about: WATCH }, exposeHeadRoute: false }
   app.get('/v1/objects/:key/watch', options, async (request, reply) => {
@@ -66,15 +75,18 @@ export function serveWatching(app: FastifyInstance, watch: Watch, onFault: (faul
     const first = await changes.next()
     if (first.done) throw new HalleyError('STOPPING', 'this node is shutting down')
     const last = request.headers['last-event-id']
-    const texts = eventsOf(first.value, changes, last, onFault)
+    const heartbeatMs = heartbeatOf(request)
+    const texts = eventsOf(first.value, withSilences(changes, heartbeatMs), last, onFault)
     reply.header('X-Accel-Buffering', 'no').header('Connection', 'close').type(EVENT_STREAM)
-    return reply.send(
-      Readable.from(
-        kept(texts, () => request.socket.destroy()),
-        { objectMode: false }
-      )
-    )
+    reply.header('Halley-Heartbeat', heartbeatMs)
+    return reply.send(Readable.from(kept(texts, connections, request.socket), { objectMode: false }))
   })
+}
+
+function heartbeatOf({ headers }: FastifyRequest): number {
+  const { leastHeartbeatMs, heartbeatMs } = GATEWAY_LIMITS
+  const asked = Number.parseInt(String(headers['halley-heartbeat']), 10)
+  return Number.isNaN(asked) ? heartbeatMs : Math.min(Math.max(asked, leastHeartbeatMs), heartbeatMs)
 }
 
 export const EVENT_STREAM = 'text/event-stream'
@@ -82,15 +94,14 @@ export const EVENT_STREAM = 'text/event-stream'
 /** The events as text. @param last the id of the event that the client has */
 async function* eventsOf(
   first: Change,
-  changes: AsyncGenerator<Change, void, void>,
+  changes: AsyncIterable<Change | undefined>,
   last: string | string[] | undefined,
   onFault: (fault: unknown) => void
 ): AsyncGenerator<string, void, void> {
   // When a node stops, its clients come back at different times.
   const retry = `retry: ${Math.round(GATEWAY_LIMITS.retryMs * (1 + Math.random()))}\n\n`
   yield first.error === undefined && idOf(first) === last ? retry : retry + eventOf(first, onFault)
-  for await (const change of withSilences(changes, GATEWAY_LIMITS.heartbeatMs))
-    yield change === undefined ? ':\n\n' : eventOf(change, onFault)
+  for await (const change of changes) yield change === undefined ? ':\n\n' : eventOf(change, onFault)
 }
 
 /** The changes, and undefined whenever there was none for so long. */
@@ -127,13 +138,22 @@ async function* withSilences(
 }
 
 /** Passes the texts on. If the client takes none for too long, the connection is closed. */
-async function* kept(texts: AsyncIterable<string>, close: () => void): AsyncGenerator<string, void, void> {
+async function* kept(
+  texts: AsyncIterable<string>,
+  connections: Connections,
+  socket: Socket
+): AsyncGenerator<string, void, void> {
+  const connection = connections.of(socket)
+  const drop = () => connections.drop(connection, 'it does not read the states that it watches')
   for await (const text of texts) {
-    const timer = setTimeout(close, GATEWAY_LIMITS.unreadMs)
+    const timer = setTimeout(drop, GATEWAY_LIMITS.unreadMs)
+    // While this state waits, the one before it is still in the buffer of the socket.
+    connections.hold(connection, 2 * text.length)
     try {
       yield text
     } finally {
       clearTimeout(timer)
+      connections.hold(connection, -2 * text.length)
     }
   }
 }

@@ -1,13 +1,13 @@
 // Connections that clients keep: nobody's request goes into one that is being closed, and none keeps others out.
 import assert from 'node:assert/strict'
+import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { Agent, get } from 'node:http'
 import { connect } from 'node:net'
 import test, { type TestContext } from 'node:test'
-import { fastify } from 'fastify'
-import { limitConnections } from '../src/connections.ts'
-import type { RouteDescription } from '../src/routes.ts'
-import { served } from './served.ts'
+import { GATEWAY_LIMITS } from '../src/limits.ts'
+import { GOT } from './fake-node.ts'
+import { connected, served, UPGRADE, until } from './served.ts'
 
 test('the gateway keeps idle connections longer than proxies do', async (t) => {
   const { gateway } = await served(t)
@@ -17,12 +17,10 @@ test('the gateway keeps idle connections longer than proxies do', async (t) => {
 })
 
 test('idle connections make room for new ones', async (t) => {
-  const app = fastify()
-  t.after(() => app.close())
-  const counts = { connections: 0, allowed: 10, refused: 0 }
-  limitConnections(app, counts, assert.fail, 0)
-  app.get('/', { config: { about: { right: 'read' } as RouteDescription } }, async () => 'here')
-  const url = await app.listen({ host: '127.0.0.1', port: 0 })
+  const { gateway, ask, notices } = await served(t, {}, { connections: 10 })
+  const url = `${gateway.url}/v1/objects/k`
+  let nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
   const agents = Array.from({ length: 40 }, () => new Agent({ keepAlive: true }))
   t.after(() => {
     for (const agent of agents) agent.destroy()
@@ -31,8 +29,10 @@ test('idle connections make room for new ones', async (t) => {
     const [reply] = await once(get(url, { agent }), 'response')
     assert.equal(reply.statusCode, 200)
     await once(reply.resume(), 'end')
+    nowMs += 2 * GATEWAY_LIMITS.idleMs
   }
-  assert.deepEqual(counts, { connections: 10, allowed: 10, refused: 0 })
+  const { connections, refused } = (await ask('GET', '/v1/status')).json.http
+  assert.deepEqual([connections, refused, notices], [10, 0, []])
 })
 
 /** Opens connections that send nothing. */
@@ -50,6 +50,9 @@ test('clients beyond the limit are told so, and monitors are served', async (t) 
   const notices: string[] = []
   const options = { connections: 3, onNotice: (line: string) => notices.push(line) }
   const { ask, gateway } = await served(t, {}, options)
+  // No connection becomes idle.
+  const nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
   const sockets = await silent(t, gateway.url, 3)
   for (const path of ['/v1/objects/k', '/v1/objects/k/inspect']) {
     const { status, headers, json } = await ask('GET', path)
@@ -68,4 +71,72 @@ test('clients beyond the limit are told so, and monitors are served', async (t) 
   for (const socket of sockets) socket.destroy()
   while ((await ask('GET', '/v1/status')).json.http.connections > 1);
   assert.equal((await ask('GET', '/v1/objects/k')).status, 200)
+})
+
+const GET = 'GET /v1/objects/k HTTP/1.1\r\nHost: localhost\r\n\r\n'
+
+test('an upgrade behind a request without an answer ends only its connection', async (t) => {
+  const { raw, ask, notices, faults } = await served(t)
+  assert.doesNotMatch(await raw(GET + UPGRADE), /101/)
+  assert.match((await ask('GET', '/metrics')).text, /^halley_http_connection_errors_total 1$/m)
+  assert.match(notices.join(), /^a connection from 127\.0\.0\.1 ended with an error/)
+  assert.deepEqual(faults, [])
+})
+
+test('connections that fail at any point are counted, share one log line, and leave nothing behind', async (t) => {
+  const { gateway, ask, notices, faults } = await served(t)
+  const nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  const unmaskedFrame = '\x01\x01x'
+  for (const bytes of ['garbage\r\n\r\n', UPGRADE + unmaskedFrame]) {
+    const { socket, closed } = await connected(gateway.url)
+    socket.write(bytes)
+    await closed
+  }
+  for (const bytes of [
+    UPGRADE,
+    UPGRADE.replace('GET', 'OPTIONS'),
+    UPGRADE.replace('Version: 13', 'Version: 1'),
+    UPGRADE.replace('localhost', 'evil.example'),
+    'CONNECT localhost:1 HTTP/1.1\r\n\r\n',
+    GET.repeat(50)
+  ]) {
+    const { socket } = await connected(gateway.url)
+    socket.write(bytes, () => socket.resetAndDestroy())
+  }
+  await until(async () => (await ask('GET', '/v1/status')).json.http.connections === 1)
+  assert.match((await ask('GET', '/metrics')).text, /^halley_http_connection_errors_total 2$/m)
+  assert.deepEqual([notices.length, faults], [1, []])
+})
+
+test('pipelined requests are served one at a time, and only so many may wait', async (t) => {
+  const { gateway, node, raw, notices } = await served(t)
+  const open = { now: 0, most: 0 }
+  node.getting = async () => {
+    open.most = Math.max(open.most, ++open.now)
+    await new Promise(setImmediate)
+    open.now--
+    return GOT
+  }
+  const answers = await raw(GET.repeat(99) + GET.replace('Host', 'Connection: close\r\nHost'))
+  assert.deepEqual([answers.match(/HTTP\/1\.1 200/g)?.length, open.most], [100, 1])
+
+  node.getting = () => new Promise(() => {})
+  const { socket, closed } = await connected(gateway.url)
+  socket.write(GET.repeat(GATEWAY_LIMITS.socketRequests + 1))
+  assert.equal(await closed, '')
+  assert.match(notices.join(), /more than 1024 requests without waiting/)
+})
+
+test('every address of localhost has the same limits', async (t) => {
+  const { gateway } = await served(t, {}, { host: 'localhost' })
+  const { port } = new URL(gateway.url)
+  for (const { address: host } of await lookup('localhost', { all: true })) {
+    const socket = connect(Number(port), host)
+    t.after(() => socket.destroy())
+    const isThere = await once(socket, 'connect').then(Boolean, () => false)
+    if (!isThere) continue
+    const [answer] = await once(socket.end('garbage\r\n\r\n'), 'data')
+    assert.match(String(answer), /HTTP_INVALID/, host)
+  }
 })

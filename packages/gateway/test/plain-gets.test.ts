@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fastify } from 'fastify'
 import { type GetResult, HalleyError } from 'halley'
+import type { Connections } from '../src/connections.ts'
 import { servePlainGets } from '../src/plain-gets.ts'
 import { ABSENT, FakeNode, GOT } from './fake-node.ts'
 import { served } from './served.ts'
@@ -75,16 +76,18 @@ test('hooks are not asked again about a get with the same headers, but about all
   })
   app.get('/v1/objects/:key', async () => 'the usual way')
   let [tokens, isStopping] = [() => undefined, false]
-  servePlainGets({
+  const connections = { of: () => ({ source: '' }), move: () => {}, holdFor: () => {} }
+  const serve = servePlainGets({
     app,
     node,
-    busy: { began: () => {}, ended: () => {} },
+    connections: connections as unknown as Connections,
     metrics: { contentType: '', text: async () => '', answered: () => {}, failed: () => {}, show: () => {} },
     tokens: () => tokens,
     isStopping: () => isStopping,
     nextId: () => 'b',
     failed: (error) => assert.fail(error as Error)
   })
+  app.server.off('request', app.routing).on('request', serve)
   await app.listen({ port: 0, host: '127.0.0.1' })
   const get = await connected(t, (app.server.address() as AddressInfo).port)
   const isHooked = async (path: string, headers?: Record<string, string>) => {
@@ -121,9 +124,11 @@ test('a connection that may get may not do so with another token, host or page',
   const known = { Authorization: 'Bearer 2c26b46b68ffc68ff99b453c' }
   assert.equal(await statusOf(known), '200')
   assert.equal(await statusOf(known), '200')
-  assert.equal(await statusOf({ Authorization: 'Bearer 2c26b46b68ffc68ff99b453d' }), '401')
   assert.equal(await statusOf({ ...known, Origin: 'https://foreign.example' }), '403')
   assert.equal(await statusOf(known), '200')
+  const other = await connected(t, Number(new URL(gateway.url).port))
+  await other('/v1/objects/k', known)
+  assert.match(await other('/v1/objects/k', { Authorization: 'Bearer 2c26b46b68ffc68ff99b453d' }), /^\S+ 401/)
   await writeFile(file, 'read 9f86d081884c7d659a2feaa0\n')
   await gateway.reload()
   assert.equal(await statusOf(known), '401')

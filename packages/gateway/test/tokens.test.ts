@@ -1,23 +1,13 @@
 // Tokens: what each right allows, how a file of them may be written, and what a change of the file does.
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import test, { type TestContext } from 'node:test'
+import test from 'node:test'
 import { startGateway } from '../src/start.ts'
 import { parseTokens, RIGHTS } from '../src/tokens.ts'
 import { FakeNode } from './fake-node.ts'
-import { ask, JSON_BODY, served } from './served.ts'
-
-async function fileOf(t: TestContext, text: string | Buffer): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-tokens-'))
-  t.after(() => rm(folder, { recursive: true }))
-  const file = join(folder, 'tokens')
-  await writeFile(file, text)
-  return file
-}
-
-const bearer = (token: string) => ({ authorization: `Bearer ${token}` })
+import { ask, bearer, fileOf, JSON_BODY, served } from './served.ts'
 
 const ROUTES = [
   ['monitor', 'GET', '/metrics'],
@@ -123,7 +113,7 @@ test('changed tokens are used at once, and of unusable ones a line tells', async
   await writeFile(tokens, 'read new')
   await gateway.reload()
   assert.deepEqual([await statusOf('old'), await statusOf('new')], [401, 200])
-  assert.match(notices.splice(0).join('\n'), /^\S+tokens changed, and the new contents are in use$/)
+  assert.match(notices.splice(0).join('\n'), /^\S+ changed, and the new contents are in use$/)
 
   await writeFile(tokens, 'newer')
   for (let times = 0; times < 3; times++) await gateway.reload()

@@ -13,6 +13,9 @@
 //
 // Between nodes that are far apart every request is slow, and fewer at a time would not be faster. So the patience is at least three times
 // what a request takes that is nearly alone.
+//
+// When the limit is reached, an origin that has less than an equal share is still admitted. So the origins that have more make room for it:
+// they are refused until the total is below the limit again.
 import { type Failure, type Millis, TransitMap } from '@halley/model'
 
 export interface AdmissionOptions {
@@ -29,6 +32,9 @@ export const ADMISSION_DEFAULTS: AdmissionOptions = {
   requestsAtLeast: 16,
   requestPatienceMs: 500
 }
+
+/** Origins below an equal share may exceed the limit by this factor. */
+const OVERDRAFT = 1.25
 
 /** The limit is adjusted this often at most, and only after so many requests. */
 const ADJUST_MS = 100
@@ -77,7 +83,9 @@ export class Admission {
   /** A request arrives. Returns the failure to refuse it with; otherwise it is under way, and `ended` has to follow. */
   begin(name: number, from: string, now: Millis): Failure | undefined {
     const own = this.#byOrigin.get(from) ?? 0
-    if (this.#open.size >= this.#allowed || own >= Math.ceil(this.#share * this.#allowed)) {
+    const origins = this.#byOrigin.size + (own === 0 ? 1 : 0)
+    const limit = own + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
+    if (this.#open.size >= limit || own >= Math.ceil(this.#share * this.#allowed)) {
       const used = this.#open.size
       const message = `this node has ${used} requests under way, and no room for more at the moment; try again`
       return { code: 'BUSY', message, details: { used, allowed: this.#allowed } }

@@ -24,7 +24,10 @@ import {
   type Message,
   type Millis,
   type NodeId,
-  type Reply
+  Quota,
+  type Reply,
+  type Source,
+  sourceOf
 } from '@halley/model'
 import type { ObjectsEffect } from '@halley/objects'
 import type { Replication } from '@halley/replication'
@@ -49,6 +52,7 @@ export interface RepliesInit {
 /** A client that may get a later reply. */
 interface Expected {
   readonly client: number
+  readonly source: Source
   readonly key: Key
   readonly capability: string
   /** The response to the get, which was silent. */
@@ -65,6 +69,7 @@ const USED_REMEMBERED = 10_000
 
 export class Replies {
   readonly #init: RepliesInit
+  readonly #quota: Quota
   readonly #byClient = new Map<number, Expected>()
   readonly #byCapability = new Map<string, Expected>()
   readonly #used = new LruMap<string, true>(USED_REMEMBERED)
@@ -72,17 +77,26 @@ export class Replies {
 
   constructor(init: RepliesInit) {
     this.#init = init
+    this.#quota = new Quota(init.options.waitingClients)
   }
 
   /** A client sends a get, and may wait for a later reply. Returns the failure to answer with if too many wait. */
-  expect(client: number, { key }: ClientRequest, capability: string, until: Millis): Failure | undefined {
+  expect(
+    client: number,
+    { key }: ClientRequest,
+    capability: string,
+    until: Millis,
+    address?: string
+  ): Failure | undefined {
     const { waitingClients } = this.#init.options
-    if (this.#byCapability.size >= waitingClients) {
-      const message = `${waitingClients} clients wait for replies at this node; try again later`
+    const source = sourceOf(address)
+    if (!this.#quota.admits(source)) {
+      const message = `${this.#byClient.size} clients wait for replies at this node; try again later`
       return { code: 'BUSY', message, details: { allowed: waitingClients } }
     }
     const cancel = this.#deadlines.set(until, 'a client waits for a reply', client)
-    const expected: Expected = { client, key, capability, isOver: false, cancel }
+    const expected: Expected = { client, source, key, capability, isOver: false, cancel }
+    this.#quota.add(source, 1)
     this.#byClient.set(client, expected)
     this.#byCapability.set(capability, expected)
     return undefined
@@ -156,7 +170,7 @@ export class Replies {
   #end(expected: Expected, response: ClientResponse): ClientResponse {
     const { client, capability, cancel } = expected
     cancel()
-    this.#byClient.delete(client)
+    if (this.#byClient.delete(client)) this.#quota.add(expected.source, -1)
     this.#byCapability.delete(capability)
     this.#used.set(capability, true)
     return response

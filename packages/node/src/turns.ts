@@ -25,6 +25,7 @@ import {
   type NodeId,
   REPLICAS,
   shortened,
+  sourceOf,
   TransitMap
 } from '@halley/model'
 import type { Objects, ObjectsEffect } from '@halley/objects'
@@ -112,7 +113,8 @@ export class Turns {
     now: Millis
   ): void {
     const failure =
-      this.#clients.begin(id, 'clients', now) ?? this.#expectReply(id, request, caller, waitMs, now)
+      this.#clients.begin(id, sourceOf(caller.address), now) ??
+      this.#expectReply(id, request, caller, waitMs, now)
     if (failure !== undefined) {
       this.counts.add('busyClients')
       this.#clients.ended(id, now, true)
@@ -126,12 +128,12 @@ export class Turns {
   #expectReply(
     id: number,
     request: ClientRequest,
-    { capability }: Caller,
+    { capability, address }: Caller,
     waitMs: Millis | undefined,
     now: Millis
   ): Failure | undefined {
     if (waitMs === undefined || capability === undefined) return undefined
-    return this.replies.expect(id, request, capability, now + waitMs)
+    return this.replies.expect(id, request, capability, now + waitMs, address)
   }
 
   /** Replication has the response to a client's request. The client gets it now, or waits for a later reply. */

@@ -24,7 +24,10 @@ import {
   type GetRequest,
   type Key,
   type Millis,
-  sameDot
+  Quota,
+  type Source,
+  sameDot,
+  sourceOf
 } from '@halley/model'
 import type { Replication, Shown } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
@@ -56,6 +59,8 @@ interface Watcher {
 
 /** An object with watchers. */
 interface Watched {
+  /** Who is charged for the key: the first to watch it. */
+  readonly source: Source
   readonly key: Key
   /** They have seen all that is known of the object. */
   readonly resting: Set<Watcher>
@@ -114,6 +119,8 @@ export class Watchers {
   readonly counts = new Counts(WATCHER_COUNTS)
   readonly #init: WatchersInit
   readonly #byClient = new Map<number, Watcher>()
+  readonly #watcherQuota = new Quota(WATCHERS)
+  readonly #keyQuota = new Quota(KEYS)
   readonly #keys = new Map<Key, Watched>()
   /** Objects with watchers that need a get, in the order in which they get one. */
   readonly #queue = new Set<Watched>()
@@ -134,7 +141,9 @@ export class Watchers {
   watch(client: number, request: GetRequest, caller: Caller, seen: Seen | undefined, now: Millis): void {
     this.#now = now
     const known = this.#keys.get(request.key)
-    const isFull = this.#byClient.size >= WATCHERS || (known === undefined && this.#keys.size >= KEYS)
+    const source = sourceOf(caller.address)
+    const isFull =
+      !this.#watcherQuota.admits(source) || (known === undefined && !this.#keyQuota.admits(source))
     if (isFull && seen === undefined) {
       this.counts.add('busyWatchers')
       return this.#init.answer(client, {
@@ -143,9 +152,10 @@ export class Watchers {
         isRefused: true
       })
     }
-    const watched = known ?? this.#follow(request.key)
+    const watched = known ?? this.#follow(request.key, source)
     const watcher = { client, request, caller, since: this.#order++, seen, isGone: false }
     this.#byClient.set(client, watcher)
+    this.#watcherQuota.add(source, 1)
     if (seen !== undefined) return this.#rest(watched, watcher)
     watched.behind.add(watcher)
     this.#advance(watched)
@@ -157,7 +167,7 @@ export class Watchers {
     const watcher = this.#byClient.get(client)
     if (watcher === undefined) return
     watcher.isGone = true
-    this.#byClient.delete(client)
+    this.#remove(watcher)
     const watched = this.#keys.get(watcher.request.key)
     watched?.resting.delete(watcher)
     watched?.behind.delete(watcher)
@@ -224,8 +234,14 @@ export class Watchers {
     return this.#byClient.size
   }
 
-  #follow(key: Key): Watched {
+  #remove({ client, caller }: Watcher): void {
+    if (this.#byClient.delete(client)) this.#watcherQuota.add(sourceOf(caller.address), -1)
+  }
+
+  #follow(key: Key, source: Source): Watched {
+    this.#keyQuota.add(source, 1)
     const watched: Watched = {
+      source,
       key,
       resting: new Set(),
       behind: new Set(),
@@ -247,7 +263,7 @@ export class Watchers {
     const isTold = failingSince === undefined || this.#now - failingSince >= FAILING_MS
     const isKnown = watcher.seen !== undefined && isSame(watcher.seen.response, seen.response)
     if (isTold && !isKnown) {
-      this.#byClient.delete(watcher.client)
+      this.#remove(watcher)
       this.counts.add('changesShown')
       return this.#init.answer(watcher.client, seen)
     }
@@ -305,7 +321,7 @@ export class Watchers {
   }
 
   #forget(watched: Watched): void {
-    this.#keys.delete(watched.key)
+    if (this.#keys.delete(watched.key)) this.#keyQuota.add(watched.source, -1)
     this.#init.replication.watchedKeys(this.#now).unfollow(watched.key)
   }
 
@@ -343,7 +359,7 @@ export class Watchers {
 
 const FULL: Failure = {
   code: 'BUSY',
-  message: 'as many clients watch objects at this node as are allowed; ask another node',
+  message: 'this node has no room for more watches from this address; ask another node',
   details: { allowed: WATCHERS }
 }
 

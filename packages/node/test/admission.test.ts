@@ -37,6 +37,23 @@ function serve(each: number, perSecond: number, seconds: number, options = OPTIO
 }
 
 describe('admission', () => {
+  it('lets one origin use the whole limit, until another one needs its share', () => {
+    const admission = new Admission(OPTIONS, 1)
+    const open = { flood: [] as number[], other: [] as number[] }
+    let name = 0
+    const fill = (from: keyof typeof open) => {
+      while (admission.begin(++name, from, 0) === undefined) open[from].push(name)
+    }
+    fill('flood')
+    assert.equal(open.flood.length, admission.allowed)
+    for (let round = 0; round < 200; round++) {
+      fill('other')
+      admission.ended(open.flood.shift() as number, 0, false)
+      fill('flood')
+    }
+    assert.deepEqual([open.flood.length, open.other.length], [admission.allowed / 2, admission.allowed / 2])
+  })
+
   const table: [string, number, number, (run: Run) => void][] = [
     ['refuses nobody while there is capacity', 1, 800, ({ refused }) => assert.equal(refused, 0)],
     [

@@ -114,6 +114,25 @@ describe('a client that waits for a later reply', () => {
     assert.deepEqual(counted(), { repliesMissed: 2, repliesRepeated: 1 })
   })
 
+  it('finds room although another address has sent all that it may', () => {
+    const { replies } = setUp({ waitingClients: 100 })
+    const expect = (client: number, address: string) =>
+      replies.expect(
+        client,
+        { op: 'get', key: 'k' },
+        capabilityOf('A', `${client}`.padStart(32, '0')),
+        1_000,
+        address
+      )
+    const admitted = Array.from({ length: 100 }, (_, client) => expect(client, '192.0.2.1')).filter(
+      (one) => !one
+    )
+    assert.equal(admitted.length, 80)
+    assert.equal(expect(100, '192.0.2.2'), undefined)
+    for (const client of [0, 1]) replies.responded(client, got('now'))
+    assert.equal(expect(101, '192.0.2.1'), undefined)
+  })
+
   it('is refused if too many wait', () => {
     const { replies } = setUp({ waitingClients: 1 })
     replies.expect(7, { op: 'get', key: 'k' }, CAPABILITY, 1_000)

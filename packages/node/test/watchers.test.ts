@@ -55,6 +55,25 @@ function watchersOf(version: string) {
   }
 }
 
+describe('the room for watchers', () => {
+  for (const [what, allowed, keyOf] of [
+    ['watchers', 50_000, () => 'k'],
+    ['watched objects', 10_000, String]
+  ] as const) {
+    it(`leaves a fifth of the ${what} to others, whichever addresses of a /64 a client uses`, () => {
+      const { watchers, shown } = watchersOf('a1')
+      const isRefused = (client: number, address: string) => {
+        watchers.watch(client, { op: 'get', key: keyOf(client) }, { id: 'A', address }, undefined, 0)
+        return shown.get(client)?.isRefused === true
+      }
+      let client = 0
+      while (!isRefused(client, `2001:db8::${client.toString(16)}`)) client++
+      assert.equal(client, 0.8 * allowed)
+      assert.equal(isRefused(client + 1, '2001:db8:0:1::1'), false)
+    })
+  }
+})
+
 describe('watchers of an object', () => {
   it('without handlers share one get', () => {
     const { gets, shown, watch, answer, write, pass } = watchersOf('a1')

@@ -1,0 +1,52 @@
+// Divides what the clients of a node share among their addresses. There is no fixed cap for an address, because a proxy or a benchmark
+// rightly uses most of a node from one. An address is held back only when the resource runs short.
+
+/** Who is charged for a client: its IPv4 address, or its IPv6 /64, because one machine can use any address of its /64. */
+export type Source = string
+
+/** The program that runs the node. Its requests have no address, and it may use all of a resource. */
+const OWN_PROGRAM: Source = ''
+
+/** @param address in its normal form, as in `Caller.address` */
+export function sourceOf(address: string = OWN_PROGRAM): Source {
+  if (!address.includes(':')) return address
+  const [before = [], after = []] = address.split('::').map((half) => half.split(':').filter(Boolean))
+  const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0')
+  return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`
+}
+
+/**
+ * A source gets more while it holds less than four times what is still free. So a source alone can use 80 %, and busy sources tend towards
+ * equal shares as they give back and take again.
+ */
+export class Quota {
+  readonly allowed: number
+  readonly #held = new Map<Source, number>()
+  #used = 0
+
+  constructor(allowed: number) {
+    this.allowed = allowed
+  }
+
+  /** What each source holds. */
+  get held(): ReadonlyMap<Source, number> {
+    return this.#held
+  }
+
+  get isExceeded(): boolean {
+    return this.#used > this.allowed
+  }
+
+  admits(source: Source): boolean {
+    const held = source === OWN_PROGRAM ? 0 : (this.#held.get(source) ?? 0)
+    return held < 4 * (this.allowed - this.#used)
+  }
+
+  /** A negative amount is given back. */
+  add(source: Source, amount: number): void {
+    const held = (this.#held.get(source) ?? 0) + amount
+    this.#used += amount
+    if (held === 0) this.#held.delete(source)
+    else this.#held.set(source, held)
+  }
+}
