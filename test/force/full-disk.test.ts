@@ -41,6 +41,12 @@ test('a node with a full disk goes on serving, and recovers when there is room',
   const { beforeStop } = (await (await fetch(`${small.http}/v1/health`)).json()) as { beforeStop: string[] }
   assert.match(beforeStop.join('; '), /the disk refuses writes/, 'no other node may be stopped now')
   assert.equal((await fetch(`${small.http}/readyz`)).status, 503)
+  for (const other of others) {
+    const summary = await summaryOf(other, (text) =>
+      text.includes(`${small.id} refuses writes: its disk is full`)
+    )
+    assert.doesNotMatch(summary, /repaired in/)
+  }
   for (const key of [...early, ...late, ...throughFull])
     assert.deepEqual(
       await get(small, key),
@@ -50,6 +56,8 @@ test('a node with a full disk goes on serving, and recovers when there is room',
 
   rmSync(ballast)
   await filled(small, early.length + late.length + throughFull.length)
+  for (const other of others)
+    await summaryOf(other, (text) => /have as many copies as they should$/.test(text))
   await processes.kill(a)
   await readAll(small, [...early, ...late, ...throughFull])
   await processes.kill(small, b)
@@ -89,6 +97,17 @@ async function filled(node: Started, records: number): Promise<void> {
     const found = await recordsOf(node)
     if (found === records) return
     assert.ok(performance.now() < deadline, `${found} records of ${records}`)
+    await setTimeout(100)
+  }
+}
+
+/** Waits until `halley health` says something that is expected. */
+async function summaryOf({ http }: Started, isExpected: (summary: string) => boolean): Promise<string> {
+  const deadline = performance.now() + 60_000
+  for (;;) {
+    const { summary } = (await (await fetch(`${http}/v1/health`)).json()) as { summary: string }
+    if (isExpected(summary)) return summary
+    assert.ok(performance.now() < deadline, summary)
     await setTimeout(100)
   }
 }

@@ -164,8 +164,8 @@ interface Asked {
   /** Proves who the user of the client is, for the handlers' `caller.user`: see docs/client.md. Default: there is none. */
   readonly proof?: string
   /**
-   * The name of the request in logs: up to 64 printable ASCII characters. This node logs requests with names that the network fails, and
-   * each node that they touch logs some of the others. Default: none.
+   * The name of the request in logs: up to 64 printable ASCII characters. This node logs a named request if the network fails it.
+   * Default: none.
    */
   readonly requestId?: string
   /** Somebody will look for the request in the logs, so that each node logs it, unless there are very many. Default: false. */
@@ -376,8 +376,16 @@ export interface CopiesView {
   readonly short: readonly number[]
   /** The share of the keys that could not be counted, from 0 to 1, because nodes did not answer. */
   readonly unknown: number
-  /** When all copies will be there, if the repair goes on as in the last minute. Absent: there is none. */
+  /** When all copies will be there, if the repair goes on as in the last minute. Absent: there is none, or it cannot finish. */
   readonly repairedInMs?: number
+  /** Other nodes that refuse writes, and so get no copies. Absent: none. */
+  readonly refusing?: readonly RefusingNode[]
+}
+
+export interface RefusingNode {
+  readonly node: string
+  /** Such as `its disk is full`. */
+  readonly cause: string
 }
 
 /** The size of the database after a compaction, and by how much it has shrunk. */

@@ -96,6 +96,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     getCache,
     quorum: chosen.quorum,
+    refusals: health.refusals,
     say: health.say
   }
   const driver = new Driver(parts)
@@ -124,7 +125,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       network,
       counters,
       quorum: chosen.quorum,
-      copies: new Copies(requests, (input) => driver.feed(input))
+      copies: new Copies(requests, health.refusals, (input) => driver.feed(input))
     })
   )
   const client = new Client(driver, identity.id, chosen.quorum, counters)

@@ -36,6 +36,7 @@ import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { STOPPING } from './errors.ts'
 import { Followed, isWaitedFor, type RequestName } from './health/followed.ts'
+import type { Refusals } from './health/refusals.ts'
 import type { Said } from './health/watch.ts'
 import { LargeWrites } from './large-writes.ts'
 import { SignedWrites, Users } from './users.ts'
@@ -48,6 +49,8 @@ export interface DriverInit extends Running {
   readonly quorum?: Quorum
   /** Gets lines for the log. Absent: there is none. */
   readonly say?: (event: Said) => void
+  /** Tracks which nodes refuse writes. */
+  readonly refusals?: Refusals
 }
 
 export class Driver {
@@ -208,6 +211,9 @@ export class Driver {
       message = proven
     }
     this.#answered(message)
+    const notice = this.#init.refusals?.received(from, message)
+    if (notice !== undefined && this.#network !== undefined)
+      this.#send(from, notice, this.#network, undefined)
     const request = this.#followed.received(from, message)
     if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }

@@ -25,6 +25,7 @@ export type {
   ProgramsView,
   PutOptions,
   Readiness,
+  RefusingNode,
   RingView,
   SetOptions,
   Status,

@@ -14,6 +14,10 @@ test('one sentence says how many objects lack copies, and when they will have th
       { short: [12], repairedInMs: 40_000 },
       '12 objects have one copy less than they should; repaired in about 40 s'
     ],
+    [
+      { short: [2], refusing: [{ node: 'B', cause: 'its disk is full' }] },
+      '2 objects have one copy less than they should; B refuses writes: its disk is full'
+    ],
     [{ short: [0, 5] }, '5 objects have at least two copies less than they should'],
     [{ short: [10, 5] }, '15 objects have fewer copies than they should, and 5 of them lack two or more'],
     [

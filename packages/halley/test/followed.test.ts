@@ -18,6 +18,15 @@ test('each node that a traced request touches logs it under its id', async (t) =
   assert.match(lines()[0]!.at(-1)!, /^request order-7: put "k": answered after \d+ ms$/)
 })
 
+test('a request that succeeds without a trace is logged nowhere', async (t) => {
+  const cluster = clusterOf(t, {})
+  const { client } = cluster.member(0)
+  await client.put('other', { value: 1 })
+  await client.put('k', { value: 1, requestId: 'first' })
+  await client.get('k', { requestId: 'second' })
+  for (const at of [0, 1, 2]) assert.deepEqual(cluster.member(at).said, [])
+})
+
 test('a request that the network fails is logged with its cause', async (t) => {
   const cluster = clusterOf(t, { replicaTimeoutMs: 20 })
   cluster.kill(1)

@@ -42,6 +42,12 @@ it('count: a home that is down misses everything', () => {
   assert.deepEqual(countAt(homes).short, [100])
 })
 
+it('count: says which homes a repair could fill, and whether some copies have no home', () => {
+  const { lacking, lacksHomes } = countAt(homesWith(100, 100, 30))
+  assert.deepEqual([[...lacking], lacksHomes], [['C'], false])
+  assert.equal(countAt(homesWith(100, 100)).lacksHomes, true)
+})
+
 it('count: two nodes cannot hold three copies', () => {
   assert.deepEqual(countAt(homesWith(100, 100)).short, [100])
 })

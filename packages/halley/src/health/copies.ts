@@ -6,6 +6,7 @@ import type { CopyCount, Input } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
 import type { OperatorRequests } from '../adapters/operator-requests.ts'
 import type { CopiesView } from '../api.ts'
+import type { Refusals } from './refusals.ts'
 
 /** Writes are over by then. What is missing still is no write under way. */
 const AGAIN_MS = 500
@@ -14,7 +15,8 @@ const AGAIN_MS = 500
 const RATE_MS = 60_000
 
 export class Copies {
-  readonly #requests: OperatorRequests
+  readonly #requests: Pick<OperatorRequests, 'count'>
+  readonly #refusals: Refusals
   readonly #feed: (input: Input) => void
   #looking: Promise<CopiesView> | undefined
   /** How many copies were missing lately. */
@@ -22,8 +24,9 @@ export class Copies {
   /** What was found last. Undefined: nothing was counted yet. */
   last: CopiesView | undefined
 
-  constructor(requests: OperatorRequests, feed: (input: Input) => void) {
+  constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, feed: (input: Input) => void) {
     this.#requests = requests
+    this.#refusals = refusals
     this.#feed = feed
   }
 
@@ -36,24 +39,31 @@ export class Copies {
   }
 
   async #look(): Promise<CopiesView> {
-    let count = await this.#count()
+    const since = steadyNow()
+    let count = await this.#requests.count(undefined, this.#feed)
     if (count.short.length > 0) {
       await setTimeout(AGAIN_MS)
-      count = await this.#count(count)
+      count = await this.#requests.count(count, this.#feed)
     }
-    const { objects, short, unknown } = count
+    const { objects, short, unknown, lacking, lacksHomes } = count
+    const refusing = this.#refusals.after(since, lacking)
+    this.#note(count, lacksHomes || refusing.length > 0 || this.#refusals.isRefusing)
     const repairedInMs = short.length === 0 ? undefined : this.#timeLeft()
-    this.last = { objects, short, unknown, ...(repairedInMs === undefined ? {} : { repairedInMs }) }
+    this.last = {
+      objects,
+      short,
+      unknown,
+      ...(repairedInMs === undefined ? {} : { repairedInMs }),
+      ...(refusing.length === 0 ? {} : { refusing })
+    }
     return this.last
   }
 
-  async #count(before?: CopyCount): Promise<CopyCount> {
-    const count = await this.#requests.count(before, this.#feed)
+  /** @param isStuck the repair cannot finish, so its pace so far predicts nothing */
+  #note({ short }: CopyCount, isStuck: boolean): void {
     const at = steadyNow()
-    let missing = 0
-    for (const copies of count.missing.values()) missing += copies
-    this.#seen = [...this.#seen.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
-    return count
+    const missing = short.reduce((sum, objects, lack) => sum + objects * (lack + 1), 0)
+    this.#seen = isStuck ? [] : [...this.#seen.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
   }
 
   /** Undefined if the copies do not become more. */
@@ -64,6 +74,15 @@ export class Copies {
     if (first === undefined || last === undefined || last === first) return undefined
     return Math.round((last.missing * (last.at - first.at)) / (first.missing - last.missing))
   }
+}
+
+/** Whether all copies are known to be there, and all nodes take further ones. */
+export function isSound({
+  short,
+  unknown,
+  refusing
+}: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>): boolean {
+  return short.length === 0 && unknown === 0 && refusing === undefined
 }
 
 const COUNT_MS = 30_000
@@ -98,15 +117,27 @@ export class CountTimes {
     this.#nextAt = Number.POSITIVE_INFINITY
   }
 
-  ended({ short, unknown }: Pick<CopiesView, 'short' | 'unknown'>, now: Millis): void {
-    const isWhole = short.length === 0 && unknown === 0 && this.#nextAt === Number.POSITIVE_INFINITY
+  ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis): void {
+    const { short } = copies
+    const isWhole = isSound(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isWhole ? now + COUNT_AT_REST_MS : 0
     this.#nextAt = Math.min(this.#nextAt, now + (short.length > 0 ? COUNT_SHORT_MS : COUNT_MS))
   }
 }
 
+/** Most nodes in a sentence. */
+const NAMED = 3
+
+/** `12 objects have one copy less than they should; 12D3KooWA refuses writes: its disk is full` */
+export function copiesText(copies: CopiesView): string {
+  const { refusing = [] } = copies
+  const named = refusing.slice(0, NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
+  const more = refusing.length > NAMED ? [`${refusing.length - NAMED} more nodes refuse writes`] : []
+  return [countText(copies), ...named, ...more].join('; ')
+}
+
 /** `12 objects have one copy less than they should; repaired in about 40 s` */
-export function copiesText({ objects, short, unknown, repairedInMs }: CopiesView): string {
+function countText({ objects, short, unknown, repairedInMs }: CopiesView): string {
   const lacking = short.reduce((sum, count) => sum + count, 0)
   if (unknown === 1) return 'the copies could not be counted, because other nodes do not answer yet'
   const doubt = unknown === 0 ? '' : ', as far as those nodes know that answered'

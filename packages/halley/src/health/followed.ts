@@ -1,4 +1,4 @@
-// Follows single requests through the network: each node that such a request touches has a line with its id in its log.
+// Follows the requests whose clients ask for a trace: each node that such a request touches has a line with its id in its log.
 //
 //   client ──► this node ──traced, request──► coordinator ──traced, write──► replica
 //                 │                              │                              │
@@ -35,7 +35,6 @@ const QUESTIONS = 1_000
  * when nodes are down, all requests may fail.
  */
 const TRACED = [100, 10_000] as const
-const OTHERS = [10, 600_000] as const
 const FAILED = [20, 60_000] as const
 const FOREIGN = [200, 2_000] as const
 
@@ -67,7 +66,6 @@ export class Followed {
   /** Questions that it was asked. */
   readonly #served = new LruMap<string, Served>(QUESTIONS)
   readonly #traced = new Allowance(...TRACED)
-  readonly #others = new Allowance(...OTHERS)
   readonly #failed = new Allowance(...FAILED)
   readonly #foreign = new Allowance(...FOREIGN)
 
@@ -79,7 +77,7 @@ export class Followed {
 
   /** A client sends a request. Returns whether it is followed. */
   begins({ isTraced }: RequestName): boolean {
-    return (isTraced ? this.#traced : this.#others).take(steadyNow())
+    return isTraced && this.#traced.take(steadyNow())
   }
 
   /** The client's request is answered. @param isFollowed as `begins` said */

@@ -9,8 +9,9 @@ import { steadyNow } from '../adapters/clock.ts'
 import type { CopiesView, HealthView, Readiness } from '../api.ts'
 import type { Counters } from '../counters.ts'
 import { HalleyError } from '../errors.ts'
-import { type Copies, CountTimes, copiesText } from './copies.ts'
+import { type Copies, CountTimes, copiesText, isSound } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
+import { Refusals } from './refusals.ts'
 import { type LogEvent, type Said, type Scene, shortage, shortageWithoutOne, Watch } from './watch.ts'
 
 const LOOK_MS = 2_000
@@ -32,6 +33,7 @@ interface Patient {
 
 export class Health {
   readonly disk: DiskHealth
+  readonly refusals: Refusals
   /** Adds a line to the log. */
   readonly say: (event: Said) => void
   readonly #watch: Watch
@@ -46,6 +48,7 @@ export class Health {
   /** @param log gets each event */
   constructor(disk: DiskHealth, log: (event: LogEvent) => void) {
     this.disk = disk
+    this.refusals = new Refusals(disk, steadyNow)
     this.say = (said) => {
       if (said.event === 'object-lost') this.#lost.add(String(said.details?.key))
       log({ at: wallMs(), ...said })
@@ -90,7 +93,7 @@ export class Health {
     const scene = this.#sceneOf(patient)
     const text = copiesText(copies)
     const reasons = [
-      copies.short.length > 0 || copies.unknown > 0 ? text : undefined,
+      isSound(copies) ? undefined : text,
       shortage(scene) ?? shortageWithoutOne(scene),
       scene.isLeaving ? 'this node is leaving the ring' : undefined,
       refusedBy(scene)

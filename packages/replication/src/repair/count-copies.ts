@@ -30,6 +30,10 @@ export interface CopyCount {
   readonly unknown: number
   /** The missing copies of each home in each cell, for the next count. */
   readonly missing: ReadonlyMap<string, number>
+  /** The homes that are up and lack copies. */
+  readonly lacking: ReadonlySet<NodeId>
+  /** Whether some missing copies have no home that is up. No repair brings these. */
+  readonly lacksHomes: boolean
 }
 
 export interface CountCopiesInit {
@@ -67,7 +71,14 @@ export function countCopies(
 ): void {
   const { self, trees, n, isDown } = init
   if (!trees.ready || ranges === undefined)
-    return done({ objects: 0, short: [], unknown: 1, missing: new Map() })
+    return done({
+      objects: 0,
+      short: [],
+      unknown: 1,
+      missing: new Map(),
+      lacking: new Set(),
+      lacksHomes: false
+    })
   const parts = [...new Set([n, ...trees.sizes])].flatMap((size) => partsWith(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
   const asked = new Map<string, Set<Region>>()
@@ -147,6 +158,8 @@ function compared(
 ): CopyCount {
   const missing = new Map<string, number>()
   const short: number[] = []
+  const lacking = new Set<NodeId>()
+  let lacksHomes = false
   let [objects, cells, unknown] = [0, 0, 0]
   const compareCell = (region: Region, { n, homes }: Part, theirs: readonly (Sums | undefined)[]): void => {
     const here = trees.tree(n).sum(region)
@@ -156,18 +169,22 @@ function compared(
     if (fullest === undefined || isSilent) unknown++
     if (fullest === undefined || fullest.count === 0) return
     objects += fullest.count
-    const lacking = Array.from({ length: n }, (_, at) => {
+    const gaps = Array.from({ length: n }, (_, at) => {
       const sum = sums[at]
       const home = homes[at]
       if (sum === undefined && home !== undefined && !down.has(home)) return 0
       const now = sum === undefined ? fullest.count : lackOf(sum, fullest)
       const name = `${region} ${n} ${home ?? at}`
       if (now > 0) missing.set(name, now)
-      return Math.min(now, before?.get(name) ?? (before === undefined ? now : 0))
+      const gap = Math.min(now, before?.get(name) ?? (before === undefined ? now : 0))
+      if (gap === 0) return 0
+      if (sum === undefined) lacksHomes = true
+      else lacking.add(home as NodeId)
+      return gap
     }).sort((a, b) => b - a)
     // The home with the second largest gap lacks objects that the first one lacks as well, as far as anybody can tell.
-    for (const [at, lack] of lacking.entries())
-      if (lack > 0) short[at] = (short[at] ?? 0) + lack - (lacking[at + 1] ?? 0)
+    for (const [at, lack] of gaps.entries())
+      if (lack > 0) short[at] = (short[at] ?? 0) + lack - (gaps[at + 1] ?? 0)
   }
   for (const part of parts) {
     const { prefix, bits, n, homes } = part
@@ -178,7 +195,7 @@ function compared(
     if (theirs.every((sums) => sums?.size === 0) && (homes.length >= n || all === 0)) objects += all
     else for (const region of regionsIn(part, CELL_BITS)) compareCell(region, part, theirs)
   }
-  return { objects, short, unknown: cells === 0 ? 1 : unknown / cells, missing }
+  return { objects, short, unknown: cells === 0 ? 1 : unknown / cells, missing, lacking, lacksHomes }
 }
 
 /** The sum with the most copies. Of several with as many, the one that most homes have. */
