@@ -22,7 +22,7 @@ export interface Checkout {
 
 /** Real folders with links inside, so that a test can add files to them. */
 const OPEN = ['examples']
-const LEFT_OUT = new Set(['.git', 'halley-data', ...OPEN])
+const LEFT_OUT = new Set(['.git', 'halley-data', 'secret', ...OPEN])
 
 /** Why pages cannot be followed on this machine, or false if they can. */
 export const NO_SHELL = process.platform === 'win32' && 'the pages are for a POSIX shell'

@@ -1,7 +1,7 @@
 // Follows the last section of docs/guide.md: three nodes, and an object by the command line, by HTTP and in a program. The ports of the
 // guide are replaced by free ones, and its dots by the address that the first node shows.
 import assert from 'node:assert/strict'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -55,6 +55,7 @@ test('the section about three nodes works word for word', { skip: NO_SHELL }, as
   // The program runs in a folder of its own, because its data folder may exist in this one.
   const [snippet] = guide.blocks.filter(({ section, language }) => section === SECTION && language === 'ts')
   await mkdir(join(checkout.folder, 'own'))
+  await copyFile(join(checkout.folder, 'secret'), join(checkout.folder, 'own/secret'))
   const shown = "console.log((await node.get('shade')).value)"
   const text = here(snippet!.text).replace('await node.stop()', `${shown}\n$&`)
   await writeFile(join(checkout.folder, 'own/first.ts'), text)

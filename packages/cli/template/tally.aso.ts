@@ -23,7 +23,7 @@ export default {
   },
 
   onUpdate(incoming) {
-    if (typeof incoming?.add !== 'number') return null // refused
+    if (!isAmount(incoming?.add)) return null // refused
     const node = comet.getNodeID()
     this.counts[node] = (this.counts[node] ?? 0) + incoming.add
     comet.answer(this.total()) // to the client
@@ -43,3 +43,8 @@ export default {
     return this
   }
 } satisfies ActiveObject<Tally, unknown, Incoming>
+
+/** A merge would undo a negative amount, and a huge one would make later additions vanish in rounding. */
+function isAmount(add: unknown): add is number {
+  return typeof add === 'number' && add >= 0 && add <= 1e9
+}
