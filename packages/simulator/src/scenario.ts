@@ -121,7 +121,9 @@ export interface Simulation {
   stall(node: NodeId, ms: Millis): void
   /** Cuts all links between these nodes and the others. */
   partition(nodes: readonly NodeId[]): void
-  /** Ends all partitions. */
+  /** Cuts the link between two nodes, in both directions. */
+  cut(one: NodeId, other: NodeId): void
+  /** Ends all partitions and cuts. */
   heal(): void
   /** Loses this share of all messages from and to these nodes. A share of 0 ends this. */
   lose(nodes: readonly NodeId[], share: number): void
@@ -249,6 +251,10 @@ export function createSimulation({
     restart: (node) => world.start(node),
     stall: (node, ms) => world.host(node).stall(ms),
     partition: (group) => across(group, (from, to) => world.cut(from, to)),
+    cut: (one, other) => {
+      world.cut(one, other)
+      world.cut(other, one)
+    },
     heal: () => {
       for (const from of names) for (const to of names) if (world.links.isCut(from, to)) world.heal(from, to)
     },

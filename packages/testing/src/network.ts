@@ -30,6 +30,8 @@ export interface TestNetworkOptions {
   readonly w?: number
   /** How keys are assigned to nodes. Default: `xor`. */
   readonly placement?: 'xor' | 'ring'
+  /** With a ring: only the homes of an object count towards R and W, as with `halley start --strict`. Default: false. */
+  readonly strict?: boolean
   /** Milliseconds that a message takes, or a function that returns them for two nodes. Default: 1. */
   readonly latencyMs?: number | ((from: string, to: string) => number)
   /**
@@ -74,12 +76,14 @@ export interface TestNetwork extends AsyncDisposable {
   until(condition: () => boolean | Promise<boolean>, atMost?: string | number): Promise<void>
   /** Cuts the links between these nodes and all others. */
   partition(nodes: readonly Named[]): void
+  /** Cuts the link between two nodes. Both still reach all others. */
+  cut(one: Named, other: Named): void
   /**
    * Loses a share of the messages from and to these nodes, or all nodes: 0.1 loses every tenth. 0 ends it.
    * @throws RangeError if the share is not from 0 to 1
    */
   drop(share: number, nodes?: readonly Named[]): void
-  /** Ends all partitions, and all losses that `drop` caused. */
+  /** Ends all partitions and cuts, and all losses that `drop` caused. */
   heal(): void
   /**
    * The copies of an object on the disks of the nodes, also of those that are down.
@@ -94,11 +98,12 @@ export interface TestNetwork extends AsyncDisposable {
   close(): Promise<void>
 }
 
-/** @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, or an unknown name */
+/** @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, or `strict` without a ring */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
-  const { story = true, time: begin } = options
+  const { story = true, strict = false, time: begin } = options
+  if (strict && placement !== 'ring') throw new RangeError("strict needs placement: 'ring'")
   const operators = new Operators(options.operatorKeys ?? [], [])
   const quorum = parseQuorum(options, DEFAULT_QUORUM)
   const sandbox = await createSandbox({ workers: 0, limits })
@@ -117,7 +122,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     return outcome
   })
   const { handle } = time
-  const nodeOptions = { quorum, placement }
+  const nodeOptions = { quorum, placement, strict }
   const simulation = createSimulation({
     seed,
     nodes: names,
@@ -157,6 +162,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       }
     },
     partition: (group) => simulation.partition(idsOf(group)),
+    cut: (one, other) => simulation.cut(one.id, other.id),
     drop: (share, group) => simulation.lose(group === undefined ? names : idsOf(group), probability(share)),
     heal: () => {
       simulation.heal()
