@@ -6,18 +6,24 @@ const ASKED = 8 // nodes: the homes, and the first ones that replace a home when
 export default {
   value: null,
   everywhere: false,
-  owner: '',
+  owner: '', // a user, or the node through which an unsigned put came
+  origin: 0, // tells this object from one that a stranger made under the same key
   log: {}, // time and a random number → the read
-  onPut({ id }) {
-    this.owner = id
+  onPut({ id, user }) {
+    this.owner = user ?? id
+    this.origin = Math.random()
     return this
   },
-  async onGet({ id, address, payload, object }) {
+  async onGet({ id, user, address, payload, object, watching }) {
+    if (watching) return null // a read by a watcher would not be logged
     if (object === comet.getASOKey()) return local.log ?? [] // asked by this object at another node
+    const who = user ?? id
     if (payload?.log)
-      return id === this.owner ? { everywhere: Object.values(this.log), replicas: await this.gather() } : null
+      return who === this.owner
+        ? { everywhere: Object.values(this.log), replicas: await this.gather() }
+        : null
     const at = comet.getSystemTime()
-    const read = { at, who: id, address, node: comet.getNodeID() }
+    const read = { at, who, address, node: comet.getNodeID() }
     if (this.everywhere) this.log = this.latest({ ...this.log, [`${at} ${Math.random()}`]: read })
     else local.log = [...(local.log ?? []), read].slice(-KEPT)
     return this.value
@@ -36,6 +42,8 @@ export default {
     ]
   },
   onMerge(siblings) {
+    if (siblings.some(({ state }) => state.origin !== this.origin))
+      throw new Error('these are different objects')
     this.log = this.latest(Object.assign({}, ...siblings.map(({ state }) => state.log)))
     return this
   },
@@ -46,12 +54,12 @@ export default {
         .slice(-KEPT)
     )
   },
-  onUpdate(incoming, { id }) {
-    if (id !== this.owner) return null
+  onUpdate(incoming, { id, user }) {
+    if ((user ?? id) !== this.owner) return null
     this.value = incoming?.value
     return this
   },
-  onDelete({ id }) {
-    return id === this.owner
+  onDelete({ id, user }) {
+    return (user ?? id) === this.owner
   }
 }

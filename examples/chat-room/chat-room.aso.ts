@@ -30,9 +30,10 @@ export default {
   onUpdate(said, { user }) {
     const { id, name, text } = said ?? {}
     if (!isText(id, 40) || !isText(name, 40) || !isText(text, 1_000)) return null
-    if (this.messages.some((message) => message.id === id)) return this
+    if (this.messages.some((message) => message.id === id && message.user === user)) return this
     // Nobody speaks in the name of another user whose messages are here.
-    if (this.messages.some((message) => message.name === name && message.user !== user)) return null
+    if (this.messages.some((message) => message.name.trim() === name.trim() && message.user !== user))
+      return null
     const message = { id, name, text, ...(user === undefined ? {} : { user }), at: comet.getSystemTime() }
     this.messages = latest([...this.messages, message])
     return this
@@ -40,7 +41,7 @@ export default {
 
   onMerge(siblings) {
     const all = new Map<string, Message>()
-    for (const { state } of siblings) for (const message of state.messages) all.set(message.id, message)
+    for (const { state } of siblings) for (const message of state.messages) all.set(keyOf(message), message)
     this.messages = latest([...all.values()])
     return this
   },
@@ -54,9 +55,14 @@ function isText(thing: unknown, most: number): thing is string {
   return typeof thing === 'string' && thing.trim() !== '' && thing.length <= most
 }
 
+/** An id counts for one user, so that nobody can replace the message of another. */
+function keyOf({ id, user = '' }: Message): string {
+  return `${user} ${id}`
+}
+
 /** The last messages in their order, as many as there is room for. */
 function latest(messages: Message[]): Message[] {
-  const kept = messages.sort((a, b) => a.at - b.at || (a.id < b.id ? -1 : 1)).slice(-KEPT)
+  const kept = messages.sort((a, b) => a.at - b.at || (keyOf(a) < keyOf(b) ? -1 : 1)).slice(-KEPT)
   let characters = kept.reduce((sum, { name, text }) => sum + name.length + text.length, 0)
   while (characters > CHARACTERS) {
     const { name, text } = kept.shift() as Message

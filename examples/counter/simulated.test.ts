@@ -88,7 +88,7 @@ test('despite crashes, acknowledged counts are kept, and none is counted twice',
 test('only whole numbers are accepted', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   await network.nodes[0]!.put('count', { code })
-  for (const by of [0.5, '1', null, 2 ** 53]) {
+  for (const by of [0.5, '1', null, 2 ** 53 - 1]) {
     await assert.rejects(network.nodes[0]!.put('count', { value: { add: by } }), { code: 'REFUSED' })
   }
 })

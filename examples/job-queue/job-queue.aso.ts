@@ -1,5 +1,5 @@
 // A job queue. A worker takes a job with a get, which may wait for one, and reports it with a put when it is done. If that does not happen within
-// a minute, another worker gets the job. So each job is done at least once, and now and then twice.
+// a minute, another worker gets the job. So now and then a job is done twice.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -50,9 +50,11 @@ export default {
     comet.clearTimer('tick') // the queue has a timer only while it has jobs
   },
 
-  onGet({ payload, capability }) {
+  onGet({ payload, capability, watching }) {
     const { worker } = payload ?? {}
-    if (!isText(worker, 40)) return { jobs: this.jobs, done: this.done.length, waiting: this.waiting.length }
+    // A watcher only looks: a job that it took would not be marked as taken.
+    if (watching || !isText(worker, 40))
+      return { jobs: this.jobs, done: this.done.length, waiting: this.waiting.length }
     const job = this.take(worker)
     if (job === undefined && capability !== undefined) {
       this.waiting = this.waiting.filter((one) => comet.isWaiting(one.capability) && one.worker !== worker)
@@ -64,7 +66,10 @@ export default {
   onUpdate(incoming) {
     const { add, done } = incoming ?? {}
     if (isText(done, 40)) {
-      if (!this.done.includes(done)) this.done = [...this.done, done].slice(-4 * JOBS)
+      if (this.done.includes(done)) return this
+      // Otherwise a job could be reported before it is added, and would be dropped then.
+      if (!this.jobs.some(({ id }) => id === done)) return null
+      this.done = [...this.done, done].slice(-4 * JOBS)
       this.jobs = this.jobs.filter(({ id }) => id !== done)
       if (this.jobs.length === 0) comet.clearTimer('late')
       return this
@@ -72,7 +77,7 @@ export default {
     const { id, work } = add ?? {}
     if (!isText(id, 40) || !isText(work, 200)) return null
     if (this.done.includes(id) || this.jobs.some((job) => job.id === id)) return this
-    if (this.jobs.length === JOBS) return null
+    if (this.jobs.length >= JOBS) return null // a merge may leave more
     if (this.jobs.length === 0) comet.setTimer('late', { every: LEASE_MS / 4 })
     this.jobs.push({ id, work, worker: '', tries: 0, until: 0 })
     this.serve()

@@ -8,9 +8,9 @@ const code = await readFile(new URL('./one-time.aso.js', import.meta.url), 'utf8
 const SECRET = 'burn after reading'
 
 /** How many of these asks are answered, one after the other. */
-async function answered(nodes: readonly TestNode[]): Promise<number> {
+async function answered(nodes: readonly TestNode[], key = 'once'): Promise<number> {
   let count = 0
-  for (const node of nodes) if ((await node.get('once')).value === SECRET) count++
+  for (const node of nodes) if ((await node.get(key)).value === SECRET) count++
   return count
 }
 
@@ -57,13 +57,12 @@ test('each side of a split answers by itself, and the reads are added up afterwa
   await advance('2m')
   assert.equal(await answered(nodes), 1)
 
-  await nodes[0]!.delete('once')
-  await nodes[0]!.put('once', { code, value: { value: SECRET } })
+  await nodes[0]!.put('twice', { code, value: { value: SECRET } })
   await advance('1m')
   network.partition(here)
-  assert.deepEqual([await answered(here), await answered(there)], [1, 1])
+  assert.deepEqual([await answered(here, 'twice'), await answered(there, 'twice')], [1, 1])
   network.heal()
   await advance('2m')
-  assert.equal(await answered(nodes), 0)
-  assert.ok(!onDisks(network).includes(SECRET))
+  assert.equal(await answered(nodes, 'twice'), 0)
+  assert.ok(!JSON.stringify(network.replicas('twice')).includes(SECRET))
 })

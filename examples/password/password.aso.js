@@ -3,9 +3,11 @@ export default {
   salt: '',
   hash: '',
   secret: null,
+  origin: '', // tells this object from one that a stranger made under the same key
   onPut() {
     const { password } = this
     delete this.password
+    this.origin = comet.hash(`${Math.random()} ${this.salt}`)
     return this.lock(password)
   },
   onGet({ payload }) {
@@ -20,6 +22,8 @@ export default {
     return this.opens(payload)
   },
   onMerge(siblings) {
+    if (siblings.some(({ state }) => state.origin !== this.origin))
+      throw new Error('these are different objects')
     return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state // each was made with the password
   },
   lock(password) {

@@ -1,6 +1,7 @@
-// pub-sub.aso.js: a topic. A waiting get is answered when something is published. A subscriber sends the names of the news that it has seen, and so
-// misses none.
+// pub-sub.aso.js: a topic. A waiting get is answered when something is published. A subscriber sends the names of the news that it has seen, and
+// gets the others.
 const KEPT = 10 // publications
+const LONGEST = 1_000 // characters of one, as JSON
 const MOST = 400 // subscribers that wait at a time
 
 export default {
@@ -16,11 +17,15 @@ export default {
     this.waiting.push(capability)
   },
   onUpdate(incoming) {
-    this.published[`${comet.getSystemTime()} ${Math.random()}`] = incoming?.news
+    if (incoming?.news === undefined || JSON.stringify(incoming.news).length > LONGEST) return null
+    this.published[`${comet.getSystemTime()} ${Math.random()}`] = incoming.news
     this.published = this.latest(this.published)
     comet.replyAll(this.waiting, this.published)
     this.waiting = []
     return this
+  },
+  onDelete() {
+    return false
   },
   onMerge(siblings) {
     this.published = this.latest(Object.assign({}, ...siblings.map(({ state }) => state.published)))

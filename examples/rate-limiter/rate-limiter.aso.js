@@ -5,18 +5,26 @@ const MOST = 200 // buckets
 export default {
   perSecond: 1,
   burst: 5,
-  onGet({ id, payload }) {
-    const { who = id, cost = 1 } = payload ?? {}
-    if (typeof cost !== 'number' || !(cost > 0 && cost <= this.burst)) return { allowed: false }
+  onGet({ id, user, payload, watching }) {
+    const { who = user ?? id, cost = 1 } = payload ?? {}
+    // What a watcher takes would not be stored.
+    if (watching || !Number.isInteger(cost) || cost < 1 || cost > this.burst) return { allowed: false }
     const now = comet.getSystemTime()
     local.buckets = this.notFull(local.buckets ?? {}, now)
-    const name = `to ${who}`.slice(0, 64) // with a word before it, it is never a name like __proto__
+    const name = comet.hash(JSON.stringify([user, who])).slice(0, 32) // short, and never a name like __proto__
     const tokens = this.filled(local.buckets[name], now)
     if (tokens < cost)
       return { allowed: false, retryMs: Math.ceil(((cost - tokens) / this.perSecond) * 1000) }
     if (!(name in local.buckets) && Object.keys(local.buckets).length >= MOST) return { allowed: false }
     local.buckets[name] = [tokens - cost, now]
     return { allowed: true, left: Math.floor(tokens - cost) }
+  },
+  onUpdate() {
+    return null
+  },
+  // A new limiter under this key would begin with full buckets.
+  onDelete() {
+    return false
   },
   filled(bucket, now) {
     if (bucket === undefined) return this.burst

@@ -42,13 +42,15 @@ export default {
   owner: '',
 
   /** Answers how many listen, or gives the listener its packets, now or later. */
-  onGet({ payload, capability }) {
-    if (payload === undefined) return 0
+  onGet({ payload, capability, watching }) {
+    // Packets that a watcher takes would stay, and those that it sends would be lost.
+    if (watching || payload === undefined) return 0
     const now = comet.getSystemTime()
     const listeners = local.listeners ?? {}
     for (const name in listeners) if (listeners[name]!.seen < now - GONE_MS) delete listeners[name]
     local.listeners = listeners
     if ('packet' in payload) {
+      if (!(payload.packet.data instanceof Uint8Array)) throw new Error('a packet has bytes as its data')
       for (const listener of Object.values(listeners)) {
         const { waiting } = listener
         waiting.push(payload.packet)
@@ -74,6 +76,15 @@ export default {
     if (waiting.length > 0) return waiting
     if (capability !== undefined) listener.capability = capability
     return undefined
+  },
+
+  onUpdate() {
+    return null
+  },
+
+  // Otherwise anybody could take a name from its owner.
+  onDelete() {
+    return false
   },
 
   onMerge(siblings) {

@@ -9,7 +9,8 @@ export default {
     comet.setTimer('visit', { every: this.everyMs })
     return this
   },
-  onGet({ id, payload, object }) {
+  onGet({ id, payload, object, watching }) {
+    if (watching) return null // a read by a watcher would not be counted
     local.readers ??= {}
     if (object === comet.getASOKey()) return local.readers // asked by another replica
     if (payload === 'replicas') return this.replicas

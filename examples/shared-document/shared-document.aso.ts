@@ -1,5 +1,5 @@
 // A document that several people write at once, line by line. Changes of different lines never meet. Two changes of one line are joined if they
-// touch different parts of it; otherwise both lines stay, one below the other. So nothing that somebody wrote gets lost.
+// touch different parts of it; otherwise both lines stay, one below the other. So concurrent edits do not overwrite each other.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -32,6 +32,9 @@ export default {
   onUpdate(edit) {
     const { line: id, from = null, to, after } = edit ?? {}
     if (typeof id !== 'string' || id === '' || id.length > 40 || !isText(from) || !isText(to)) return null
+    // A merge may leave more than the limits allow. Such a document can still be made smaller.
+    const mostLines = Math.max(LINES, this.lines.length)
+    const mostCharacters = Math.max(CHARACTERS, charactersOf(this.lines))
     let line = this.lines.find((one) => one.id === id)
     if (line === undefined) {
       line = { id, text: null, changes: {} }
@@ -50,8 +53,7 @@ export default {
       if (joined === undefined) this.add({ id: twinOf(id, to), text: to, changes: {} }, line)
       else line.text = joined
     }
-    const characters = this.lines.reduce((sum, { text }) => sum + (text?.length ?? 0), 0)
-    return this.lines.length > LINES || characters > CHARACTERS ? null : this
+    return this.lines.length > mostLines || charactersOf(this.lines) > mostCharacters ? null : this
   },
 
   onMerge(siblings) {
@@ -97,6 +99,10 @@ export default {
 
 function isText(thing: unknown): thing is string | null {
   return thing === null || (typeof thing === 'string' && thing.length <= 500 && !thing.includes('\n'))
+}
+
+function charactersOf(lines: readonly Line[]): number {
+  return lines.reduce((sum, { text }) => sum + (text?.length ?? 0), 0)
 }
 
 /** The id of a line that holds the other text where two people wrote the same line. */

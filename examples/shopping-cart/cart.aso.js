@@ -1,4 +1,4 @@
-// cart.aso.js: Dynamo's shopping cart. An item can always be added, and is never lost. A removal only removes items that its replica has seen.
+// cart.aso.js: Dynamo's shopping cart. An item can be added on either side of a split, and no merge loses it. A removal only removes items that its replica has seen.
 // Each added item has a random tag. The tags of removed items are kept, so that a merge does not bring them back.
 export default {
   items: {}, // tag → item
@@ -11,6 +11,7 @@ export default {
     return this.onUpdate({ add, remove })
   },
   onUpdate({ add, remove }) {
+    if (add !== undefined && (typeof add !== 'string' || add.length > 100)) return null
     if (add !== undefined) this.items[`${Math.random()}`] = add
     for (const [tag, item] of Object.entries(this.items)) {
       if (item !== remove) continue

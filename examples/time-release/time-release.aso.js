@@ -22,6 +22,6 @@ export default {
     return null // the value cannot be changed
   },
   onDelete() {
-    return comet.getSystemTime() >= this.from
+    return false // or a bidder could replace an open bid with a better one
   }
 }

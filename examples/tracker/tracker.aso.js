@@ -7,16 +7,17 @@ const FRESH_MS = 300_000 // an announcement this young is not written again
 
 export default {
   peers: {}, // name → address, coordinates, and the time of the last announcement
-  onGet({ id, address, coordinates, payload }) {
+  onGet({ id, address, coordinates, payload, watching }) {
     const now = comet.getSystemTime()
-    const name = payload?.name ?? id
+    const name = payload?.name === undefined ? id : nameOf(payload.name)
     const known = this.peers[name]
     const said = coordinates ?? payload?.coordinates
     const place = said || !known ? placeOf(said) : known
+    if (watching) return this.nearest(name, place) // a watcher only looks
     if (payload?.leaves) delete this.peers[name]
     else if (known === undefined || now - known.at > FRESH_MS) {
       if (known === undefined) this.forget(now)
-      this.peers[name] = { ...place, address: payload?.address ?? address ?? null, at: now }
+      this.peers[name] = { ...place, address: textOf(payload?.address ?? address ?? null), at: now }
     }
     return this.nearest(name, place)
   },
@@ -36,6 +37,7 @@ export default {
     delete this.peers[names.reduce((a, b) => (this.peers[b].at < this.peers[a].at ? b : a))]
   },
   onUpdate: () => null,
+  onDelete: () => false,
   // The latest announcement of each peer wins. A peer for which there is no room will announce itself again within minutes.
   onMerge(siblings) {
     let room = PEERS - Object.keys(this.peers).length
@@ -49,6 +51,19 @@ export default {
 const distance = (a, b) => Math.hypot(a.x - b.x, a.y - b.y, a.z - b.z) + a.height + b.height
 
 function placeOf({ vector: [x, y, z], height } = { vector: [0, 0, 0], height: 0 }) {
-  if (![x, y, z, height].every(Number.isFinite)) throw new Error('coordinates are three numbers and a height')
+  if (![x, y, z, height].every((ms) => Number.isFinite(ms) && Math.abs(ms) < 1e6))
+    throw new Error('coordinates are three numbers and a height')
   return { x, y, z, height }
+}
+
+// A chosen name is neither the id of a node nor a property that every object has.
+function nameOf(name) {
+  if (name === null || textOf(name).startsWith('12D3KooW') || name in {})
+    throw new Error('this name is reserved')
+  return name
+}
+
+function textOf(text) {
+  if (text === null || (typeof text === 'string' && /^[ -~]{1,48}$/.test(text))) return text
+  throw new Error('names and addresses have 1 to 48 ASCII characters')
 }
