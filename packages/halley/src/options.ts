@@ -59,8 +59,8 @@ export interface CreateNodeOptions {
   /** With a ring: what fails together with this node, such as its rack. Copies are in distinct zones where there are enough. */
   readonly zone?: string
   /**
-   * With a ring: in a split network, only the side that reaches enough of an object's own nodes reads and writes it. The others refuse,
-   * where they would otherwise go on with stand-ins. The same at all nodes. Default: false.
+   * With a ring: reads are fresh, because only an object's own nodes count towards R and W. Where too few of them are reachable, requests
+   * fail. Two conflicting writes can still both succeed (docs/consistency.md). The same at all nodes. Default: false.
    */
   readonly strict?: boolean
   /** With a ring: join it again after having left it. */

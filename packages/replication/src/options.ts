@@ -28,7 +28,7 @@ export interface ReplicationOptions
     VectorOptions {
   /**
    * Whether only the homes of a key count towards R and W, and not the fallbacks that stand in for them. In a split network, then, only the
-   * side with enough homes reads and writes.
+   * side with enough homes reads and writes, and reads are fresh. It does not keep two coordinators from writing concurrently.
    */
   readonly strict: boolean
   /** Milliseconds within which no replica counts as late. If one is late, a read asks another one as well. */

@@ -51,7 +51,7 @@ export function addPut(program: Command, terminal: Terminal): void {
     .option('--ttl <duration>', 'lifetime, such as 90s, 15m, 8h, 30d', durationArgument)
     .option('--pin <hash>', 'put only over an object with this code hash, as inspect shows it', pinArgument)
     .option('--update', 'put only over an existing object')
-    .option('--if-absent', 'put only if there is no object; of several clients at once, one succeeds')
+    .option('--if-absent', 'put only if there is no object; while nodes fail, two such puts can both succeed')
     .addOption(
       new Option('--if-match <token>', 'put only if the object is unchanged since this context')
         .argParser(tokenArgument)
