@@ -39,7 +39,7 @@ function relaunch() {
   if (node === undefined) complain()
   // If this process is killed, it cannot pass a signal on. The child notices it by the end of the IPC channel.
   const child = spawn(node, [fileURLToPath(import.meta.url), ...process.argv.slice(2)], {
-    stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+    stdio: [...descriptors(), 'ipc'],
     env: { ...process.env, [MARK]: outlives ? OUTLIVES : '1' }
   })
   // Windows sends console signals to the child itself, and there `kill` would end the child without a clean stop.
@@ -53,6 +53,13 @@ function relaunch() {
     if (signal === null) process.exit(code ?? 1)
     process.kill(process.pid, signal)
   })
+}
+
+// The standard streams, and those that arguments name, as `<(…)` does. The child gets each under the same number.
+function descriptors() {
+  const named = process.argv.flatMap((word) => /\/(?:dev|proc\/self)\/fd\/(\d{1,3})$/.exec(word)?.[1] ?? [])
+  const open = [0, 1, 2, ...named.filter((number) => existsSync(`/dev/fd/${number}`)).map(Number)]
+  return Array.from({ length: Math.max(...open) + 1 }, (_, at) => (open.includes(at) ? at : 'ignore'))
 }
 
 function complain(reason = '') {

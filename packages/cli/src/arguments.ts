@@ -89,21 +89,22 @@ function jsonAdvice(text: string): string {
   return `Write '${short}' for a string: the single quotes make the shell keep the double ones.`
 }
 
-/** The address of a node, such as `https://10.0.0.1:7070` or `localhost:7070`, as a URL without a trailing slash. */
+/** The address of a node, such as `https://10.0.0.1:7070`, `localhost:7070` or `https://example.org/halley/`, as a URL without a trailing slash. */
 export function nodeArgument(text: string): string {
   const typed = bareText(text)
-  const isHostPort = /^[^/@]+:\d+\/?$/.test(typed) && !/^https?:/i.test(typed)
+  const isHostPort = /^[^/@]+:\d+(?:\/|$)/.test(typed) && !/^https?:/i.test(typed)
   const url = URL.parse(isHostPort ? `http://${typed}` : typed)
   if (
     url === null ||
     !/^https?:$/.test(url.protocol) ||
-    url.pathname !== '/' ||
+    // The address of a route, not of the node.
+    /\/(?:v1(?:\/|$)|console\/?$)/.test(url.pathname) ||
     url.search !== '' ||
     url.username !== ''
   ) {
     throw new InvalidArgumentError('The address of a node looks like http://127.0.0.1:7070.')
   }
-  return url.origin
+  return `${url.origin}${url.pathname.replace(/\/+$/, '')}`
 }
 
 export interface HostPort {

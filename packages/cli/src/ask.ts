@@ -1,15 +1,15 @@
 // Sends one HTTP request to the gateway of a node, and returns the answer or throws its error.
 //
 // This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
+import { randomUUID } from 'node:crypto'
 import { type IncomingMessage, type RequestOptions, request } from 'node:http'
-import { setTimeout } from 'node:timers/promises'
 import { toJson, type Value } from '@halley/model'
 import { CliError } from './errors.ts'
 import { readToken } from './files.ts'
 
 /** A node, and the token for it. */
 export interface Target {
-  /** `http://127.0.0.1:7070` */
+  /** `http://127.0.0.1:7070`, or `https://example.org/halley` behind a proxy. */
   readonly node: string
   /** The token, or `@` and a file with it. */
   readonly token?: string
@@ -29,6 +29,10 @@ export interface Question {
   readonly body?: unknown
   /** Milliseconds to wait for the answer beyond the usual time, for a get that waits for a later reply. */
   readonly extraMs?: number
+  /** Milliseconds of silence after which the request fails, in place of the usual time. */
+  readonly silenceMs?: number
+  /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
+  readonly heartbeatMs?: number
   /** Others follow at once, so connections are used again. */
   readonly isOneOfMany?: boolean
 }
@@ -36,64 +40,72 @@ export interface Question {
 export interface Reply {
   readonly status: number
   readonly context?: string
+  /** The latest time at which the answer can have been sent, by the server's clock. */
+  readonly sentAt?: number
   readonly body: Readonly<Record<string, unknown>>
 }
 
-/** Longer than a node takes for any request. */
+/** The longest silence of a connection: longer than a node takes for any request. A slow transfer may take any time. */
 const ANSWER_MS = 30_000
 /** More than the largest answer: as many concurrent versions as allowed, each of the largest size, as JSON. */
 const ANSWER_BYTES = 64 * 1024 * 1024
 
-/** @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID */
-export async function ask({ node, token }: Target, question: Question): Promise<Reply> {
-  const sent = token?.startsWith('@') ? await readToken(token.slice(1)) : token
-  const { status, headers, text } = await exchange(node, sent, question, async (response) => {
-    return { status: response.statusCode ?? 0, headers: response.headers, text: await readAll(response) }
-  })
-  const body = parsed(text)
-  if (body === undefined) throw notANode(node, status)
-  if (status >= 400) throw failure(node, status, body)
+/** A watch has lost its node after this many missing heartbeats. */
+const MISSED_HEARTBEATS = 3
+
+/**
+ * Sends the request once.
+ * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
+ */
+export async function ask(target: Target, question: Question): Promise<Reply> {
+  const response = await exchange(target, question)
+  const { statusCode: status = 0, headers } = response
+  const body = await bodyOf(target, question, response)
   const context = headers['halley-context']
-  return { status, body, ...(typeof context === 'string' ? { context } : {}) }
+  // The header counts whole seconds.
+  const sentAt = Date.parse(headers.date ?? '') + 1_000
+  return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
 }
 
-/** Errors that pass when the nodes have less to do, or have found each other. */
-const PASSING = new Set(['BUSY', 'TIMEOUT', 'READ_QUORUM_UNMET', 'WRITE_QUORUM_UNMET', 'NO_REPLICA'])
-/** Pauses before further attempts, in milliseconds. */
-const PAUSES = [100, 400, 1_600, 6_400]
-
-/** For questions that may be asked twice: asks again what fails only for the moment. @throws CliError as `ask` */
-export async function askPatiently(target: Target, question: Question): Promise<Reply> {
-  for (const pause of PAUSES) {
-    try {
-      return await ask(target, question)
-    } catch (error) {
-      if (!PASSING.has((error as CliError).code)) throw error
-      await setTimeout(pause)
-    }
-  }
-  return ask(target, question)
-}
-
-/** Gets an answer of any length. @throws CliError as `ask`; also while the bytes are read */
+/** Gets an answer of any length. @param type its media type @throws CliError as `ask`; also while the bytes are read */
 export async function* download(
-  { node, token }: Target,
-  path: string,
-  more: Pick<Question, 'pin' | 'lastEvent'> = {}
+  target: Target,
+  type: string,
+  wanted: Omit<Question, 'method'>
 ): AsyncGenerator<Uint8Array> {
-  const sent = token?.startsWith('@') ? await readToken(token.slice(1)) : token
-  const response = await exchange(node, sent, { ...more, method: 'GET', path }, async (begun) => begun, true)
-  const { statusCode: status = 0 } = response
-  if (status >= 400) {
-    const body = parsed(await readAll(response))
-    throw body === undefined ? notANode(node, status) : failure(node, status, body)
+  const question = { ...wanted, method: 'GET' } as const
+  const response = await exchange(target, question)
+  const { statusCode: status = 0, headers } = response
+  if (status !== 200 || !headers['content-type']?.startsWith(type)) {
+    await bodyOf(target, question, response)
+    throw notANode(target.node, status)
   }
+  // Older nodes state no interval. Theirs is half of ANSWER_MS.
+  const heartbeatMs = Number(headers['halley-heartbeat'])
+  response.setTimeout(heartbeatMs > 0 ? MISSED_HEARTBEATS * heartbeatMs : ANSWER_MS)
   try {
     yield* response
   } catch (error) {
-    throw unreachable(node, error, ANSWER_MS)
+    throw unreachable(target.node, question, error)
   }
 }
+
+/** Whether the error suggests a wrong address, unless a node has answered there before. */
+export function isMisaddressed(error: unknown): boolean {
+  if (!(error instanceof CliError) || error.code !== 'NODE_UNREACHABLE' || error.cause === undefined)
+    return false
+  return !BROKEN_OFF.has((error.cause as NodeJS.ErrnoException).code)
+}
+
+export function isTimeout({ cause }: CliError): boolean {
+  return (cause as NodeJS.ErrnoException | undefined)?.code === TIMED_OUT
+}
+
+/** The system's code, which a silent connection gets as well. */
+const TIMED_OUT = 'ETIMEDOUT'
+
+/** A connection has ended or fallen silent, so a request on it may have arrived. */
+const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT])
 
 /** The path of an object. */
 export function objectPath(key: string, rest = ''): string {
@@ -124,47 +136,86 @@ export function conditionQuery({
   return ifAbsent ? ['ifNoneMatch=*'] : ifMatch === undefined ? [] : [matchQuery(ifMatch)]
 }
 
-/**
- * @param read what to do with the answer when it begins
- * @param isLong the time counts from the last byte, not from the question
- */
-async function exchange<T>(
-  node: string,
-  token: string | undefined,
-  { method, path, context, pin, lastEvent, update, body, extraMs = 0, isOneOfMany }: Question,
-  read: (response: IncomingMessage) => Promise<T>,
-  isLong = false
-): Promise<T> {
-  const { hostname, port, protocol } = new URL(node)
+/** Resolves when the answer begins. */
+async function exchange({ node, token }: Target, question: Question): Promise<IncomingMessage> {
+  const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = question
+  const { hostname, port, protocol, pathname } = new URL(node)
   // Most nodes are asked without TLS, and commands start faster without its code.
   const isSecure = protocol === 'https:'
   const send = isSecure ? (await import('node:https')).request : request
   const text = body === undefined ? undefined : JSON.stringify(body)
-  const headers = {
-    ...(token === undefined ? {} : { Authorization: `Bearer ${token}` }),
-    ...(context === undefined ? {} : { 'Halley-Context': context }),
-    ...(pin === undefined ? {} : { 'Halley-Pin': pin }),
-    ...(lastEvent === undefined ? {} : { 'Last-Event-ID': lastEvent }),
-    ...(update ? { 'Halley-Update': 'true' } : {}),
-    ...(text === undefined
-      ? {}
-      : { 'Content-Type': 'application/json', 'Content-Length': Buffer.byteLength(text) })
+  const options: RequestOptions = {
+    host: hostname.replace(/^\[(.*)\]$/, '$1'),
+    port: port || (isSecure ? 443 : 80),
+    method,
+    path: `${pathname.replace(/\/$/, '')}${path}`,
+    headers: headersOf(question, token?.startsWith('@') ? await readToken(token.slice(1)) : token, text),
+    // This also replaces the 5 s of Node's global agent.
+    timeout: silenceMs,
+    ...(isOneOfMany ? {} : { agent: false })
   }
   return new Promise((resolve, reject) => {
-    const timeoutMs = ANSWER_MS + extraMs
-    const fail = (error: unknown) => reject(unreachable(node, error, timeoutMs))
-    const limit = isLong ? { timeout: timeoutMs } : { signal: AbortSignal.timeout(timeoutMs) }
-    const host = hostname.replace(/^\[(.*)\]$/, '$1')
-    const options: RequestOptions = { host, port: port || (isSecure ? 443 : 80), method, path, headers }
-    const connection = isOneOfMany ? {} : { agent: false }
-    const asking = send({ ...options, ...limit, ...connection }, (response) => {
-      read(response).then(resolve, fail)
+    let response: IncomingMessage | undefined
+    const asking = send(options, (begun) => {
+      response = begun
+      resolve(begun)
     })
-    asking.on('error', fail)
-    asking.on('timeout', () => asking.destroy(new DOMException('no further bytes', 'TimeoutError')))
-    asking.end(text)
+    asking.on('error', (error) => reject(unreachable(node, question, error)))
+    const giveUp = (): void => {
+      const seconds = (asking.socket?.timeout ?? silenceMs) / 1_000
+      const silent = response ?? asking
+      silent.destroy(Object.assign(new Error(`no answer within ${seconds} s`), { code: TIMED_OUT }))
+    }
+    asking.on('timeout', giveUp).end(text)
   })
 }
+
+function headersOf(
+  question: Question,
+  token: string | undefined,
+  body: string | undefined
+): Record<string, string | number> {
+  const { path, context, pin, lastEvent, update, heartbeatMs } = question
+  // Commands do not repeat a request for an object, but a proxy may.
+  const mayRunHandler = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/.test(path)
+  return {
+    ...(token !== undefined && { Authorization: `Bearer ${token}` }),
+    ...(mayRunHandler && { 'Idempotency-Key': randomUUID() }),
+    ...(context !== undefined && { 'Halley-Context': context }),
+    ...(pin !== undefined && { 'Halley-Pin': pin }),
+    ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
+    ...(heartbeatMs !== undefined && { 'Halley-Heartbeat': heartbeatMs }),
+    ...(update && { 'Halley-Update': 'true' }),
+    ...(body !== undefined && {
+      'Content-Type': 'application/json',
+      'Content-Length': Buffer.byteLength(body)
+    })
+  }
+}
+
+/** The JSON of a successful answer. @throws CliError for any other */
+async function bodyOf(
+  { node }: Target,
+  question: Question,
+  response: IncomingMessage
+): Promise<Record<string, unknown>> {
+  const { statusCode: status = 0 } = response
+  const text = await readAll(response).catch((error) => Promise.reject(unreachable(node, question, error)))
+  const body = parsed(text)
+  if (body !== undefined && status < 400) return body
+  const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
+  if (typeof code === 'string' && typeof message === 'string')
+    throw new CliError(code, `${message}${positionOf(message, details)}`, details)
+  if (!FROM_PROXY.has(status)) throw notANode(node, status)
+  throw new CliError(
+    'NODE_UNREACHABLE',
+    `no node answers at ${node}: a proxy says ${status}${doubtOf(question)}`,
+    { node, status }
+  )
+}
+
+/** What proxies answer when their node is down or slow. */
+const FROM_PROXY = new Set([502, 503, 504])
 
 async function readAll(response: IncomingMessage): Promise<string> {
   const parts: Buffer[] = []
@@ -187,14 +238,6 @@ function parsed(text: string): Record<string, unknown> | undefined {
   }
 }
 
-function failure(node: string, status: number, body: Record<string, unknown>): CliError {
-  const { code, message, ...details } = (body.error ?? {}) as Record<string, unknown>
-  if (typeof code === 'string' && typeof message === 'string') {
-    return new CliError(code, `${message}${positionOf(message, details)}`, details)
-  }
-  return notANode(node, status)
-}
-
 function notANode(node: string, status: number): CliError {
   const message = `the server at ${node} is not a Halley node (status ${status})`
   return new CliError('NOT_A_NODE', message, { status })
@@ -206,8 +249,12 @@ function positionOf(message: string, { line, column }: Record<string, unknown>):
   return `, at line ${line}, column ${column}`
 }
 
-function unreachable(node: string, error: unknown, timeoutMs: number): CliError {
-  const { code, name, message } = error as NodeJS.ErrnoException
+function doubtOf({ method, isOneOfMany }: Question): string {
+  return method === 'GET' || isOneOfMany ? '' : '; the request may have been carried out'
+}
+
+function unreachable(node: string, question: Question, error: unknown): CliError {
+  const { code, message } = error as NodeJS.ErrnoException
   let why = message
   if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'
   if (code === 'ECONNRESET' && node.startsWith('http:'))
@@ -215,6 +262,6 @@ function unreachable(node: string, error: unknown, timeoutMs: number): CliError 
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
     why = 'its certificate is unknown here; NODE_EXTRA_CA_CERTS=FILE makes it known'
-  if (name === 'TimeoutError' || name === 'AbortError') why = `no answer within ${timeoutMs / 1_000} s`
+  if (BROKEN_OFF.has(code)) why += doubtOf(question)
   return new CliError('NODE_UNREACHABLE', `no node answers at ${node}: ${why}`, { node }, error)
 }

@@ -6,7 +6,7 @@
  */
 export const CLI_ERRORS = {
   NODE_UNREACHABLE: {
-    means: 'nothing answers at the address given with `--node`; details: node',
+    means: 'nothing answers at the address given with `--node`, or only a proxy; details: node, status',
     advice: 'Start a node with `halley start`, or name another one with `--node`.',
     retry: true
   },
@@ -16,7 +16,7 @@ export const CLI_ERRORS = {
     retry: false
   },
   FILE_INVALID: {
-    means: 'a file given as an argument is too large, empty, or not text; details: file, line',
+    means: 'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
     advice: 'The message says which. Save text as UTF-8.',
     retry: false
   },
@@ -47,8 +47,9 @@ export const CLI_ERRORS = {
     retry: true
   },
   INTERRUPTED: {
-    means: '`halley lab run` was stopped before its end',
-    advice: 'The same command goes on from there.',
+    means: '`halley lab run`, `import` or `restore` was stopped before its end; details: imported, after',
+    advice:
+      'The same command continues from there: `import` and `restore` with the `--after` that the message names.',
     retry: true
   },
   NETWORK_SILENT: {

@@ -1,10 +1,11 @@
 // Reads the files that are given as arguments: text, and the code of objects.
-import { readFile, stat } from 'node:fs/promises'
+import { extname } from 'node:path'
 import { SourceError, scriptOf } from '@halley/aso'
 import { decodeText } from '@halley/model'
 import { CliError } from './errors.ts'
+import { bytesOf, inputName, isStream } from './streams.ts'
 
-/** Larger files are refused before they are read. The limits of code and values are far below this. */
+/** Larger files are refused. The limits of code and values are far below this. */
 const FILE_BYTES = 16 * 1024 * 1024
 
 /** @throws CliError FILE_UNREADABLE, FILE_INVALID */
@@ -44,37 +45,40 @@ export async function readToken(file: string): Promise<string> {
  */
 export async function readCode(file: string): Promise<string> {
   const text = await readText(file)
+  // The name of a pipe does not tell the language. JavaScript passes through unchanged, and the sandbox reports its faults.
+  const mayBeTyped = extname(file) === '' && (await isStream(file))
   try {
-    return scriptOf(text, file)
+    return scriptOf(text, mayBeTyped ? 'input.ts' : file)
   } catch (error) {
     if (!(error instanceof SourceError)) throw error
+    if (mayBeTyped) return text
     const { code, message, line, column } = error
     throw new CliError(code, message, { file, line, column }, error)
   }
 }
 
+/** The contents of pipes, which can be read only once. A token is needed for each request, for example. */
+const piped = new Map<string, Promise<Uint8Array>>()
+
 async function readBytes(file: string): Promise<Uint8Array> {
-  try {
-    const { size } = await stat(file)
-    if (size > FILE_BYTES) {
-      throw new CliError('FILE_INVALID', `${file} has ${size} bytes; at most ${FILE_BYTES} are allowed`, {
-        file
-      })
-    }
-    return await readFile(file)
-  } catch (error) {
-    if (error instanceof CliError) throw error
-    const { code, message } = error as NodeJS.ErrnoException
-    throw new CliError(
-      'FILE_UNREADABLE',
-      `cannot read ${file}: ${REASONS[code ?? ''] ?? message}`,
-      { file },
-      error
-    )
-  }
+  if (!(await isStream(file))) return readAll(file)
+  const bytes = piped.get(file) ?? readAll(file)
+  piped.set(file, bytes)
+  return bytes
 }
 
-const REASONS: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no such file',
-  EISDIR: 'it is a folder'
+async function readAll(file: string): Promise<Uint8Array> {
+  const parts: Buffer[] = []
+  let size = 0
+  for await (const part of bytesOf(file)) {
+    parts.push(part)
+    size += part.length
+    if (size > FILE_BYTES)
+      throw new CliError(
+        'FILE_INVALID',
+        `${inputName(file)} is too large; at most ${FILE_BYTES} bytes are allowed`,
+        { file }
+      )
+  }
+  return Buffer.concat(parts)
 }

@@ -1,7 +1,12 @@
-// Sends the objects of an export or a backup to a node, several at a time, and tries again what fails only for the moment.
-import { askPatiently, type Target } from './ask.ts'
+// Sends the objects of an export or a backup to a node, several at a time. If that fails or is interrupted, the error says where to resume.
+import { type Command, Option } from 'commander'
+import { keyArgument } from './arguments.ts'
 import { CliError } from './errors.ts'
-import { plural } from './print.ts'
+import { type NodeOptions, withNode } from './options.ts'
+import { plural, quoted } from './print.ts'
+import { Retries, resumable } from './retries.ts'
+import { stopRequest } from './stop-request.ts'
+import type { Terminal } from './terminal.ts'
 
 /** Objects that are stored at the same time. Their writes share the syncs of the disks. */
 const AT_ONCE = 64
@@ -14,6 +19,24 @@ export interface ObjectToStore {
   readonly line?: number
 }
 
+export interface StoreOptions extends NodeOptions {
+  readonly ifAbsent?: boolean
+  readonly after?: string
+}
+
+/** Adds the options of `storeObjects`. */
+export function withStoring(command: Command): Command {
+  const after = new Option(
+    '--after <key>',
+    'resume: skip the objects up to this key, which the error has named'
+  )
+  return withNode(
+    command
+      .option('--if-absent', 'leave objects as they are that exist')
+      .addOption(after.argParser(keyArgument))
+  )
+}
+
 interface Done {
   imported: number
   /** Left as they were, because of --if-absent. */
@@ -21,49 +44,110 @@ interface Done {
   expired: number
 }
 
-/** Returns what to print. @throws CliError that names the object which could not be stored */
+/** Stores the objects, and prints how many. @throws CliError */
 export async function storeObjects(
   objects: AsyncIterable<ObjectToStore>,
-  { ifAbsent = false, json = false, ...target }: Target & { ifAbsent?: boolean; json?: boolean }
-): Promise<string> {
-  const done: Done = { imported: 0, kept: 0, expired: 0 }
-  const underWay = new Map<string, Promise<void>>()
-  let failed: { readonly error: unknown; readonly object: ObjectToStore } | undefined
-  const begin = async (object: ObjectToStore): Promise<void> => {
-    try {
-      done[await store(object.object, ifAbsent, target)]++
-    } catch (error) {
-      failed ??= { error, object }
-    }
-    underWay.delete(object.key)
-  }
-  for await (const object of objects) {
-    // Of two lines with one key the later one wins.
-    while (underWay.size === AT_ONCE || underWay.has(object.key)) await Promise.race(underWay.values())
-    if (failed !== undefined) break
-    underWay.set(object.key, begin(object))
-  }
-  await Promise.all(underWay.values())
-  if (failed !== undefined) throw failure(failed.error, failed.object, done)
-  return json ? JSON.stringify(done) : show(done)
-}
-
-async function store(object: object, ifAbsent: boolean, target: Target): Promise<keyof Done> {
-  const path = `/v1/import${ifAbsent ? '?ifNoneMatch=*' : ''}`
+  options: StoreOptions,
+  terminal: Terminal
+): Promise<void> {
+  const storing = new Storing(options, terminal)
+  const stop = stopRequest()
+  const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
   try {
-    const { body } = await askPatiently(target, { method: 'POST', path, body: object, isOneOfMany: true })
-    return (body.versions as string[]).length === 0 ? 'expired' : 'imported'
+    await Promise.race([
+      storing.all(options.after === undefined ? objects : behind(options.after, objects)),
+      interrupted
+    ])
   } catch (error) {
-    if ((error as CliError).code === 'PRECONDITION_FAILED') return 'kept'
-    throw error
+    const { done, doneUpTo: after } = storing
+    if (after === undefined && done.imported === 0) throw error
+    const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
+    throw resumable(error, `${plural(done.imported, 'object')} had been imported${resume}`, {
+      imported: done.imported,
+      after
+    })
+  } finally {
+    stop.dispose()
+  }
+  const { done } = storing
+  terminal.out(options.json ? JSON.stringify(done) : show(done))
+  if (done.imported + done.kept + done.expired === 0) terminal.err('halley: there were no objects to import')
+}
+
+async function* behind(key: string, objects: AsyncIterable<ObjectToStore>): AsyncGenerator<ObjectToStore> {
+  let isFound = false
+  for await (const object of objects) {
+    if (isFound) yield object
+    else isFound = object.key === key
+  }
+  if (!isFound) throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
+}
+
+class Storing {
+  readonly done: Done = { imported: 0, kept: 0, expired: 0 }
+  readonly #retries: Retries
+  readonly #path: string
+  readonly #inFlight = new Map<string, Promise<void>>()
+  /** For each object that is in flight or has failed, in the order of the input: the key before it. */
+  readonly #unfinished = new Map<ObjectToStore, string | undefined>()
+  #last: string | undefined
+  #failure: { readonly error: unknown } | undefined
+
+  constructor(options: StoreOptions, terminal: Terminal) {
+    this.#retries = new Retries(options, terminal)
+    this.#path = `/v1/import${options.ifAbsent ? '?ifNoneMatch=*' : ''}`
+    this.#last = options.after
+  }
+
+  /** All objects up to this key are stored. */
+  get doneUpTo(): string | undefined {
+    return this.#unfinished.size === 0 ? this.#last : this.#unfinished.values().next().value
+  }
+
+  async all(objects: AsyncIterable<ObjectToStore>): Promise<void> {
+    const inFlight = this.#inFlight
+    try {
+      for await (const object of objects) {
+        // Of two lines with one key the later one wins.
+        while (inFlight.size === AT_ONCE || inFlight.has(object.key)) await Promise.race(inFlight.values())
+        if (this.#failure !== undefined) break
+        this.#unfinished.set(object, this.#last)
+        this.#last = object.key
+        inFlight.set(object.key, this.#one(object))
+      }
+    } finally {
+      await Promise.all(inFlight.values())
+    }
+    if (this.#failure !== undefined) throw this.#failure.error
+  }
+
+  async #one(object: ObjectToStore): Promise<void> {
+    try {
+      const outcome = await this.#send(object.object)
+      this.done[outcome]++
+      this.#unfinished.delete(object)
+    } catch (error) {
+      this.#failure ??= { error: located(error, object) }
+    }
+    this.#inFlight.delete(object.key)
+  }
+
+  // An import runs no handler and replaces what is there, so it is idempotent.
+  async #send(object: object): Promise<keyof Done> {
+    try {
+      const { body } = await this.#retries.ask({ method: 'POST', path: this.#path, body: object })
+      return (body.versions as string[]).length === 0 ? 'expired' : 'imported'
+    } catch (error) {
+      if ((error as CliError).code === 'PRECONDITION_FAILED') return 'kept'
+      throw error
+    }
   }
 }
 
-function failure(error: unknown, { key, line }: ObjectToStore, { imported }: Done): unknown {
+function located(error: unknown, { key, line }: ObjectToStore): unknown {
   if (!(error instanceof CliError)) return error
   const where = line === undefined ? key : `line ${line} (${key})`
-  const message = `${where}: ${error.message}; ${plural(imported, 'object')} had been imported`
-  return new CliError(error.code, message, { ...error.details, key, line, imported }, error)
+  return new CliError(error.code, `${where}: ${error.message}`, { ...error.details, key, line }, error)
 }
 
 function show({ imported, kept, expired }: Done): string {

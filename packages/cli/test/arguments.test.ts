@@ -74,13 +74,16 @@ test('the address of a node is a URL, or a host and a port', () => {
     '7070',
     ':7070',
     '::1:7070',
-    'http://a/b',
+    'http://a/v1/objects',
+    'http://a/halley/console',
     'ftp://a:1',
     'a:b@c:1',
     'a:99999'
   ])
     assert.throws(() => nodeArgument(text), WRONG, text)
   assert.equal(nodeArgument('https://node7.example:7070/'), 'https://node7.example:7070')
+  assert.equal(nodeArgument('https://example.org/a/halley/'), 'https://example.org/a/halley')
+  assert.equal(nodeArgument('localhost:8080/halley'), 'http://localhost:8080/halley')
 })
 
 test('an address to listen on is a host and a port', () => {

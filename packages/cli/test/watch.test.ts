@@ -1,11 +1,16 @@
 // `halley watch` against a gateway over a fake node.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import type { ServerResponse } from 'node:http'
+import type { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import type { Change } from 'halley'
 import { ABSENT, FakeNode, GOT } from '../../gateway/test/fake-node.ts'
 import { captured, running } from './captured.ts'
+import { badGateway, startProxy } from './proxy.ts'
+
+const STREAM = { 'content-type': 'text/event-stream' }
 
 /** Shows these states, and then nothing until the client goes. */
 function showing(...states: readonly Change[]): FakeNode['watching'] {
@@ -46,4 +51,33 @@ test('watch fails if the node does not answer, or refuses', async (t) => {
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, onFault: () => {} })
   t.after(() => gateway.stop())
   assert.match((await captured('watch', 'k', '--node', gateway.url)).err, /INTERNAL/)
+})
+
+test('watch outlasts the errors of a proxy, and prints line separators as they are', async (t) => {
+  const node = new FakeNode()
+  const value = 'one\u2028two\rthree\n\n'
+  node.watching = showing({ ...GOT, value })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const proxy = await startProxy(t, gateway.url)
+  const cutOff = Buffer.from('id: 1\ndata: "é').subarray(0, -1)
+  const faults = [badGateway, (response: ServerResponse) => response.writeHead(200, STREAM).end(cutOff)]
+  proxy.handle = (_path, response, pass) => (faults.shift() ?? pass)(response)
+  const { child, complains } = running(t, ['watch', 'k', '--json', '--node', proxy.url])
+  const printed = once(child.stdout as Readable, 'data')
+  await complains('a proxy says 502')
+  assert.equal(JSON.parse(await printed.then(String)).value, value)
+})
+
+test('watch moves on to the next node when the heartbeats stop', async (t) => {
+  const node = new FakeNode()
+  node.watching = showing(GOT)
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const hanging = await startProxy(t, gateway.url)
+  hanging.handle = (_path, response) =>
+    response.writeHead(200, { ...STREAM, 'halley-heartbeat': 20 }).write(':\n\n')
+  const { says, complains } = running(t, ['watch', 'k', '--node', hanging.url, '--node', gateway.url])
+  await complains('no answer within 0.06 s')
+  await says('hello')
 })

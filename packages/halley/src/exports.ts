@@ -20,7 +20,6 @@ import {
   type Sibling,
   type Timer,
   toJson,
-  VALUE_BYTES,
   type Value
 } from '@halley/model'
 import type { Collected, Collection } from '@halley/node'
@@ -165,7 +164,7 @@ function siblingOf(version: ExportedVersion, base: Quorum): Omit<Sibling, 'dot'>
   const isQuorum = n !== undefined || r !== undefined || w !== undefined
   return {
     kind: 'value',
-    state: encodeValue(value, 'the value', code === undefined ? PLAIN_VALUE_BYTES : VALUE_BYTES),
+    state: encodeValue(value, 'the value', PLAIN_VALUE_BYTES),
     ...(code === undefined || handlers === undefined
       ? {}
       : { code: { source: code, hash: '', handlers, ...(signature === undefined ? {} : { signature }) } }),

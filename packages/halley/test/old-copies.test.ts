@@ -7,7 +7,6 @@ import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { holdingsOf, keyBytes, readIndexEntry } from '@halley/model'
 import { openLmdbStorage, type Storage } from '@halley/storage'
-import { SPACES } from '../../storage/src/port.ts'
 import { readCopy } from '../src/adapters/disk.ts'
 import { type CreateNodeOptions, createNode, type HalleyNode, saveCopy } from '../src/index.ts'
 import { clusters } from './memory-cluster.ts'
@@ -75,6 +74,8 @@ test('local stays when the folder is renamed, compacted, or declared as moved', 
 })
 
 const cluster = clusters()
+
+const SPACES = ['record', 'index', 'timer', 'local', 'hint', 'meta'] as const
 
 /** Returns a function that puts the storage back as it is now, as the snapshot of a disk does. */
 function snapshot(storage: Storage): () => Promise<void> {

@@ -1,113 +1,57 @@
-// halley export FILE: writes all objects of the network to a file, one in a line. The file gets its name only when it is whole.
-//
-// The first and the last line are no objects. They tell a whole export from one that was cut off, such as by a full disk behind a pipe:
-//
-//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}
-//   {"key":"colour","value":"blue"}
-//   {"end":true,"objects":1}
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
-import { wallMs } from '@halley/clock'
+// halley export FILE: writes all objects of the network to a file, one in a line.
 import type { Command } from 'commander'
-import type { Status } from 'halley'
-import { ask, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
+import { type Checkpoint, Collector } from '../exports/collect.ts'
+import { type Output, openOutput, resumeOutput } from '../exports/write.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { plural } from '../print.ts'
-import { isRead, type Terminal } from '../terminal.ts'
+import { Retries, resumable } from '../retries.ts'
+import { isStandardOutput, isStream, unwritable } from '../streams.ts'
+import type { Terminal } from '../terminal.ts'
+
+interface ExportCommand extends NodeOptions {
+  readonly resume?: boolean
+}
 
 export function addExport(program: Command, terminal: Terminal): void {
   const command = program
     .command('export')
     .description('Write all objects of the network as JSON Lines. One node is asked, and asks the others.')
     .argument('[file]', 'file to write; default: the standard output')
-    .action(async (file: string | undefined, { json, ...target }: NodeOptions) => {
-      const found =
-        file === undefined || file === '-'
-          ? await writeLines(target, (lines) => print(lines, terminal))
-          : await writeFile(target, file)
-      const { objects, silent, unread } = found
-      if (file !== undefined && file !== '-')
-        terminal.out(json ? JSON.stringify(found) : `exported ${plural(objects, 'object')} to ${file}`)
-      const { quorum } = (await ask(target, { method: 'GET', path: '/v1/status' })).body as unknown as Status
-      // Each write is at W nodes, so the others have all that fewer silent nodes have.
-      if (silent.length < quorum.w && unread.length === 0) return
-      const why = [
-        ...(silent.length === 0 ? [] : [`no answer from ${silent.join(', ')}`]),
-        ...(unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`])
-      ]
-      throw new CliError('EXPORT_INCOMPLETE', `objects may be missing: ${why.join('; ')}`, { ...found })
+    .option('--resume', 'continue an export to this file that failed or was interrupted')
+    .action(async (file = '-', options: ExportCommand) => {
+      if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
+      const { doubts, ...found } = await exportTo(file, options, terminal)
+      if (!isStandardOutput(file))
+        terminal.out(
+          options.json ? JSON.stringify(found) : `exported ${plural(found.objects, 'object')} to ${file}`
+        )
+      if (doubts.length > 0)
+        throw new CliError('EXPORT_INCOMPLETE', `objects may be missing: ${doubts.join('; ')}`, found)
+      if (found.silent.length > 0 && !options.json)
+        terminal.err(
+          `halley: no answer from ${found.silent.join(', ')}; objects with a lower W of their own may be missing`
+        )
     })
   example(withNode(command), 'halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
 }
 
-interface Found {
-  readonly objects: number
-  /** Nodes that did not answer. */
-  readonly silent: readonly string[]
-  /** Keys of which a copy could not be read. */
-  readonly unread: readonly string[]
-}
-
-interface Page {
-  readonly objects: readonly object[]
-  readonly silent: readonly string[]
-  readonly unread: readonly string[]
-  readonly next?: string
-}
-
-async function writeLines(
-  target: Target,
-  write: (lines: readonly object[]) => Promise<void>
-): Promise<Found> {
-  const unread: string[] = []
-  let objects = 0
-  for (let next = ''; ; ) {
-    const { body } = await ask(target, { method: 'GET', path: `/v1/export${next}` })
-    const page = body as unknown as Page
-    if (next === '') await write([{ halley: 'export', at: new Date(wallMs()).toISOString() }])
-    if (page.objects.length > 0) await write(page.objects)
-    objects += page.objects.length
-    unread.push(...page.unread)
-    if (page.next === undefined) {
-      await write([{ end: true, objects }])
-      return { objects, silent: page.silent, unread }
-    }
-    next = `?next=${page.next}`
-  }
-}
-
-async function print(lines: readonly object[], terminal: Terminal): Promise<void> {
-  terminal.out(textOf(lines))
-  await isRead()
-}
-
-async function writeFile(target: Target, file: string): Promise<Found> {
-  const part = `${file}.part`
-  let handle: FileHandle | undefined
+async function exportTo(
+  file: string,
+  options: ExportCommand,
+  terminal: Terminal
+): ReturnType<Collector['collect']> {
+  const collector = new Collector(new Retries(options, terminal))
+  let output: Output | undefined
   try {
-    // The states of objects may be secret, so only the owner may read the file.
-    const opened = await open(part, 'w', 0o600)
-    handle = opened
-    const found = await writeLines(target, async (lines) => {
-      await opened.appendFile(`${textOf(lines)}\n`)
-    })
-    await opened.sync()
-    await opened.close()
-    await rename(part, file)
+    const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined
+    output = resumed?.output ?? (await openOutput(file, terminal))
+    const found = await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
+    await output.finish()
     return found
   } catch (error) {
-    await handle?.close()
-    if (handle !== undefined) await rm(part, { force: true })
-    if (error instanceof CliError) throw error
-    throw new CliError(
-      'FILE_UNWRITABLE',
-      `cannot write ${file}: ${(error as Error).message}`,
-      { file },
-      error
-    )
+    const canResume = await output?.abandon()
+    if (error instanceof Error && 'syscall' in error) throw unwritable(file, error)
+    throw canResume ? resumable(error, 'to continue, add --resume') : error
   }
-}
-
-function textOf(lines: readonly object[]): string {
-  return lines.map((line) => JSON.stringify(line)).join('\n')
 }

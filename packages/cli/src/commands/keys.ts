@@ -2,9 +2,9 @@
 import type { Command } from 'commander'
 import type { KeysPage, ListedKey } from 'halley'
 import { keyArgument } from '../arguments.ts'
-import { ask, type Target } from '../ask.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
-import { grouped, plural, printableLine } from '../print.ts'
+import { grouped, plural, printableLine, quoted } from '../print.ts'
+import { Retries, resumable } from '../retries.ts'
 import { isRead, type Terminal } from '../terminal.ts'
 
 interface KeysCommand extends NodeOptions {
@@ -32,7 +32,8 @@ export function addKeys(program: Command, terminal: Terminal): void {
       ): Promise<void> => {
         const unread: string[] = []
         let [listed, isWhole] = [0, true]
-        for await (const page of pagesOf(target, prefix, after, all ? Number.POSITIVE_INFINITY : FIRST)) {
+        const retries = new Retries({ ...target, json }, terminal)
+        for await (const page of resuming(keyPages(retries, prefix, after, all ? undefined : FIRST))) {
           if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
           for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
           if (!(await isRead())) return
@@ -50,16 +51,29 @@ export function addKeys(program: Command, terminal: Terminal): void {
   example(withNode(command), 'halley keys', 'halley keys photos/ --all')
 }
 
-async function* pagesOf(
-  target: Target,
-  prefix: string,
-  after: string,
-  most: number
+/** Adds to an error where the listing can be resumed. */
+async function* resuming(pages: AsyncIterable<KeysPage>): AsyncGenerator<KeysPage> {
+  let after: string | undefined
+  try {
+    for await (const page of pages) {
+      yield page
+      after = page.next
+    }
+  } catch (error) {
+    throw after === undefined ? error : resumable(error, `to resume, add --after ${quoted(after)}`, { after })
+  }
+}
+
+export async function* keyPages(
+  retries: Retries,
+  prefix = '',
+  after = '',
+  most = Number.POSITIVE_INFINITY
 ): AsyncGenerator<KeysPage> {
   let [next, left]: [string | undefined, number] = [after, most]
   while (next !== undefined && left > 0) {
     const query = new URLSearchParams({ prefix, after: next, limit: String(Math.min(left, PAGE)) })
-    const { body } = await ask(target, { method: 'GET', path: `/v1/keys?${query}` })
+    const { body } = await retries.ask({ method: 'GET', path: `/v1/keys?${query}` })
     const page = body as unknown as KeysPage
     yield page
     next = page.next

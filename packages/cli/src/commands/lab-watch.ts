@@ -5,11 +5,13 @@ import { fileURLToPath } from 'node:url'
 import { parseDuration, showDuration } from '@halley/model'
 import type { Command } from 'commander'
 import { durationArgument, keyArgument } from '../arguments.ts'
-import { askPatiently, objectPath } from '../ask.ts'
+import { objectPath } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { readText } from '../files.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { columns, plural, quoted } from '../print.ts'
+import { Retries } from '../retries.ts'
+import { isStandardOutput, unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface WatchCommand extends NodeOptions {
@@ -44,16 +46,18 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       const keys = [...new Set(typed.map((key) => keyArgument(key)))]
       const everyMs = parseDuration(options.every)
       const seen: Record<string, readonly Period[]>[] = []
+      const retries = new Retries(options, terminal)
       let made = 0
       for (const key of keys) {
-        const found = await periodsAt(options, key)
+        const found = await periodsAt(retries, key)
         if (found !== undefined) seen.push(found)
         else {
-          await put(options, key, everyMs)
+          await put(retries, key, everyMs)
           made++
         }
       }
       const sessions = sessionsOf(seen, everyMs)
+      if (options.out !== undefined && isStandardOutput(options.out)) return terminal.out(traceOf(sessions))
       if (options.out !== undefined && sessions.length > 0) await save(options.out, sessions)
       terminal.out(
         options.json ? JSON.stringify({ made, sessions }) : show(sessions, made, everyMs, keys, options.out)
@@ -68,12 +72,12 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
 
 /** What the object at the key has collected. Undefined: there is none. @throws CliError OBJECT_FOREIGN */
 async function periodsAt(
-  options: NodeOptions,
+  retries: Retries,
   key: string
 ): Promise<Record<string, readonly Period[]> | undefined> {
-  const reply = await askPatiently(options, { method: 'GET', path: objectPath(key) }).catch(
-    allowing('NOT_FOUND')
-  )
+  const reply = await retries
+    .askAtMostOnce({ method: 'GET', path: objectPath(key) })
+    .catch(allowing('NOT_FOUND'))
   if (reply === undefined) return undefined
   const { value } = reply.body
   if (isCollected(value)) return value
@@ -88,13 +92,13 @@ function isCollected(value: unknown): value is Record<string, readonly Period[]>
   )
 }
 
-async function put(options: NodeOptions, key: string, everyMs: number): Promise<void> {
+async function put(retries: Retries, key: string, everyMs: number): Promise<void> {
   const value = { everyMs, collectMs: LOOKS * everyMs }
   const body = { code: await readText(MONITOR), value }
   // It may be there already, if an answer was lost.
-  await askPatiently(options, { method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body }).catch(
-    allowing('PRECONDITION_FAILED')
-  )
+  await retries
+    .ask({ method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body })
+    .catch(allowing('PRECONDITION_FAILED'))
 }
 
 /** Makes `undefined` of an error with this code. */
@@ -131,18 +135,13 @@ export function sessionsOf(
     .sort((a, b) => a.from - b.from || (a.node < b.node ? -1 : 1))
 }
 
+function traceOf(sessions: readonly Session[]): string {
+  const lines = sessions.map(({ node, from, to }) => `${node}\t${from / 1_000}\t${to / 1_000}`)
+  return ['# node, and the seconds at which it came and left', ...lines].join('\n')
+}
+
 async function save(file: string, sessions: readonly Session[]): Promise<void> {
-  const lines = sessions.map(({ node, from, to }) => `${node}\t${from / 1_000}\t${to / 1_000}\n`)
-  try {
-    await writeFile(file, `# node, and the seconds at which it came and left\n${lines.join('')}`)
-  } catch (error) {
-    throw new CliError(
-      'FILE_UNWRITABLE',
-      `cannot write ${file}: ${(error as Error).message}`,
-      { file },
-      error
-    )
-  }
+  await writeFile(file, `${traceOf(sessions)}\n`).catch((error) => Promise.reject(unwritable(file, error)))
 }
 
 function show(

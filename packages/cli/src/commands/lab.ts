@@ -9,6 +9,7 @@ import { readText } from '../files.ts'
 import { example, wholeOption, withJson } from '../options.ts'
 import { columns, plural, printableLine } from '../print.ts'
 import { stopRequest } from '../stop-request.ts'
+import { isStream } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 import { addCrawl } from './lab-crawl.ts'
 import { addLabWatch } from './lab-watch.ts'
@@ -148,7 +149,9 @@ async function runLab(
   const file = await findFile(command, lab, typed)
   const text = await readText(file).catch((error: Error) => command.error(`error: ${error.message}`))
   const experiment = parse(lab, text, file, on, terminal)
-  const folder = out ?? `${basename(file, extname(file))}${on === 'local' ? '-local' : ''}-results`
+  const folder =
+    out ??
+    `${file === '-' ? 'stdin' : basename(file, extname(file))}${on === 'local' ? '-local' : ''}-results`
   const show = ({ share, finished, runs, secondsLeft }: Lab.Progress) => {
     const left = secondsLeft === undefined ? '' : `, ${about(secondsLeft)} left`
     terminal.status?.(`${bar(share)}  ${finished} of ${plural(runs, 'run')}${left}`)
@@ -176,6 +179,7 @@ async function findFile(command: Command, lab: typeof Lab, typed: string): Promi
     )
   )
     return typed
+  if (await isStream(typed)) return typed
   const all = await lab.listExperiments()
   const found = all.find(({ name }) => name === typed.toLowerCase())
   if (found !== undefined) return found.file

@@ -1,18 +1,14 @@
 // halley restore FOLDER [KEYS]: brings back the objects of a backup, or those with the given keys, to a running network. To have a node as
 // it was, start it on its copy instead.
-import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { type ObjectToStore, storeObjects } from '../store-objects.ts'
+import { example } from '../options.ts'
+import { type ObjectToStore, type StoreOptions, storeObjects, withStoring } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
-
-interface RestoreCommand extends NodeOptions {
-  readonly ifAbsent?: boolean
-}
+import { hasDatabase, isUnfinished } from './backup.ts'
 
 export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
@@ -20,22 +16,26 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .description('Bring back the objects of a backup, or some of them. They replace what is there.')
     .argument('<folder>', 'folder that halley backup has written, or a data folder that no node uses')
     .argument('[keys...]', 'only these objects', keysArgument)
-    .option('--if-absent', 'leave objects as they are that exist')
-    .action(async (folder: string, keys: readonly string[] = [], options: RestoreCommand) => {
+    .action(async (folder: string, keys: readonly string[] = [], options: StoreOptions) => {
       const folders = await copiesIn(folder)
-      terminal.out(await storeObjects(readObjects(folders, keys), options))
+      await storeObjects(readObjects(folders, keys), options, terminal)
     })
-  example(withNode(command), 'halley restore monday', 'halley restore monday greeting colour')
+  example(withStoring(command), 'halley restore monday', 'halley restore monday greeting colour')
 }
 
 /** The data folders in a backup. */
 async function copiesIn(folder: string): Promise<readonly string[]> {
-  const hasDatabase = (path: string) => existsSync(join(path, 'halley.mdb'))
   if (hasDatabase(folder)) return [folder]
   const names = await readdir(folder).catch((error: Error) => {
     throw new CliError('FILE_UNREADABLE', `cannot read ${folder}: ${error.message}`, { file: folder }, error)
   })
-  const copies = names.map((name) => join(folder, name)).filter(hasDatabase)
+  const paths = names.map((name) => join(folder, name))
+  const broken = paths.find(isUnfinished)
+  if (broken !== undefined) {
+    const message = `the backup was interrupted in ${broken}; finish it with halley backup --resume, or remove that folder`
+    throw new CliError('FILE_INVALID', message, { file: broken })
+  }
+  const copies = paths.filter(hasDatabase)
   if (copies.length > 0) return copies
   throw new CliError('FILE_UNREADABLE', `there is no backup in ${folder}`, { file: folder })
 }

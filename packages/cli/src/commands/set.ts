@@ -1,5 +1,5 @@
 // halley set KEY VALUE: replaces a value, as often as one likes.
-import { ModelError, parseJson, toJson, type Value } from '@halley/model'
+import { ModelError, toJson, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import { Option } from 'commander'
 import {
@@ -10,7 +10,7 @@ import {
   tokenArgument
 } from '../arguments.ts'
 import { ask, conditionQuery, objectPath } from '../ask.ts'
-import { typedValue } from '../dev/typed-value.ts'
+import { exactJson, typedValue } from '../dev/typed-value.ts'
 import { example, type NodeOptions, withNode, withQuorum } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { showWritten } from './put.ts'
@@ -43,7 +43,7 @@ export function addSet(program: Command, terminal: Terminal): void {
     .action(async (key: string, typed: string, options: SetCommand) => {
       const { n, r, w, ttl, update, ifMatch } = options
       checkContext(command, key, ifMatch, '--if-match')
-      const value = toJson(await readValue(command, typed, options))
+      const value = toJson(readValue(command, typed, options))
       const reply = await ask(options, {
         method: 'PUT',
         path: objectPath(key, `?${['set=true', ...conditionQuery(options)].join('&')}`),
@@ -67,12 +67,14 @@ export function addSet(program: Command, terminal: Terminal): void {
   )
 }
 
-async function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Promise<Value> {
+function readValue(command: Command, typed: string, { text, jsonValue }: SetCommand): Value {
   if (text) return typed
   try {
-    return jsonValue ? parseJson(typed, 'it') : ((await typedValue(typed)) ?? '')
+    return jsonValue ? exactJson(typed, 'it') : (typedValue(typed) ?? '')
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
+    if (!error.message.includes('is not JSON'))
+      return command.error(`error: argument 'value': ${error.message}`)
     // Windows removes the double quotes from JSON, so this is rarely a text that somebody wants to store.
     const advice = 'write each double quote as \\" if the shell removes them, or store it as text with --text'
     return command.error(`error: argument 'value': ${error.message}; ${advice}`)

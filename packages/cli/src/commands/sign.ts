@@ -3,9 +3,9 @@
 // instead, which an object can check with comet.verify.
 import { writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
-import { CliError } from '../errors.ts'
 import { readCode, readText } from '../files.ts'
 import { example, withJson } from '../options.ts'
+import { isStandardOutput, isStream, unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface SignCommand {
@@ -24,8 +24,13 @@ export function addKeygen(program: Command, terminal: Terminal): void {
     .action(async (file: string, { json }: { json?: boolean }) => {
       const { createOperatorKey } = await import('halley')
       const { privateKey, publicKey } = createOperatorKey()
+      const shown = json ? JSON.stringify({ file, publicKey }) : publicKey
+      if (isStandardOutput(file)) {
+        terminal.out(privateKey.trimEnd())
+        return terminal.err(shown)
+      }
       await writeNew(file, privateKey)
-      terminal.out(json ? JSON.stringify({ file, publicKey }) : publicKey)
+      terminal.out(shown)
     })
   example(
     withJson(command),
@@ -61,11 +66,6 @@ export function addSign(program: Command, terminal: Terminal): void {
 }
 
 async function writeNew(file: string, text: string): Promise<void> {
-  try {
-    await writeFile(file, text, { mode: 0o600, flag: 'wx' })
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    const why = code === 'EEXIST' ? 'the file already exists' : message
-    throw new CliError('FILE_UNWRITABLE', `cannot write ${file}: ${why}`, { file }, error)
-  }
+  const flag = (await isStream(file)) ? 'a' : 'wx'
+  await writeFile(file, text, { mode: 0o600, flag }).catch((error) => Promise.reject(unwritable(file, error)))
 }

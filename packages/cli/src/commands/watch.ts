@@ -1,22 +1,32 @@
-// halley watch KEY: prints the state of an object, and each later one. If the node restarts, the command connects again and goes on.
+// halley watch KEY: prints the state of an object, and each later one. If its node restarts or hangs, the command connects again, to the
+// next node if several are named.
 import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import type { Command } from 'commander'
 import { type Given, jsonArgument, keyArgument, pinArgument } from '../arguments.ts'
-import { download, objectPath, payloadQuery } from '../ask.ts'
+import { download, isMisaddressed, isTimeout, objectPath, payloadQuery } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { isNotText, linesOf } from '../lines.ts'
+import { example, nodesOf, withNodes } from '../options.ts'
 import { printableLine } from '../print.ts'
-import type { Terminal } from '../terminal.ts'
+import { isTransient } from '../retries.ts'
+import { isRead, type Terminal } from '../terminal.ts'
 
-interface WatchCommand extends NodeOptions {
+interface WatchCommand {
+  readonly node: readonly string[]
+  readonly token?: string
+  readonly json?: boolean
   readonly payload?: Given
   readonly pin?: string
 }
 
-/** How long to wait before the node is asked again, in milliseconds. */
+/** The pause before all nodes are asked again. */
 const RETRY_MS = 1_000
+const HEARTBEAT_MS = 1_000
+/** The wait for the first state. It doubles each time that it runs out, because all nodes may be slow. */
+const FIRST_STATE_MS = 3_000
+const LONGEST_FIRST_STATE_MS = 30_000
 
 export function addWatch(program: Command, terminal: Terminal): void {
   const command = program
@@ -25,33 +35,47 @@ export function addWatch(program: Command, terminal: Terminal): void {
     .argument('<key>', 'name of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
-    .action(async (key: string, { payload, pin, json = false, ...target }: WatchCommand) => {
-      const path = objectPath(key, `/watch${payload === undefined ? '' : `?${payloadQuery(payload.value)}`}`)
-      let lastEvent: string | undefined
-      let isConnected = false
-      for (let hasBegun = false; ; await setTimeout(RETRY_MS)) {
-        try {
-          for await (const event of events(download(target, path, { lastEvent, ...(pin && { pin }) }))) {
-            hasBegun = true
-            isConnected = true
-            lastEvent = event.id ?? lastEvent
-            if (event.data !== undefined) terminal.out(show(JSON.parse(event.data), json))
-          }
-        } catch (error) {
-          if (!hasBegun || !(error instanceof CliError) || !isPassing(error)) throw error
-          const message = `the connection to ${target.node} is lost; trying again`
-          if (isConnected)
-            terminal.err(explain(new CliError('NODE_UNREACHABLE', message, { node: target.node }), json))
-          isConnected = false
-        }
-      }
-    })
-  example(withNode(command), 'halley watch greeting', `halley watch room --payload '{"name": "Ann"}'`)
+    .action((key: string, options: WatchCommand) => watch(key, options, terminal))
+  example(withNodes(command), 'halley watch greeting', `halley watch room --payload '{"name": "Ann"}'`)
 }
 
-/** Whether the node may answer again later. */
-function isPassing({ code }: CliError): boolean {
-  return ['NODE_UNREACHABLE', 'STOPPING', 'BUSY', 'CONNECTIONS_FULL'].includes(code)
+async function watch(
+  key: string,
+  { node: named, payload, pin, json = false, ...token }: WatchCommand,
+  terminal: Terminal
+): Promise<void> {
+  const path = objectPath(key, `/watch${payload === undefined ? '' : `?${payloadQuery(payload.value)}`}`)
+  const nodes = nodesOf(named)
+  let lastEvent: string | undefined
+  let hasAnswered = false
+  let isTold = false
+  let silenceMs = FIRST_STATE_MS
+  for (let turn = 0; ; turn++) {
+    const node = nodes[turn % nodes.length] as string
+    const isLastNode = (turn + 1) % nodes.length === 0
+    const question = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, ...(pin && { pin }) }
+    try {
+      for await (const { id, data } of events(download({ node, ...token }, 'text/event-stream', question))) {
+        hasAnswered = true
+        isTold = false
+        silenceMs = FIRST_STATE_MS
+        if (data === undefined) continue
+        lastEvent = id ?? lastEvent
+        terminal.out(show(JSON.parse(data), json))
+        if (!(await isRead())) return
+      }
+    } catch (error) {
+      hasAnswered ||= !isMisaddressed(error)
+      if (!isTransient(error) || (!hasAnswered && isLastNode)) throw error
+      const why = lastEvent === undefined ? error.message : `the connection to ${node} is lost`
+      if (!isTold)
+        terminal.err(explain(new CliError('NODE_UNREACHABLE', `${why}; trying again`, { node }), json))
+      if (isTimeout(error) && isTold) silenceMs = Math.min(2 * silenceMs, LONGEST_FIRST_STATE_MS)
+      isTold = true
+      if (isTimeout(error)) continue
+    }
+    if (isLastNode) await setTimeout(RETRY_MS)
+  }
 }
 
 interface ServerEvent {
@@ -59,16 +83,20 @@ interface ServerEvent {
   readonly data?: string
 }
 
-/** Server-sent events, as the gateway writes them: each part in one line. */
+/** Server-sent events, as the gateway writes them: each field in one line. A heartbeat is an event without fields. */
 async function* events(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
-  const decoder = new TextDecoder()
-  let text = ''
-  for await (const part of bytes) {
-    text += decoder.decode(part, { stream: true })
-    const parts = text.split('\n\n')
-    text = parts.pop() ?? ''
-    for (const event of parts)
-      yield Object.fromEntries([...event.matchAll(/^(\w+): (.*)$/gm)].map(([, name, value]) => [name, value]))
+  let event: Record<string, string> = {}
+  try {
+    for await (const line of linesOf(bytes)) {
+      const [, name, value] = /^(id|data): (.*)$/s.exec(line) ?? []
+      if (name !== undefined) event[name] = value as string
+      if (line !== '') continue
+      yield event
+      event = {}
+    }
+  } catch (error) {
+    // A proxy that loses its node may end the stream in the middle of a character.
+    if (!isNotText(error)) throw error
   }
 }
 

@@ -1,35 +1,83 @@
-// Reads a value as people type it, at the prompt of `halley dev` and for `halley set`: JSON, or as JavaScript writes it, or plain text.
+// Reads a value as people type it, at the prompt of `halley dev` and for `halley set`: JSON, a JavaScript literal, or plain text.
 //
-//   5   "5"   {"add": 2}   {add: 2}   [1, 2]   hello there
-
-import { runEvent } from '@halley/console'
+//   5   "5"   {"add": 2}   {add: 2}   ['a', 5n]   hello there
+//
+// A literal is rewritten as JSON, and then checked like any JSON. It is never evaluated: that would round numbers, keep the last of two
+// equal names, and make 2024 of the date in {day: 2026-01-01}.
 import { ModelError, parseJson, type Value } from '@halley/model'
-import type { PlainObject } from '@halley/sandbox'
 
-/** @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like a value of JavaScript, and is none */
-export async function typedValue(text: string): Promise<Value | undefined> {
+/** @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like a literal, and is none or would change */
+export function typedValue(text: string): Value | undefined {
   if (text === '') return undefined
+  const trimmed = text.trim()
+  if (/^[[{"'`]/.test(text)) return exactJson(asJson(trimmed), 'the value')
   try {
-    return parseJson(text, 'the value')
+    return exactJson(trimmed, 'the value')
   } catch (error) {
-    if (!(error instanceof ModelError)) throw error
-    if (!/^[[{"'`]/.test(text)) return text
-    const value = await literal(text)
-    if (value === undefined) throw error
-    return value
+    // A bare number that cannot be held keeps its digits as text. JSON that merely follows a space is refused like any other.
+    const isRefusedJson = /^[[{]/.test(trimmed) && !(error as Error).message.includes('is not JSON')
+    if (!(error instanceof ModelError) || isRefusedJson) throw error
+    return text
   }
 }
 
-/** The value of an expression. It runs in the sandbox, because a script may pass on text from anywhere. */
-async function literal(text: string): Promise<Value | undefined> {
-  // Few values need it, and the others are read faster without it.
-  const { createSandbox } = await import('@halley/sandbox')
-  const sandbox = await createSandbox({ workers: 0 })
-  try {
-    const code = `export default { value: ${text}\n}`
-    const { outcome } = await runEvent(sandbox, code, 'value', { event: 'get' })
-    return outcome.ok ? ((outcome.state as PlainObject).value as Value) : undefined
-  } finally {
-    await sandbox.close()
+/** Like `parseJson`, but also refuses a fraction with more digits than a number can hold. @throws ModelError VALUE_INVALID */
+export function exactJson(text: string, what: string): Value {
+  const value = parseJson(text, what)
+  for (const [token] of text.matchAll(TOKEN)) {
+    if (!/^\d.*[.e]/i.test(token) || isExact(token)) continue
+    const message = `${what} has the number ${token.slice(0, 100)}, which would become ${Number(token)}; put it in double quotes`
+    throw new ModelError('VALUE_INVALID', message)
   }
+  return value
+}
+
+/** Whether the number gives these digits back, in its shortest form or when as many are printed. */
+function isExact(written: string): boolean {
+  const digitsOf = (number: string) => number.replace(/e.*|\./gi, '').replace(/^0+|0+$/g, '')
+  const [digits, number] = [digitsOf(written), Number(written)]
+  return (
+    digits === digitsOf(String(number)) ||
+    digits === digitsOf(number.toPrecision(Math.min(100, digits.length)))
+  )
+}
+
+/** A string, a number without its sign, a name before a colon, or a comma before a closing bracket. */
+const TOKEN =
+  /(["'`])(?:(?!\1)[^\\]|\\.)*\1|-?\d+n\b|\.?\d(?:[eE][-+]|[\w.])*|(?<![\p{ID_Continue}$])[\p{ID_Start}$_][\p{ID_Continue}$]*(?=\s*:)|(?<![[{,]\s*),(?=\s*[\]}])/gsu
+
+/** What is no literal stays as it is, and is then refused as JSON. */
+function asJson(text: string): string {
+  return text.replace(TOKEN, (token: string, quote: string | undefined, at: number) => {
+    if (quote !== undefined) return stringAsJson(token)
+    if (token === ',') return ''
+    if (
+      text
+        .slice(at + token.length)
+        .trimStart()
+        .startsWith(':')
+    )
+      return `"${token}"`
+    if (/^-?(?:0|[1-9]\d*)n$/.test(token)) return `{"$bigint":"${token.slice(0, -1)}"}`
+    if (/^0(?:x[\da-f]+|o[0-7]+|b[01]+)$/i.test(token)) return String(BigInt(token))
+    return token.replace(/(?<=\d)_(?=\d)/g, '').replace(/^\./, '0.')
+  })
+}
+
+function stringAsJson(literal: string): string {
+  if (literal.startsWith('`') && literal.includes('${')) return literal
+  const inner = literal
+    .slice(1, -1)
+    .replace(
+      /\\(?:x(\p{AHex}{2})|u\{(\p{AHex}{1,5})\}|.)|["\t\n]/gsu,
+      (part, byte?: string, point?: string) => {
+        const hex = byte ?? point
+        const character =
+          hex === undefined
+            ? /^\\(['`])$|^([^\\])$/.exec(part)?.[0].at(-1)
+            : String.fromCodePoint(Number.parseInt(hex, 16))
+        return character === undefined ? part : JSON.stringify(character).slice(1, -1)
+      }
+    )
+  return `"${inner}"`
 }

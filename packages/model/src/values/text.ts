@@ -6,14 +6,17 @@
  * @returns undefined if the bytes are not text
  */
 export function decodeText(bytes: Uint8Array, label = 'utf-8'): string | undefined {
-  const [first = 0, second = 0, third] = bytes
-  const mark = third === undefined ? 0 : 256 * first + second
-  const encoding = mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : label
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
+    return new TextDecoder(encodingOf(bytes, label), { fatal: true }).decode(bytes)
   } catch {
     return undefined
   }
+}
+
+/** The encoding of a text, from its first three bytes. @param label the encoding of text without a mark */
+export function encodingOf([first = 0, second = 0, third]: Uint8Array, label = 'utf-8'): string {
+  const mark = third === undefined ? 0 : 256 * first + second
+  return mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : label
 }
 
 const AROUND = /[\s\u200b-\u200f\u2060"'“”„‘’‚«»]/

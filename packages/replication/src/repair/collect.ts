@@ -8,6 +8,7 @@ import {
   compareBits64,
   EMPTY_RECORD,
   EVERYWHERE,
+  isNothing,
   type Key,
   LISTED_KEYS,
   type Millis,
@@ -52,7 +53,7 @@ export function collect(init: CollectInit, wanted: Collection, done: (page: Coll
   for (const node of nodes) {
     for (const n of wanted.ns) {
       listKeys(init, node, n, wanted.after, (page) => {
-        if (page === undefined) silent.add(node)
+        if (page === undefined || !isInOrder(page, wanted.after)) silent.add(node)
         else pages.push({ node, n, page })
         if (--open === 0) readPage()
       })
@@ -102,6 +103,12 @@ function listKeys(
     answered: (answer) => done(pageIn(answer)),
     unanswered: () => done(undefined)
   })
+}
+
+/** Older nodes list a key without its byte order mark, and so out of order. Paging by such a list would skip objects. */
+function isInOrder({ keys }: Page, after: Key | undefined): boolean {
+  const positions = [...(after === undefined ? [] : [after]), ...keys.map(({ key }) => key)].map(positionOf)
+  return positions.slice(1).every((position, at) => compareBits64(positions[at] as Bits64, position) <= 0)
 }
 
 /** The listed keys up to `end`, in the order of their positions. */
@@ -180,10 +187,13 @@ function readOne(
 ): void {
   if (node === undefined) return done(undefined)
   const failed = (): void => readOne(init, key, others, done)
+  // The node may have handed its copy over since it listed it.
+  const found = (record: ObjectRecord): void =>
+    isNothing(record) && others.length > 0 ? failed() : done(record)
   if (node === init.self)
-    return init.replica.read(key, { copied: ({ record }) => done(record), refused: failed })
+    return init.replica.read(key, { copied: ({ record }) => found(record), refused: failed })
   init.questions.ask(node, init.patience(), (id) => ({ type: 'read', id, key }), {
-    answered: (answer) => (answer.type === 'record' ? done(answer.record) : failed()),
+    answered: (answer) => (answer.type === 'record' ? found(answer.record) : failed()),
     unanswered: failed
   })
 }

@@ -1,0 +1,138 @@
+// Fetches all objects for an export, and checks that it has them.
+//
+// 1. The pages of /v1/export, which the node collects from the indexes of all nodes.
+// 2. The check: /v1/keys lists the node's own records, without an index and in another order. Objects that the pages lacked, and those that
+//    they could not read, are fetched one by one.
+import { wallMs } from '@halley/clock'
+import { hashBits } from '@halley/model'
+import type { Status } from 'halley'
+import { keyPages } from '../commands/keys.ts'
+import type { Retries } from '../retries.ts'
+import type { Output } from './write.ts'
+
+export interface Found {
+  readonly objects: number
+  /** Nodes that did not answer. */
+  readonly silent: readonly string[]
+  /** Keys of which no copy could be read. */
+  readonly unread: readonly string[]
+}
+
+/** All that a resumed export needs besides the objects in its file. */
+export interface Checkpoint extends Omit<Found, 'objects'> {
+  /** When the export began, by the node's clock. */
+  readonly at: number
+  /** The next page. Absent: only the check is left. */
+  readonly next?: string | undefined
+}
+
+interface Line {
+  readonly key: string
+  readonly w?: number
+  readonly versions?: readonly { readonly w?: number }[]
+}
+
+interface Page extends Omit<Found, 'objects'> {
+  readonly objects: readonly Line[]
+  readonly next?: string
+}
+
+/** By this much the clocks of nodes may differ. An object that is older than the export by more was there when the export began. */
+const CLOCKS_APART_MS = 60_000
+
+export class Collector {
+  readonly #retries: Retries
+  readonly #keys = new KeySet()
+  #objects = 0
+  /** The least W that an object has chosen for itself. */
+  #leastW = Number.POSITIVE_INFINITY
+
+  constructor(retries: Retries) {
+    this.#retries = retries
+  }
+
+  /** Counts an object that is in the output. */
+  note(object: object): void {
+    const { key, w, versions = [{ w }] } = object as Line
+    this.#keys.add(key)
+    this.#objects++
+    for (const { w } of versions) this.#leastW = Math.min(this.#leastW, w ?? this.#leastW)
+  }
+
+  /** Writes the export. `doubts` say why objects may be missing. */
+  async collect(output: Output, from?: Checkpoint): Promise<Found & { readonly doubts: readonly string[] }> {
+    const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
+    let checkpoint = from ?? { at: status.sentAt ?? wallMs(), next: '', silent: [], unread: [] }
+    const write = (objects: readonly Line[]): Promise<void> => {
+      for (const object of objects) this.note(object)
+      return output.write(objects, checkpoint)
+    }
+    while (checkpoint.next !== undefined) {
+      const { objects, silent, unread, next } = await this.#page(
+        checkpoint.next && `?next=${checkpoint.next}`
+      )
+      if (checkpoint.next === '')
+        await output.write([{ halley: 'export', at: new Date(wallMs()).toISOString() }])
+      checkpoint = { at: checkpoint.at, next, silent, unread: [...checkpoint.unread, ...unread] }
+      await write(objects)
+    }
+
+    const { at, silent } = checkpoint
+    const fetch = async (key: string): Promise<boolean> => {
+      if (this.#keys.has(key)) return false
+      const { objects } = await this.#page(`?key=${encodeURIComponent(key)}`)
+      await write(objects)
+      return objects.length > 0
+    }
+    let skipped = 0
+    for await (const { keys } of keyPages(this.#retries))
+      for (const { key, writtenAt } of keys) {
+        // Without the limit, the check would chase busy clients for ever.
+        const wasMissing = writtenAt <= at && (await fetch(key))
+        if (wasMissing && writtenAt < at - CLOCKS_APART_MS) skipped++
+      }
+    for (const key of checkpoint.unread) await fetch(key)
+    const unread = checkpoint.unread.filter((key) => !this.#keys.has(key))
+
+    // Each write is at W nodes, so the others have all that fewer silent nodes have.
+    const w = Math.min(this.#leastW, (status.body as unknown as Status).quorum.w)
+    const doubts = [
+      ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')}`]),
+      ...(unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]),
+      ...(skipped === 0
+        ? []
+        : [
+            `the listing skipped ${skipped} of this node's objects, which were added, and may have skipped those of others`
+          ])
+    ]
+    const objects = this.#objects
+    await output.write([{ end: true, objects, ...(doubts.length > 0 && { incomplete: true }) }])
+    return { objects, silent, unread, doubts }
+  }
+
+  async #page(query: string): Promise<Page> {
+    return (await this.#retries.ask({ method: 'GET', path: `/v1/export${query}` })).body as unknown as Page
+  }
+}
+
+/** Holds 64 bits of a hash of each key, in many sets, because one takes no more than 16 million entries. */
+class KeySet {
+  readonly #sets: Set<number>[] = []
+
+  add(key: string): void {
+    const [set, rest] = this.#place(key)
+    set.add(rest)
+  }
+
+  has(key: string): boolean {
+    const [set, rest] = this.#place(key)
+    return set.has(rest)
+  }
+
+  #place(key: string): [Set<number>, number] {
+    const { high, low } = hashBits(key)
+    const at = high >>> 21
+    this.#sets[at] ??= new Set()
+    return [this.#sets[at], (high % 2 ** 21) * 2 ** 32 + low]
+  }
+}

@@ -1,0 +1,124 @@
+// Reads the file of an export, which has an object in each line. The first and the last line tell a whole export from one that was cut off:
+//
+//   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}
+//   {"key":"colour","value":"blue"}
+//   {"end":true,"objects":1}                              with "incomplete":true if the export ended with EXPORT_INCOMPLETE
+//
+// People and other programs may leave both out.
+import { ModelError, parseJsonText, parseKey } from '@halley/model'
+import { CliError } from '../errors.ts'
+import { isNotText, linesOf } from '../lines.ts'
+import { plural } from '../print.ts'
+import type { ObjectToStore } from '../store-objects.ts'
+import { bytesOf, inputName } from '../streams.ts'
+
+/**
+ * @param keys only these objects; none means all
+ * @param warn is told why objects may be missing from a file that is valid
+ * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line that is no object; KEY_ABSENT
+ */
+export async function* readExport(
+  file: string,
+  keys: readonly string[],
+  warn: (text: string) => void
+): AsyncGenerator<ObjectToStore> {
+  const name = inputName(file)
+  const wanted = new Set(keys)
+  const missing = new Set(keys)
+  let last = 0
+  /** Objects since the last line that began or ended an export. */
+  let objects = 0
+  let isInside = false
+  const cutOff = (number: number) => invalid(file, number, `the export was cut off here. ${REMOVE}`)
+  for await (const { number, text, isLast } of numberedLines(file)) {
+    last = number
+    let line: Record<string, unknown>
+    try {
+      line = parseLine(text)
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      throw isInside && isLast ? cutOff(number) : invalid(file, number, error.message)
+    }
+    if (line.halley === 'export') {
+      if (isInside) throw cutOff(number)
+      isInside = true
+      objects = 0
+    } else if (line.end === true) {
+      if (isInside && objects !== line.objects) throw cutOff(number)
+      if (objects !== line.objects)
+        warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
+      if (line.incomplete === true) warn(`${name} may lack objects: its export ended with EXPORT_INCOMPLETE`)
+      isInside = false
+      objects = 0
+    } else {
+      const key = line.key as string
+      objects++
+      missing.delete(key)
+      if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
+    }
+  }
+  if (isInside) throw cutOff(last)
+  if (last === 0) throw new CliError('FILE_INVALID', `${name} is empty`, { file })
+  const [absent] = missing
+  if (absent !== undefined)
+    throw new CliError('KEY_ABSENT', `${name} has no object ${absent}`, { key: absent })
+}
+
+const REMOVE = 'To import what is there, remove the line with "halley":"export"'
+
+/** @throws ModelError */
+function parseLine(text: string): Record<string, unknown> {
+  const line = parseJsonText(text, 'it') as Record<string, unknown> | null
+  if (typeof line !== 'object' || line === null || Array.isArray(line))
+    throw new ModelError('VALUE_INVALID', 'it is no JSON object')
+  if (line.halley !== 'export' && line.end !== true) parseKey(line.key)
+  return line
+}
+
+interface NumberedLine {
+  readonly number: number
+  readonly text: string
+  /** No line end follows. */
+  readonly isLast: boolean
+}
+
+/** The lines that are not blank. @throws CliError FILE_UNREADABLE, FILE_INVALID */
+async function* numberedLines(file: string): AsyncGenerator<NumberedLine> {
+  let number = 0
+  let text = ''
+  try {
+    for await (const next of linesOf(uncompressed(file))) {
+      if (text.trim() !== '') yield { number, text, isLast: false }
+      number++
+      // Files that were joined with `cat` have a byte order mark each.
+      text = next.replace(/^\ufeff/, '')
+    }
+  } catch (error) {
+    if (!isNotText(error)) throw error
+    const line = Math.max(1, number)
+    throw new CliError(
+      'FILE_INVALID',
+      `${inputName(file)} is not UTF-8 after line ${line}, or was cut off inside a character`,
+      { file, line }
+    )
+  }
+  if (text.trim() !== '') yield { number, text, isLast: true }
+}
+
+async function* uncompressed(file: string): AsyncGenerator<Buffer> {
+  let isFirst = true
+  for await (const bytes of bytesOf(file)) {
+    if (isFirst && bytes[0] === 0x1f && bytes[1] === 0x8b)
+      throw new CliError(
+        'FILE_INVALID',
+        `${inputName(file)} is compressed: gunzip < FILE | halley import -`,
+        { file }
+      )
+    isFirst = false
+    yield bytes
+  }
+}
+
+function invalid(file: string, line: number, why: string): CliError {
+  return new CliError('FILE_INVALID', `${inputName(file)}, line ${line}: ${why}`, { file, line })
+}

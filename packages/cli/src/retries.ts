@@ -1,0 +1,95 @@
+// Retries for long commands, which outlast a busy node, a restart, and a proxy that has lost its node for a moment. Other commands send
+// each request once.
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import { ask, isMisaddressed, type Question, type Reply, type Target } from './ask.ts'
+import { CliError } from './errors.ts'
+import { printableLine } from './print.ts'
+import type { Terminal } from './terminal.ts'
+
+/** The node has refused the request before it ran. */
+const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL', 'READ_QUORUM_UNMET'])
+
+/** The request may or may not have taken effect. */
+const UNSURE = new Set([
+  'NODE_UNREACHABLE',
+  'STOPPING',
+  'TIMEOUT',
+  'REQUEST_SLOW',
+  'NO_REPLICA',
+  'WRITE_QUORUM_UNMET'
+])
+
+/** Whether an idempotent request that failed like this may succeed later. */
+export function isTransient(error: unknown): error is CliError {
+  return error instanceof CliError && (REFUSED.has(error.code) || UNSURE.has(error.code))
+}
+
+/** A request is retried for this long after its first failure. */
+const PATIENCE_MS = 30_000
+const FIRST_PAUSE_MS = 100
+const LONGEST_PAUSE_MS = 2_000
+
+export class Retries {
+  readonly #target: Target
+  readonly #terminal: Pick<Terminal, 'err'>
+  readonly #patienceMs: number
+  #hasAnswered = false
+  #toldAt = Number.NEGATIVE_INFINITY
+
+  constructor(
+    target: Target & { readonly json?: boolean },
+    terminal: Pick<Terminal, 'err'>,
+    patienceMs = PATIENCE_MS
+  ) {
+    this.#target = target
+    // With --json, programs read the standard error as JSON.
+    this.#terminal = target.json ? { err: () => {} } : terminal
+    this.#patienceMs = patienceMs
+  }
+
+  /** Sends an idempotent request. @throws CliError as `ask` */
+  ask(question: Question): Promise<Reply> {
+    return this.run(() => ask(this.#target, { ...question, isOneOfMany: true }))
+  }
+
+  /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
+  askAtMostOnce(question: Question): Promise<Reply> {
+    return this.run(
+      () => ask(this.#target, question),
+      ({ code }) => REFUSED.has(code)
+    )
+  }
+
+  /** Repeats the attempt until it succeeds, fails for good, or the patience is used up. */
+  async run<T>(attempt: () => Promise<T>, isSafe: (error: CliError) => boolean = () => true): Promise<T> {
+    let deadline: number | undefined
+    for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
+      try {
+        const result = await attempt()
+        this.#hasAnswered = true
+        return result
+      } catch (error) {
+        this.#hasAnswered ||= !isMisaddressed(error)
+        if (!this.#hasAnswered || !isTransient(error) || !isSafe(error)) throw error
+        deadline ??= steadyMs() + this.#patienceMs
+        if (steadyMs() >= deadline) throw error
+        if (pause === LONGEST_PAUSE_MS) this.#tell(error)
+        await setTimeout(pause)
+      }
+    }
+  }
+
+  /** Says why the command is slow: once, however many requests are in flight. */
+  #tell({ message }: CliError): void {
+    if (steadyMs() - this.#toldAt < this.#patienceMs) return
+    this.#toldAt = steadyMs()
+    this.#terminal.err(`halley: ${printableLine(message)}; trying again`)
+  }
+}
+
+/** The same error, with advice on how to continue the command. */
+export function resumable(error: unknown, advice: string, details: object = {}): unknown {
+  if (!(error instanceof CliError)) return error
+  return new CliError(error.code, `${error.message}; ${advice}`, { ...error.details, ...details }, error)
+}
