@@ -20,22 +20,21 @@ export function withNode(command: Command): Command {
   return withJson(withToken(command.addOption(node)))
 }
 
-/** Adds the same, for commands that ask several nodes. */
-export function withNodes(command: Command): Command {
+/** The value of a repeatable `--node`. */
+export type Nodes = string | readonly string[]
+
+/** Adds the same, for commands that ask several nodes. @param unset the value without the option */
+export function withNodes(command: Command, unset: Nodes = DEFAULT_NODE): Command {
   const node = new Option('--node <url>', 'HTTP address of a node to ask; repeatable')
-    .argParser((text: string, before: readonly string[]) =>
-      before === NO_NODES ? [nodeArgument(text)] : [...before, nodeArgument(text)]
-    )
-    .default(NO_NODES, DEFAULT_NODE)
+    .argParser((text: string, before: Nodes) => [...(before === unset ? [] : before), nodeArgument(text)])
+    .default(unset, DEFAULT_NODE)
     .env('HALLEY_NODE')
   return withJson(withToken(command.addOption(node)))
 }
 
-const NO_NODES: readonly string[] = []
-
 /** The nodes of `withNodes`. */
-export function nodesOf(node: readonly string[]): readonly string[] {
-  return node.length === 0 ? [DEFAULT_NODE] : node
+export function nodesOf(node: Nodes): readonly string[] {
+  return node.length === 0 ? [DEFAULT_NODE] : [node].flat()
 }
 
 /** Adds `--token`. An empty one, as from a variable that is not set, is none. */

@@ -8,13 +8,13 @@ import { download, isMisaddressed, isTimeout, objectPath, payloadQuery } from '.
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { example, nodesOf, withNodes } from '../options.ts'
+import { example, type Nodes, nodesOf, withNodes } from '../options.ts'
 import { printableLine } from '../print.ts'
 import { isTransient } from '../retries.ts'
 import { isRead, type Terminal } from '../terminal.ts'
 
 interface WatchCommand {
-  readonly node: readonly string[]
+  readonly node: Nodes
   readonly token?: string
   readonly json?: boolean
   readonly payload?: Given
