@@ -13,18 +13,23 @@ export interface Limits {
    * at the most. 100,000 plain instructions take a few hundred thousand. Beyond it: STEPS_EXCEEDED.
    */
   readonly steps: number
-  /** Bytes of heap beyond the object's code: its state, `local`, the event, and whatever the handler allocates. Beyond it: MEMORY_EXCEEDED. */
+  /**
+   * Bytes of heap that the handler allocates and holds at once. Its input (state, `local`, arguments and results of calls) does not count.
+   * Beyond it: MEMORY_EXCEEDED.
+   */
   readonly memoryBytes: number
   /** Bytes of C stack. A call of a JavaScript function takes about 190, so 256 KiB are some 1,300 nested calls. Beyond it: STACK_EXCEEDED. */
   readonly stackBytes: number
-  /** Encoded bytes of the state, of `local`, and of the reply, each. Comet's figure for an object: 100 KB. Beyond it: STATE_TOO_LARGE. */
+  /**
+   * Bytes of the state, of `local`, and of the reply, each, in CBOR. Comet's figure for an object: 100 KB. A state that is larger already
+   * may stay as large. Beyond it: STATE_TOO_LARGE.
+   */
   readonly stateBytes: number
   /** Bytecode instructions for evaluating the module, once. Most modules spend fewer than 100. Beyond it: INSTRUCTIONS_EXCEEDED. */
   readonly loadInstructions: number
   /**
    * Native steps for parsing, compiling and evaluating the module, once: about 40 a byte of honest source, so 64 KiB fit
-   * easily. At 5 ns these are 20 ms. With 10 ms for the handler's steps and, at the default of `memoryBytes`, 6 ms for
-   * reading the input and writing the outcome, no invocation takes more than 36 ms, loading included. Beyond it: STEPS_EXCEEDED.
+   * easily. At 5 ns these are 20 ms. Beyond it: STEPS_EXCEEDED.
    */
   readonly loadSteps: number
   /** Bytes of heap for the parsed and compiled module beyond an empty heap: source, bytecode and constants. Beyond it: MEMORY_EXCEEDED. */
@@ -32,8 +37,8 @@ export interface Limits {
   /** UTF-8 bytes of source. Beyond it: CODE_INVALID. */
   readonly sourceBytes: number
   /**
-   * Milliseconds after which a worker that does not answer is replaced. Never the rule: steps end first. Its job fails with
-   * WALL_CLOCK_EXCEEDED.
+   * Milliseconds after which a worker that does not answer is replaced. Never the rule: steps end first. A large input gets
+   * as much again for each 25 KB. Beyond it: WALL_CLOCK_EXCEEDED.
    */
   readonly wallClockMs: number
 }
@@ -55,9 +60,9 @@ export const DEFAULT_LIMITS: Limits = {
 export const MAXIMAL_LIMITS: Limits = {
   instructions: 1_000_000_000,
   steps: 2_000_000_000,
-  memoryBytes: 4_000_000,
+  memoryBytes: 64_000_000,
   stackBytes: 1_048_576,
-  stateBytes: 1_000_000,
+  stateBytes: 1_048_576,
   loadInstructions: 1_000_000_000,
   loadSteps: 2_000_000_000,
   loadMemoryBytes: 4_000_000,
@@ -80,6 +85,45 @@ export function resolveLimits(base: Limits, overrides: Partial<Limits> | undefin
   }
   return limits as unknown as Limits
 }
+
+/**
+ * What the input of an event (state, `local`, arguments and results of calls) may take, and what it adds to the handler's limits.
+ *
+ * Work on a large state takes memory and steps in proportion to it, also where the handler does little: one `push` may copy an array, and
+ * `this.list = []` frees every item. With fixed limits, an object could grow until it can neither be read nor shrunk.
+ */
+export const INPUT = {
+  /** Bytes of heap up to which an input adds nothing. */
+  smallBytes: 32_768,
+  /** Bytes of memory, and steps, that each further byte of heap adds. Filtering an object by `Object.entries` takes 2.6 bytes. */
+  extraPerByte: 3,
+  /** The most bytes of heap that a byte of a message becomes: an empty array is written in 2 bytes, and takes 96. */
+  heapPerByte: 48,
+  /** Steps for reading a message, and more for each of its bytes. Most values take fewer than 11; objects that all differ in their names, 76. */
+  steps: 450_000,
+  stepsPerByte: 128,
+  /** Bytes of message for which a worker gets `wallClockMs` once more. */
+  wallClockBytes: 25_000
+} as const
+
+/** Bytes of memory, and steps, that a handler gets on top of its limits when its input takes so many bytes of heap. */
+export function extraFor(inputBytes: number): number {
+  return INPUT.extraPerByte * Math.max(0, inputBytes - INPUT.smallBytes)
+}
+
+/** The linear memories of machines, in bytes (machine/machines.ts). */
+export const HEAPS = {
+  /** Static data, 5 MiB of C stack (of which little may be used), and the heap. */
+  small: 16 * 2 ** 20,
+  /** What of it is free for an event. */
+  smallRoom: 9_000_000,
+  /** Room for a merge of four states of 1 MiB that consist of empty objects. */
+  large: 512 * 2 ** 20,
+  /** A large machine that has used more is dropped. */
+  retained: 64 * 2 ** 20,
+  /** A state that takes more gets no image, because it would push hundreds of others out of the cache. */
+  imaged: 2_000_000
+} as const
 
 /**
  * What an invocation may take that is attempted in the caller's own thread (pool/attempts.ts); what would take more runs in a
@@ -146,6 +190,8 @@ export const SANDBOX_LIMITS = {
   chains: 2_000,
   /** Bytes of all of them. One that fills its memory takes about 100 KB, so 300 of those fit. */
   chainBytes: 33_554_432,
+  /** Chains of more bytes have `chainBytes` of their own, so that a few objects with large states cannot take the room of all others. */
+  largeChainBytes: 262_144,
   /**
    * Milliseconds that a chain may take altogether: a backstop for callers that never answer. The longest that a handler
    * should wait is the time of a few quorum reads, seconds at worst.

@@ -1,14 +1,23 @@
 // Makes outcomes from the replies of machines.
 import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
-import type { Limits } from './limits.ts'
+import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { chainLost } from './machine/failures.ts'
 import { splitMessages } from './machine/frame.ts'
+import { handlerName } from './machine/handlers.ts'
 import { MODULE_NAME } from './machine/interpreter.ts'
-import type { Decision, MachineReply } from './machine/outcome.ts'
+import type { Decision, EventType, MachineReply } from './machine/outcome.ts'
 import { openMessage, ValueReader } from './values/decode.ts'
-import { type PlainObject, SizeError, ValueError } from './values/value.ts'
+import { encodedSize } from './values/size.ts'
+import {
+  isArray,
+  isPlainObject,
+  type PlainObject,
+  SizeError,
+  type Value,
+  ValueError
+} from './values/value.ts'
 
-/** What a handler that came to its end left. @throws ValueError when it is no value */
+/** What a handler that came to its end left. @throws ValueError when it is no value, SizeError when it is too large */
 export function finished(
   {
     decision,
@@ -42,12 +51,13 @@ export function finished(
     }
   }
   const { first, second } = splitMessages(frame)
+  const { stateBytes } = limits
   const state = stateChanged
-    ? new ValueReader(openMessage(first)).next('the state', limits.stateBytes)!
+    ? within(new ValueReader(openMessage(first)), 'the state', stateBytes, () => formerSize(invocation))!
     : given.state
   const reader = new ValueReader(openMessage(second))
-  const local = reader.next('local', limits.stateBytes) as PlainObject
-  const answer = reader.next('the reply', limits.stateBytes)
+  const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
+  const answer = within(reader, 'the reply', stateBytes, () => replySize(invocation))
   const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as Asked[]).flatMap(apart)
   // Nobody waits for the answer to a timer or to an event that is refused.
   const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
@@ -66,7 +76,37 @@ export function finished(
   }
 }
 
-const ACTION_BYTES = 1_000_000
+const ACTION_BYTES = 2 * MAXIMAL_LIMITS.stateBytes
+
+/**
+ * Reads the next item, which may take `limit` bytes, or as many as `granted` returns if that is more.
+ *
+ * @throws ValueError, SizeError
+ */
+function within(reader: ValueReader, name: string, limit: number, granted: () => number): Value | undefined {
+  const allowed = () => Math.max(limit, Math.min(granted(), MAXIMAL_LIMITS.stateBytes))
+  const value = reader.next(name, limit, allowed)
+  const used = value === undefined ? 0 : encodedSize(value)
+  if (used > limit && used > allowed()) throw new SizeError(name, used, allowed(), true)
+  return value
+}
+
+/** The size of the state before the event. A state may stay that large, so that it can be shrunk step by step after a limit was lowered. */
+function formerSize({ event: { type, incoming, siblings }, state }: Invocation): number {
+  if (type === 'put') return 0
+  const versions = type === 'merge' && siblings !== undefined && isArray(siblings) ? siblings : []
+  const states = [
+    state,
+    type === 'upgrade' ? incoming : undefined,
+    ...versions.map((version) => (isPlainObject(version) ? version.state : undefined))
+  ]
+  return Math.max(...states.map((former) => encodedSize(former ?? null)))
+}
+
+/** A get may return a full state with something around it, such as `{ items: this.items, count }`. */
+function replySize({ event, state = null }: Invocation): number {
+  return event.type === 'get' ? 2 * encodedSize(state) : 0
+}
 
 /** An action as it leaves the heap: comet.replyAll() names several capabilities. */
 type Asked = Action | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: readonly string[] })
@@ -76,15 +116,21 @@ function apart(action: Asked): Action | Action[] {
   return action.capability.map((capability) => ({ ...action, capability }))
 }
 
-/** What a handler that waits asks for. @throws ValueError when it is no value */
-export function calls(frame: Uint8Array, limits: Limits): Call[] {
+/** What a handler that waits asks for. @throws ValueError, SizeError */
+export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
   const message = openMessage(frame)
   const reader = new ValueReader(message)
-  return Array.from(
-    { length: message.length },
-    (_, index) => reader.next(`call ${index + 1}`, limits.stateBytes) as unknown as Call
-  )
+  return Array.from({ length: message.length }, (_, index) => {
+    const name = `call ${index + 1}`
+    const call = reader.next(name, stateBytes + CALL_BYTES) as PlainObject
+    const used = encodedSize(call.value ?? call.payload ?? null)
+    if (used > stateBytes) throw new SizeError(name, used, stateBytes, true)
+    return call as unknown as Call
+  })
 }
+
+/** What a call may take besides its value: a key, and the ids of nodes. */
+const CALL_BYTES = 8_192
 
 /** A failure, with the name that the caller has for the code. */
 export function failure({ error, usage }: MachineReply & { ok: false }, { name }: Invocation): Failed {
@@ -103,15 +149,16 @@ export function lost(): Failed {
 }
 
 /** What was given is no value, or too large. @throws `error` itself when it is neither of these */
-export function rejected(error: unknown, usage = NO_USAGE): Failed {
+export function rejected(error: unknown, usage = NO_USAGE, event?: EventType): Failed {
+  const handler = event === undefined ? {} : { handler: handlerName(event) }
   if (error instanceof ValueError) {
-    return { ok: false, error: { code: 'VALUE_INVALID', message: error.message }, usage }
+    return { ok: false, error: { code: 'VALUE_INVALID', message: error.message, ...handler }, usage }
   }
   if (error instanceof SizeError) {
     const { message, used, allowed } = error
     return {
       ok: false,
-      error: { code: 'STATE_TOO_LARGE', message, limit: 'stateBytes', used, allowed },
+      error: { code: 'STATE_TOO_LARGE', message, ...handler, limit: 'stateBytes', used, allowed },
       usage
     }
   }

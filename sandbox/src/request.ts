@@ -1,14 +1,15 @@
 // Makes machine requests from invocations: checks and encodes the values, hashes the code, and turns the seed into a number.
 import { createHash } from 'node:crypto'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
-import type { Limits } from './limits.ts'
+import { ATTEMPT, type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { joinMessages } from './machine/frame.ts'
 import { MAKING } from './machine/handlers.ts'
 import type { MachineRequest } from './machine/outcome.ts'
 import { LruCache } from './pool/lru.ts'
 import { encodeMessages, encodeParts, type Part } from './values/encode.ts'
 import { room } from './values/sink.ts'
-import { isPlainObject, ValueError } from './values/value.ts'
+import { encodedSize } from './values/size.ts'
+import { isPlainObject, SizeError, ValueError } from './values/value.ts'
 
 /** Sources whose hash is remembered. */
 const HASHED = 1024
@@ -27,15 +28,21 @@ export class Hashes {
 
 /** The frame of a resumption. @throws ValueError, and SizeError when a result is larger than it may be */
 export function encodeResults(results: readonly CallResult[], { stateBytes }: Limits): Uint8Array {
-  const ids = encodeParts([{ name: 'the ids', value: results.map(({ id }) => id), maxBytes: stateBytes }])
+  const maxBytes = 2 * stateBytes
+  const ids = encodeParts([{ name: 'the ids', value: results.map(({ id }) => id), maxBytes }])
   const parts = results.map((result) => ({
     name: `the result of call ${result.id}`,
     value: result.ok
       ? { id: result.id, ok: true, value: result.value }
       : { id: result.id, ok: false, code: String(result.error.code), message: String(result.error.message) },
-    maxBytes: stateBytes
+    maxBytes
   }))
-  return joinMessages(ids.bytes, encodeParts(parts).bytes)
+  const { bytes } = encodeParts(parts)
+  for (const { name, value } of parts) {
+    const used = encodedSize(value.value ?? value.message ?? null)
+    if (used > stateBytes) throw new SizeError(name, used, stateBytes, true)
+  }
+  return joinMessages(ids.bytes, bytes)
 }
 
 /** FNV-1a over the seed's characters, twice with different offsets. Not secret: it only has to differ between seeds. */
@@ -54,11 +61,14 @@ export function seedOf(seed: string): bigint {
 type Told = Pick<MachineRequest, 'frame' | 'coordinates'>
 
 /**
- * @param maxBytes of the state, of `local` and of most else
- * @param isHere whether a machine of this thread runs it at once: then coordinates are only encoded if the handler asks for them
+ * @param isAttempt whether a machine of this thread runs it at once: then all parts have to be small, and coordinates are only encoded if
+ * the handler asks for them
  * @throws ValueError, and SizeError when a part is larger than it may be
  */
-export function encodeInvocation(invocation: Invocation, maxBytes: number, isHere: boolean): Told {
+export function encodeInvocation(invocation: Invocation, { stateBytes }: Limits, isAttempt: boolean): Told {
+  const maxBytes = isAttempt ? Math.min(ATTEMPT.limits.stateBytes, stateBytes) : stateBytes
+  // What an object has stored may be above the present limit, which may have been lowered since.
+  const stored = isAttempt ? ATTEMPT.limits.stateBytes : MAXIMAL_LIMITS.stateBytes
   const { event, state, local = {}, withholdLocal = false, key, node } = invocation
   if (state !== undefined && !isPlainObject(state)) throw new ValueError('the state', 'is not a plain object')
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
@@ -68,13 +78,13 @@ export function encodeInvocation(invocation: Invocation, maxBytes: number, isHer
   const [first, second] = argumentsOf(event)
   const isToldCaller = first.name === CALLER || second.name === CALLER
   const object = [
-    { name: 'the state', value: state ?? (overlaid ? undefined : {}), maxBytes },
+    { name: 'the state', value: state ?? (overlaid ? undefined : {}), maxBytes: stored },
     { name: "the node's id", value: node?.id ?? '', maxBytes },
     { name: "the node's address", value: node?.address ?? '', maxBytes }
   ]
   const happening = [
-    { name: 'local', value: withholdLocal ? {} : local, maxBytes },
-    { ...first, maxBytes: 10 * maxBytes },
+    { name: 'local', value: withholdLocal ? {} : local, maxBytes: stored },
+    { ...first, maxBytes: 10 * (event.type === 'merge' || event.type === 'upgrade' ? stored : maxBytes) },
     { ...second, maxBytes },
     { name: 'merge', value: event.type === 'merge', maxBytes },
     { name: "the caller's index", value: first.name === CALLER ? 1 : 2, maxBytes },
@@ -84,7 +94,7 @@ export function encodeInvocation(invocation: Invocation, maxBytes: number, isHer
   const frame = encodeMessages([object, happening])
   // A caller that is told is encoded by then, so reading it runs no code of whoever gave it.
   const places = [isToldCaller ? event.caller?.coordinates : undefined, node?.coordinates]
-  if (isHere && places.every(isUsual))
+  if (isAttempt && places.every(isUsual))
     return { frame, coordinates: () => encodeCoordinates(places, maxBytes) }
   const coordinates = encodeCoordinates(places, maxBytes)
   const whole = room(frame.length + coordinates.length)

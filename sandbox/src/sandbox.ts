@@ -106,7 +106,7 @@ class MeteredSandbox implements Sandbox {
     try {
       return finished({ ...reply, usage, decision: reply.decision as Decision }, invocation, request.limits)
     } catch (error) {
-      return rejected(error, usage)
+      return rejected(error, usage, request.type)
     }
   }
 
@@ -170,8 +170,7 @@ class MeteredSandbox implements Sandbox {
     const limits = resolveLimits(this.#limits, invocation.limits)
     if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)
     try {
-      const maxBytes = isAttempt ? Math.min(ATTEMPT.limits.stateBytes, limits.stateBytes) : limits.stateBytes
-      const told = encodeInvocation(invocation, maxBytes, isAttempt)
+      const told = encodeInvocation(invocation, limits, isAttempt)
       return { code, hash, type, ...told, time, seed: seedOf(seed), limits, chain: this.#next++ }
     } catch (error) {
       return rejected(error)
@@ -202,7 +201,7 @@ class MeteredSandbox implements Sandbox {
       return finished({ ...reply, decision }, invocation, limits)
     } catch (error) {
       this.drop(name)
-      return rejected(error, usage)
+      return rejected(error, usage, invocation.event.type)
     }
   }
 }

@@ -423,7 +423,8 @@ test('one budget holds for the whole chain', async () => {
   const full = await sandbox.resume(chain, [value(1, 1)])
   assert.ok(!full.ok && full.error.code === 'MEMORY_EXCEEDED', comparable(full))
   const results = await waits(begin('await comet.get("a")'))
-  assert.equal(await fails(sandbox.resume(results.chain, [value(1, 'x'.repeat(101_000))])), 'MEMORY_EXCEEDED')
+  const received = await sandbox.resume(results.chain, [value(1, 'x'.repeat(101_000))])
+  assert.ok(received.ok && received.usage.memory < 5_000, 'results are input, not the memory of the handler')
 })
 
 test('a handler that breaks what it can reach still only fails itself', async () => {

@@ -93,7 +93,7 @@ test('state, local and reply have a size each', async () => {
     assert.equal(large.error.code, 'STATE_TOO_LARGE')
     assert.ok(large.error.message.startsWith(part), large.error.message)
   }
-  const input = await get(sandbox, '', { state: { x: 'y'.repeat(1000) }, limits: { stateBytes: 900 } })
+  const input = await get(sandbox, '', { state: { x: 'y'.repeat(MAXIMAL_LIMITS.stateBytes) } })
   assert.ok(!input.ok && input.error.code === 'STATE_TOO_LARGE')
 })
 

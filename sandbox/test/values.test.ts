@@ -80,9 +80,9 @@ test('an outline tells where items lie, and what is the same', () => {
   const one = message(first, [1])
   const { items } = outline(one)!
   assert.deepEqual(
-    items.map(({ size, names }) => [size, names]),
+    items.map(({ start, end, names }) => [end - start, names]),
     [
-      [18, 3],
+      [12, 3],
       [4, 3]
     ]
   )

@@ -85,6 +85,8 @@ export interface Yielded {
   /** The outcome comes from the cache of gets; nothing was run. */
   readonly remembered?: true
   readonly usage: Usage
+  /** Native steps that reading a large input took. */
+  readonly loading?: number
   /** Microseconds by the clock. Absent: not measured. */
   readonly micros?: number
 }
@@ -94,6 +96,7 @@ export interface Failed {
   readonly ok: false
   readonly failure: Failure
   readonly usage: Usage
+  readonly loading?: number
   /** Microseconds by the clock. Absent: not measured. */
   readonly micros?: number
 }

@@ -4,7 +4,8 @@ import { SANDBOX_LIMITS } from '../limits.ts'
 import { chainsFull } from './failures.ts'
 import type { HeapImage } from './image.ts'
 import type { Pointer } from './interpreter.ts'
-import { type EventType, InvocationFailure, type MachineRequest, type Used } from './outcome.ts'
+import type { Spent } from './meter.ts'
+import { type EventType, InvocationFailure, type MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
 
 /** An invocation whose handler was called. */
@@ -30,16 +31,20 @@ export interface Running {
 export interface Chain {
   readonly running: Running
   readonly image: HeapImage
-  readonly used: Used
+  readonly used: Spent
 }
 
 export class Chains {
   readonly #chains = new Map<number, Chain>()
-  #bytes = 0
+  readonly #bytes = { small: 0, large: 0 }
 
   /** Bytes of all chains. */
   get bytes(): number {
-    return this.#bytes
+    return this.#bytes.small + this.#bytes.large
+  }
+
+  has(number: number): boolean {
+    return this.#chains.has(number)
   }
 
   /** @throws InvocationFailure BUSY when there is no room */
@@ -47,10 +52,12 @@ export class Chains {
     const { chains, chainBytes } = SANDBOX_LIMITS
     const bytes = bytesOf(chain)
     if (this.#chains.size >= chains) throw new InvocationFailure(chainsFull(`${chains} handlers`))
-    if (this.#bytes + bytes > chainBytes)
-      throw new InvocationFailure(chainsFull(`${this.#bytes} bytes of ${chainBytes}`))
+    const held = this.#bytes[classOf(bytes)]
+    // The first one always fits, so that no state is too large to wait with.
+    if (held > 0 && held + bytes > chainBytes)
+      throw new InvocationFailure(chainsFull(`${held} bytes of ${chainBytes}`))
     this.#chains.set(number, chain)
-    this.#bytes += bytes
+    this.#bytes[classOf(bytes)] += bytes
   }
 
   /** Takes a chain out; undefined when there is none of this number. */
@@ -58,9 +65,14 @@ export class Chains {
     const chain = this.#chains.get(number)
     if (chain === undefined) return undefined
     this.#chains.delete(number)
-    this.#bytes -= bytesOf(chain)
+    const bytes = bytesOf(chain)
+    this.#bytes[classOf(bytes)] -= bytes
     return chain
   }
+}
+
+function classOf(bytes: number): 'small' | 'large' {
+  return bytes > SANDBOX_LIMITS.largeChainBytes ? 'large' : 'small'
 }
 
 function bytesOf({ image, running: { object, event, coordinates } }: Chain): number {

@@ -1,6 +1,6 @@
 // Explains why the interpreter stopped before its end: the meters know which budget ran out.
 import type { Limits } from '../limits.ts'
-import { ClockForbidden, type Instance, InterpreterFault } from './instance.ts'
+import { ClockForbidden, HeapFull, type Instance, InterpreterFault } from './instance.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'
 
 /** Budgets of a phase, and what they are called in `Limits`. */
@@ -58,6 +58,10 @@ export function explain(
   // The engine's own stack ended first, whatever else was used up by then.
   if (stopped instanceof RangeError) return stackExceeded(doing, budget)
   if (stopped instanceof ClockForbidden) return { code: 'HANDLER_THREW', message: clockForbidden(doing) }
+  if (stopped instanceof HeapFull) {
+    const message = `${doing} and its input need more than the ${figure(instance.memory.length)} bytes that the interpreter has`
+    return { code: 'MEMORY_EXCEEDED', message, limit: budget.names.memory }
+  }
   if (refused > 0) {
     return exceeded(
       'MEMORY_EXCEEDED',

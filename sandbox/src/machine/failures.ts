@@ -47,14 +47,9 @@ export function notPlain(part: string): InvocationError {
   return invalidValue(`${part} is not a plain object`)
 }
 
-export function partTooLarge(part: string, used: number, { stateBytes }: Limits): InvocationError {
-  return {
-    code: 'STATE_TOO_LARGE',
-    message: `${part} takes ${figure(used)} of ${figure(stateBytes)} bytes`,
-    limit: 'stateBytes',
-    used,
-    allowed: stateBytes
-  }
+export function unreadable(handler: string): InvocationError {
+  const message = `what ${handler} left could not be read again in time, because too many of its property names collide in a hash table; keep fewer of them, or keep them in an array`
+  return { code: 'STATE_TOO_LARGE', message }
 }
 
 export function invalidValue(problem: string): InvocationError {

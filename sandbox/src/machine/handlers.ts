@@ -15,6 +15,11 @@ export const HANDLERS: Readonly<Record<Exclude<EventType, 'load'>, string>> = {
   upgrade: 'onUpgrade'
 }
 
+/** What messages call the code that runs for an event. */
+export function handlerName(type: EventType): string {
+  return type === 'load' ? 'loading the module' : HANDLERS[type]
+}
+
 /** Events that make an object of its code's own data. */
 export const MAKING: ReadonlySet<string> = new Set<EventType>(['load', 'put', 'upgrade'])
 

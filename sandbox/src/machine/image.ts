@@ -64,7 +64,7 @@ export class Images {
   readonly #marks: Int32Array
   /** Where the static data ends, and the stack starts. */
   readonly #dataEnd: number
-  /** The memory of the base, and that of the image that was restored last. Pages of zeros take no room. */
+  /** The memory of the base up to its last chunk, and that of the image that was restored last. Pages of zeros take no room. */
   readonly #baseBytes: Uint8Array
   readonly #active: Buffer
   readonly #activeWords: Int32Array
@@ -77,14 +77,14 @@ export class Images {
     const { memory, meters, stackPointer } = instance
     this.#instance = instance
     this.#words = new Int32Array(memory.buffer)
-    this.#marks = new Int32Array(memory.buffer, MARKS.table, MARKS.tableBytes / 4)
+    this.#marks = new Int32Array(memory.buffer, MARKS.table, groupOf(memory.length))
     this.resting = stackPointer.value
     this.#dataEnd = this.resting - STACK_BYTES
     this.clearStack()
     this.#marks.fill(0)
     const heapTop = meters.heapTop.value
     const written = [memory.subarray(0, this.#dataEnd), memory.subarray(this.resting, heapTop + MARGIN)]
-    this.#baseBytes = new Uint8Array(memory.length)
+    this.#baseBytes = new Uint8Array(heapTop + MARGIN)
     this.#active = Buffer.from(new ArrayBuffer(memory.length))
     this.#activeWords = new Int32Array(this.#active.buffer)
     for (const part of written) {
@@ -207,7 +207,7 @@ export class Images {
   /** Whether a program wrote into the table of marks, which only a flaw of the interpreter can let it do. */
   #isTableWritten(): boolean {
     const marks = this.#marks
-    const end = groupOf(MARKS.table + MARKS.tableBytes)
+    const end = groupOf(MARKS.table + marks.byteLength)
     for (let group = groupOf(MARKS.table); group < end; group++) if (marks[group] !== 0) return true
     return false
   }
@@ -221,6 +221,7 @@ export class Images {
       for (let index = 0; index < places.length; index += 2) {
         const [start, end] = [places[index]!, places[index + 1]!]
         this.#active.set(this.#baseBytes.subarray(start, end), start)
+        if (end > this.#baseBytes.length) this.#active.fill(0, Math.max(start, this.#baseBytes.length), end)
         markWritten(memory, start, end - start)
       }
     }

@@ -2,12 +2,12 @@
 //
 // All contact with the world is here. The time is what `clock` says, and the time zone is UTC. There is no environment, no file and no
 // randomness, and the heap cannot grow.
+import { HEAPS } from '../limits.ts'
 import { METERS, type Meter, meterExport, STACK_POINTER_EXPORT, TABLE_EXPORT } from '../wasm/globals.ts'
 import { type ExportName, type ImportName, LAYOUT } from '../wasm/layout.ts'
 import { markWritten } from '../wasm/marks.ts'
 
-/** Linear memory in 64 KiB pages: static data, 5 MiB of C stack (of which little may be used), and the heap. */
-const MEMORY_PAGES = 256
+const PAGE_BYTES = 65_536
 
 type Native = (...operands: (number | bigint)[]) => number
 
@@ -54,8 +54,12 @@ export class AttemptEnded extends Error {}
 /** Thrown when the interpreter aborts, or calls what a sandbox does not have. */
 export class InterpreterFault extends Error {}
 
-export function instantiate(module: WebAssembly.Module): Instance {
-  const memory = new WebAssembly.Memory({ initial: MEMORY_PAGES, maximum: MEMORY_PAGES })
+/** Thrown through the interpreter when the linear memory is used up. Without it the program would get an error that it can catch. */
+export class HeapFull extends Error {}
+
+export function instantiate(module: WebAssembly.Module, memoryBytes: number = HEAPS.small): Instance {
+  const pages = memoryBytes / PAGE_BYTES
+  const memory = new WebAssembly.Memory({ initial: pages, maximum: pages })
   const bytes = new Uint8Array(memory.buffer)
   const view = new DataView(memory.buffer)
   const setWord = (at: number, word: number) => {
@@ -137,7 +141,9 @@ function answers(
       for (const pointer of [standardName!, daylightName!]) setWord(pointer, UTC)
       return undefined
     },
-    growHeap: () => 0,
+    growHeap: () => {
+      throw new HeapFull()
+    },
     environmentSizes: (count, size) => zero(count!, size!),
     environment: () => 0,
     abort: () => {

@@ -4,26 +4,21 @@
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
 //        └── with the state in it, if there is such an image ──┘
 import { steadyMs } from '@halley/clock'
-import { ATTEMPT, type Limits, SANDBOX_LIMITS } from '../limits.ts'
+import { ATTEMPT, HEAPS, INPUT, type Limits, SANDBOX_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import type { Value } from '../values/value.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { digests } from './digests.ts'
-import { chainLost, pending, valueFailure } from './failures.ts'
+import { disarm } from './exhaustion.ts'
+import { chainLost, pending, unreadable } from './failures.ts'
 import { joinMessages, splitMessages } from './frame.ts'
-import { HANDLERS, judge, MAKING, WITHOUT_HANDLER } from './handlers.ts'
+import { HANDLERS, handlerName, judge, MAKING, WITHOUT_HANDLER } from './handlers.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
 import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
 import { ATTEMPT_CHORES, InvocationMeter } from './meter.ts'
-import {
-  type EventType,
-  type InvocationError,
-  InvocationFailure,
-  type MachineReply,
-  type MachineRequest
-} from './outcome.ts'
+import { type InvocationError, InvocationFailure, type MachineReply, type MachineRequest } from './outcome.ts'
 import { isRepeatable, Preparation } from './preparation.ts'
 import type { Program } from './program.ts'
 import { Programs } from './programs.ts'
@@ -42,19 +37,22 @@ export class Machine {
   readonly #states: States
   readonly #preparation: Preparation
   readonly #chains = new Chains()
+  #touched = 0
 
   /**
    * @param imageBytes how many bytes of images of code to keep
    * @param stateImageBytes and of images with state
    * @param builtBytes states of objects whose messages are shorter are kept only while they repeat
+   * @param memoryBytes the size of the linear memory
    */
   constructor(
     module: WebAssembly.Module,
     imageBytes: number,
     stateImageBytes: number = SANDBOX_LIMITS.stateImageBytes,
-    builtBytes: number = SANDBOX_LIMITS.builtBytes
+    builtBytes: number = SANDBOX_LIMITS.builtBytes,
+    memoryBytes: number = HEAPS.small
   ) {
-    this.#instance = instantiate(module)
+    this.#instance = instantiate(module, memoryBytes)
     this.#interpreter = setUp(this.#instance)
     this.#instance.host.compute = digests(this.#interpreter)
     this.#images = new Images(this.#instance)
@@ -70,11 +68,26 @@ export class Machine {
     return { programs: this.#programs.bytes, states: this.#states.bytes, chains: this.#chains.bytes }
   }
 
+  /** Bytes of the linear memory that invocations have used so far. */
+  get touched(): number {
+    return this.#touched
+  }
+
+  /** Whether the chain waits in this machine. */
+  holds(chain: number): boolean {
+    return this.#chains.has(chain)
+  }
+
   /** Runs one invocation, or one part of a chain. Never throws for what the object did. */
   run(request: MachineRequest): MachineReply {
     const started = steadyMs()
-    if (!isEvent(request)) return this.#again(request, started)
-    const meter = new InvocationMeter(this.#instance, request.limits)
+    const reply = isEvent(request) ? this.#begin(request, started) : this.#again(request, started)
+    this.#touched = Math.max(this.#touched, this.#instance.meters.heapTop.value)
+    return reply
+  }
+
+  #begin(request: Running['request'], started: number): MachineReply {
+    const meter = new InvocationMeter(this.#interpreter, request.limits)
     try {
       const program = this.#programs.get(request)
       return this.#ended(program, this.#event(program, request, meter), meter, started)
@@ -93,7 +106,7 @@ export class Machine {
     const short = { ...request, limits: shortened(request.limits) }
     const { host } = this.#instance
     const { loads } = this.#programs
-    const meter = new InvocationMeter(this.#instance, short.limits, undefined, ATTEMPT_CHORES)
+    const meter = new InvocationMeter(this.#interpreter, short.limits, undefined, ATTEMPT_CHORES)
     const steps = () => meter.steps + (this.#programs.loads - loads) * ATTEMPT.limits.loadSteps
     host.attempted = true
     try {
@@ -114,7 +127,7 @@ export class Machine {
     const chain = this.#chains.take(number)
     if (chain === undefined || type === 'drop') return { ok: false, error: chainLost(), usage: NO_USAGE }
     const { program, request } = chain.running
-    const meter = new InvocationMeter(this.#instance, request.limits, chain.used)
+    const meter = new InvocationMeter(this.#interpreter, request.limits, chain.used)
     try {
       return this.#ended(program, this.#resume(chain, frame, meter), meter, started)
     } catch (stopped) {
@@ -141,13 +154,13 @@ export class Machine {
     const { first, second } = splitMessages(request.frame)
     const { first: event, second: coordinates } = splitMessages(second)
     const initial = MAKING.has(type)
-    const object = initial ? overlay(program, first, request) : first
+    const object = initial ? overlay(program, first) : first
     const method = type === 'load' ? undefined : program.methods.get(HANDLERS[type])
     if (method !== undefined)
       return this.#handle(program, request, { object, event, coordinates }, method, meter)
     return {
       decision: WITHOUT_HANDLER[type],
-      frame: initial ? joinMessages(stateAlone(object, request), restAlone(event, request)) : undefined,
+      frame: initial ? joinMessages(stateAlone(object), restAlone(event)) : undefined,
       stateChanged: initial || type === 'update',
       localChanged: false,
       repeatable: true
@@ -178,11 +191,11 @@ export class Machine {
     const interpreter = this.#interpreter
     const { bootstrap, undefinedValue } = interpreter
     const { first, second: results } = splitMessages(frame)
-    const ids = new ValueReader(openMessage(first)).next('the ids', first.length) as readonly number[]
+    const ids = new ValueReader(openMessage(first)).next('the ids') as readonly number[]
     this.#images.restore(image)
     this.#arm(running.request, running.coordinates)
     this.#instance.host.asked = running.asked
-    meter.beginInput(running.program.image.memory)
+    meter.beginInput(running.program.image.memory, results)
     const answers = deserialise(interpreter, results)
     meter.beginHandler()
     const answered = call(interpreter, bootstrap.answer, undefinedValue, [answers])
@@ -213,7 +226,39 @@ export class Machine {
     const untouched =
       words !== undefined && !MAKING.has(type) && verdict.state === self && this.#images.unchanged(words)
     const repeatable = asked === 0 && isRepeatable(interpreter, request)
-    return { ...results(interpreter, meter, verdict, running, untouched), repeatable }
+    const part = { ...results(interpreter, meter, verdict, running, untouched), repeatable }
+    if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
+    return part
+  }
+
+  // A state whose names collide takes quadratic time to read. It is refused before it takes more steps than reading may, or the object
+  // could never be loaded again. Reading takes about what building took, so it is only tried if that was expensive.
+  #checkReadable({ program, request, object, event }: Running, part: Part, meter: InvocationMeter): void {
+    const built = meter.loading + meter.used.steps
+    if (built <= INPUT.steps / 4) return
+    const { first, second } = splitMessages(part.frame!)
+    const changed = [
+      ...(part.stateChanged ? [{ before: object, after: first }] : []),
+      ...(part.localChanged ? [{ before: event, after: second }] : [])
+    ]
+    for (const { before, after } of changed) {
+      const allowed = INPUT.steps + INPUT.stepsPerByte * after.length
+      if (built <= allowed / 4) continue
+      const { meters } = this.#instance
+      this.#images.restore(program.image)
+      disarm(this.#instance)
+      this.#instance.setWord(this.#interpreter.collectAt, 0x7fffffff)
+      // What shrinks gets more, so that there is always a way back.
+      meters.steps.value = Math.min(
+        0x7fffffff,
+        Math.floor(allowed * (after.length < before.length ? 0.95 : 0.75))
+      )
+      try {
+        deserialise(this.#interpreter, after)
+      } catch (stopped) {
+        throw meters.steps.value < 0 ? new InvocationFailure(unreadable(handlerName(request.type))) : stopped
+      }
+    }
   }
 
   #suspend(running: Running, asked: number, meter: InvocationMeter): Part {
@@ -275,40 +320,33 @@ function isEvent(request: MachineRequest): request is Running['request'] {
   return request.type !== 'resume' && request.type !== 'drop'
 }
 
-function handlerName(type: EventType): string {
-  return type === 'load' ? 'loading the module' : HANDLERS[type]
-}
-
 const NONE: ReadonlySet<number> = new Set()
 const NO_BYTES = new Uint8Array()
 const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
-/** The object's message with its state laid over the code's own data. @throws InvocationFailure when that is too large */
-function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {
+/** The object's message with its state laid over the code's own data. */
+function overlay(program: Program, message: Uint8Array): Uint8Array {
   const reader = new ValueReader(openMessage(message))
-  const items = OBJECT.map((name) => reader.next(name, message.length))
+  const items = OBJECT.map((name) => reader.next(name))
   items[0] = { ...program.data, ...(items[0] as Record<string, Value> | undefined) }
-  return encode(OBJECT, items, limits)
+  return encode(OBJECT, items)
 }
 
 /** The state of an object's message, as a message of its own. */
-function stateAlone(message: Uint8Array, { limits }: MachineRequest): Uint8Array {
-  return encode(OBJECT, [new ValueReader(openMessage(message)).next('the state', message.length)], limits)
+function stateAlone(message: Uint8Array): Uint8Array {
+  return encode(OBJECT, [new ValueReader(openMessage(message)).next('the state')])
 }
 
 /** What a handler would have left that does nothing: `local` as it came, no reply, no actions. */
-function restAlone(event: Uint8Array, { limits }: MachineRequest): Uint8Array {
-  const local = new ValueReader(openMessage(event)).next('local', event.length)
-  return encode(['local', 'the reply', 'the actions'], [local, undefined, undefined], limits)
+function restAlone(event: Uint8Array): Uint8Array {
+  const local = new ValueReader(openMessage(event)).next('local')
+  return encode(['local', 'the reply', 'the actions'], [local, undefined, undefined])
 }
 
 const OBJECT = ['the state', "the node's id", "the node's address"] as const
 
-function encode(names: readonly string[], items: readonly (Value | undefined)[], limits: Limits): Uint8Array {
-  const maxBytes = limits.stateBytes
-  try {
-    return encodeParts(items.map((value, index) => ({ name: names[index]!, value, maxBytes }))).bytes
-  } catch (error) {
-    throw valueFailure(error)
-  }
+/** The items come from messages, so they are values and of bounded size. */
+function encode(names: readonly string[], items: readonly (Value | undefined)[]): Uint8Array {
+  const maxBytes = Number.POSITIVE_INFINITY
+  return encodeParts(items.map((value, index) => ({ name: names[index]!, value, maxBytes }))).bytes
 }

@@ -1,43 +1,60 @@
 // One invocation's meter: sets the budgets of its phases, and reads what was used.
 //
-//   reading the input     is the sandbox's work, with steps for as much as fits; what it leaves in the heap is the handler's
-//   the handler           instructions, steps, memory, stack
-//   writing the outcome   is the sandbox's work again, with budgets for as much as an outcome may hold
+//   reading the input     is the sandbox's work, with steps in proportion to the message; the heap that it fills is not the handler's
+//   the handler           instructions, steps, memory, stack; a large input adds to steps and memory (INPUT, in limits.ts)
+//   writing the outcome   is the sandbox's work again, with budgets in proportion to what the heap holds
 //
 // So what an invocation uses is its handler's alone, and is the same whether its state was built for it or lay in the
 // heap already, and whether its outcome had to be written or was recognised as what it was.
 import { steadyMs } from '@halley/clock'
-import { ATTEMPT, type Limits } from '../limits.ts'
+import { ATTEMPT, DEFAULT_LIMITS, extraFor, INPUT, type Limits } from '../limits.ts'
 import { type Budget, explain, figure, HANDLER_NAMES } from './exhaustion.ts'
 import { tooDeep } from './failures.ts'
 import type { Instance } from './instance.ts'
+import type { Interpreter } from './interpreter.ts'
 import type { InvocationError, Usage, Used } from './outcome.ts'
+
+/** What a chain has used so far, and the bytes of heap and the steps that its input has taken. */
+export interface Spent extends Used {
+  readonly input: number
+  readonly loading: number
+}
 
 /** Budgets of the sandbox's own work for an invocation. */
 interface Chores {
-  /**
-   * Reading a message: the dearest values (big integers, arrays of small numbers) take fewer than 3 steps for each byte of heap
-   * that they become, and the heap is bounded. More is taken by names that are made to collide.
-   */
-  readonly input: { readonly steps: number; readonly stepsPerHeapByte: number; readonly stackBytes: number }
+  /** Reading a message. Only names that collide in the interpreter's hash tables use up the steps. */
+  readonly input: Pick<Limits, 'instructions' | 'steps' | 'memoryBytes' | 'stackBytes'> & {
+    readonly stepsPerByte: number
+  }
   /**
    * Writing state, `local`, reply and actions: fewer than 2 steps for each byte of heap they lie in. The bytecode
    * instructions collect the parts; the serialiser itself executes none.
    */
-  readonly outcome: Chores['input'] & { readonly instructions: number }
+  readonly outcome: Pick<Limits, 'instructions' | 'steps' | 'stackBytes'> & {
+    readonly stepsPerHeapByte: number
+  }
   /** Telling what was thrown, what in an outcome is no value, and where: a few texts, a walk. */
   readonly description: Pick<Limits, 'instructions' | 'steps' | 'memoryBytes' | 'stackBytes'>
 }
 
+/** The meters have 32 bits. */
+const MOST = 0x7fffffff
+
 const CHORES: Chores = {
-  input: { steps: 20_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
-  outcome: { instructions: 200, steps: 50_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
+  input: {
+    instructions: 1_000,
+    steps: INPUT.steps,
+    stepsPerByte: INPUT.stepsPerByte,
+    memoryBytes: MOST,
+    stackBytes: 131_072
+  },
+  outcome: { instructions: 200, steps: 450_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
   description: { instructions: 200_000, steps: 400_000, memoryBytes: 100_000, stackBytes: 131_072 }
 }
 
 /** Of an attempt: for the same work done on something small, or none. */
 export const ATTEMPT_CHORES: Chores = {
-  input: { ...CHORES.input, steps: ATTEMPT.limits.steps, stepsPerHeapByte: 0 },
+  input: { ...CHORES.input, steps: ATTEMPT.limits.steps, stepsPerByte: 0, memoryBytes: INPUT.smallBytes },
   outcome: { ...CHORES.outcome, steps: ATTEMPT.limits.steps, stepsPerHeapByte: 0 },
   description: {
     ...CHORES.description,
@@ -46,17 +63,23 @@ export const ATTEMPT_CHORES: Chores = {
   }
 }
 
-const NOTHING: Used = { instructions: 0, steps: 0, memory: 0 }
+const NOTHING: Spent = { instructions: 0, steps: 0, memory: 0, input: 0, loading: 0 }
 
 export class InvocationMeter {
   readonly #instance: Instance
+  readonly #collectAt: number
   readonly #limits: Limits
   #phase: 'before' | 'input' | 'handler' | 'outcome' | 'described' = 'before'
   // The allocator's bytes in the program's image.
   #base = 0
+  // The allocator's bytes before the input of this part, and those that the input of all parts has taken.
+  #start = 0
+  #input: number
+  // The steps that reading a message may take, and those that the messages before it took.
   #inputSteps = 0
+  #loading: number
   // By the parts of the chain that ran before this one.
-  readonly #before: Used
+  readonly #before: Spent
   readonly #chores: Chores
   #used: Used
   // Of the phases before this one, and this one's budget.
@@ -64,8 +87,16 @@ export class InvocationMeter {
   #armed = 0
 
   /** @param before what the parts of the chain used that ran before; one chain has one budget */
-  constructor(instance: Instance, limits: Limits, before: Used = NOTHING, chores: Chores = CHORES) {
+  constructor(
+    { instance, collectAt }: Interpreter,
+    limits: Limits,
+    before: Spent = NOTHING,
+    chores: Chores = CHORES
+  ) {
     this.#instance = instance
+    this.#collectAt = collectAt
+    this.#input = before.input
+    this.#loading = before.loading
     this.#limits = limits
     this.#before = before
     this.#chores = chores
@@ -77,15 +108,27 @@ export class InvocationMeter {
    *
    * @param base the allocator's bytes in the program's image
    */
-  beginInput(base: number): void {
-    const { memoryBytes } = this.#limits
-    const { steps, stepsPerHeapByte, stackBytes } = this.#chores.input
+  beginInput(base: number, message: Uint8Array): void {
+    const { instructions, steps, stepsPerByte, memoryBytes, stackBytes } = this.#chores.input
+    this.#loading = this.loading
     this.#phase = 'input'
     this.#base = base
-    this.#inputSteps = steps + stepsPerHeapByte * memoryBytes
-    const { meters } = this.#instance
-    meters.memoryPeak.value = meters.memory.value
-    this.#arm(0x7fffffff, this.#inputSteps, base + memoryBytes, stackBytes)
+    this.#start = this.#before === NOTHING ? base : this.#instance.meters.memory.value
+    this.#inputSteps = steps + stepsPerByte * message.length
+    // Reading makes no garbage.
+    this.#instance.setWord(this.#collectAt, MOST)
+    this.#arm(instructions, this.#inputSteps, base + memoryBytes, stackBytes)
+  }
+
+  /** A state lies in the heap already. It counts as if it had been built, which took so many steps. */
+  reused(steps: number): void {
+    this.#loading += steps
+  }
+
+  /** Native steps that reading the input has taken so far. */
+  get loading(): number {
+    const reading = this.#phase === 'input' ? this.#armed - Math.max(0, this.#instance.meters.steps.value) : 0
+    return this.#loading + reading
   }
 
   /** Native steps of all phases so far, those of the sandbox's own work among them. */
@@ -100,28 +143,35 @@ export class InvocationMeter {
     return this.#phase === 'handler'
   }
 
-  /** The most memory that was held at once in this phase, beyond the program's. */
-  get peak(): number {
-    return this.#instance.meters.memoryPeak.value - this.#base
-  }
-
   beginHandler(): void {
     const { meters } = this.#instance
-    const { instructions, steps, memoryBytes, stackBytes } = this.#limits
+    const held = meters.memory.value
+    this.#loading = this.loading
     this.#phase = 'handler'
+    this.#input += held - this.#start
+    const { instructions, steps, memoryBytes, stackBytes } = this.#budget()
     const before = this.#before
-    this.#arm(instructions - before.instructions, steps - before.steps, this.#base + memoryBytes, stackBytes)
-    meters.memoryPeak.value = meters.memory.value
+    this.#arm(instructions - before.instructions, steps - before.steps, this.#floor + memoryBytes, stackBytes)
+    meters.memoryPeak.value = held
+    // Garbage is collected when half of the default memory is spent. That must not depend on the limits, which are lower in an attempt.
+    const half = (DEFAULT_LIMITS.memoryBytes + extraFor(this.#input)) >>> 1
+    this.#instance.setWord(this.#collectAt, Math.max(this.#floor + half, held + (half >>> 1)))
+  }
+
+  /** The allocator's bytes from which on memory is the handler's own. */
+  get #floor(): number {
+    return this.#base + this.#input
   }
 
   endHandler(): void {
-    const { stateBytes, memoryBytes } = this.#limits
     this.#note()
     this.#phase = 'outcome'
-    // Serialising holds the bytes of all parts twice while it copies them.
-    const memory = this.#instance.meters.memory.value + 8 * stateBytes + 65_536
+    const held = this.#instance.meters.memory.value
+    const live = Math.max(0, held - this.#base)
+    // Serialising holds the bytes of all parts several times while it copies them. One text may stand in many places.
+    const memory = held + 4 * live + 8 * this.#limits.stateBytes + 65_536
     const { instructions, steps, stepsPerHeapByte, stackBytes } = this.#chores.outcome
-    this.#arm(instructions, steps + stepsPerHeapByte * memoryBytes, memory, stackBytes)
+    this.#arm(instructions, steps + stepsPerHeapByte * live, memory, stackBytes)
   }
 
   /** The handler is over, or was stopped; what follows only describes how, and has a small budget of its own. */
@@ -137,26 +187,26 @@ export class InvocationMeter {
   #arm(instructions: number, steps: number, memoryLimit: number, stackBytes: number): void {
     const { meters, stackPointer } = this.#instance
     this.#steps = this.steps
-    this.#armed = steps
+    this.#armed = Math.min(MOST, steps)
     meters.instructions.value = instructions
-    meters.steps.value = steps
-    meters.memoryLimit.value = memoryLimit
+    meters.steps.value = this.#armed
+    meters.memoryLimit.value = Math.min(MOST, memoryLimit)
     meters.stackLimit.value = stackPointer.value - stackBytes
   }
 
   #note(): void {
     const { meters } = this.#instance
-    const { instructions, steps } = this.#limits
+    const { instructions, steps } = this.#budget()
     this.#used = {
       instructions: instructions - Math.max(0, meters.instructions.value),
       steps: steps - Math.max(0, meters.steps.value),
-      memory: Math.max(this.#before.memory, this.peak)
+      memory: Math.max(this.#before.memory, meters.memoryPeak.value - this.#floor)
     }
   }
 
   /** What the chain has used so far. */
-  get used(): Used {
-    return this.#used
+  get used(): Spent {
+    return { ...this.#used, input: this.#input, loading: this.#loading }
   }
 
   /** What a load used, when nothing else runs, or it failed. */
@@ -166,7 +216,7 @@ export class InvocationMeter {
 
   /** @param handler what was running, for the message */
   explain(stopped: unknown, handler: string): InvocationError {
-    const error = explain(this.#instance, stopped, handler, this.#budget(), this.#base)
+    const error = explain(this.#instance, stopped, handler, this.#budget(), this.#floor)
     if (this.#phase === 'before') return error
     if (this.#phase === 'input' && error.code === 'STEPS_EXCEEDED') return this.#tooIntricate(handler)
     if (this.#phase === 'outcome' && error.code !== 'SANDBOX_FAULT' && error.limit !== undefined) {
@@ -179,11 +229,13 @@ export class InvocationMeter {
   /** @param started `steadyMs()` when the invocation began */
   usage(started: number): Usage {
     if (this.#phase === 'handler') this.#note()
-    if (this.#phase === 'input')
-      this.#used = { ...this.#before, memory: Math.max(this.#before.memory, this.peak) }
     const { instructions, steps, memory } = this.#used
     const microseconds = Math.round((steadyMs() - started) * 1000)
-    return { instructions, steps, memory, microseconds }
+    const extra = extraFor(this.#input)
+    const { loading } = this
+    const usage = { instructions, steps, memory, microseconds }
+    if (extra === 0 && loading <= INPUT.steps) return usage
+    return { ...usage, ...(extra === 0 ? {} : { extra }), loading }
   }
 
   #tooLarge(handler: string): InvocationError {
@@ -193,12 +245,19 @@ export class InvocationMeter {
   }
 
   #tooIntricate(handler: string): InvocationError {
-    const message = `reading the input of ${handler} took more than ${figure(this.#inputSteps)} native steps, more than any honest value that fits in its memory; its names collide`
+    const message = `reading the input of ${handler} took more than ${figure(this.#inputSteps)} native steps, more than any honest value of its size; its names collide`
     return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
   }
 
   #budget(): Budget {
     const { instructions, steps, memoryBytes, stackBytes } = this.#limits
-    return { instructions, steps, memoryBytes, stackBytes, names: HANDLER_NAMES }
+    const extra = extraFor(this.#input)
+    return {
+      instructions,
+      steps: Math.min(MOST, steps + extra),
+      memoryBytes: memoryBytes + extra,
+      stackBytes,
+      names: HANDLER_NAMES
+    }
   }
 }

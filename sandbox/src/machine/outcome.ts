@@ -26,7 +26,7 @@ export const SANDBOX_ERRORS = {
   },
   MEMORY_EXCEEDED: {
     means: 'a handler needed more memory than it may; details: limit, used, allowed (bytes)',
-    advice: 'Hold less at a time.',
+    advice: 'Hold less at a time. The state and the arguments do not count.',
     retry: false
   },
   STACK_EXCEEDED: {
@@ -116,8 +116,12 @@ export interface Usage {
   readonly instructions: number
   /** Native steps that they took. */
   readonly steps: number
-  /** The greatest number of bytes of heap that it held at once beyond the object's code: state, event and all it made. */
+  /** The most bytes of heap that it held at once, beyond the object's code and its input. */
   readonly memory: number
+  /** Bytes of memory, and steps, that it was allowed on top of its limits because its input is large. Absent: none. */
+  readonly extra?: number
+  /** Native steps that reading a large input took. They count against no limit. Absent for a small input. */
+  readonly loading?: number
   /** Wall-clock time inside the worker. The only figure that is not reproducible. */
   readonly microseconds: number
 }

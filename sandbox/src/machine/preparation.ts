@@ -5,10 +5,10 @@
 //   restore the image with its state ──────────┘
 //
 // Both ways lead to the same bytes in the heap, so the handler cannot tell them apart.
+import { HEAPS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { sameValue } from '../values/value.ts'
 import { markWritten } from '../wasm/marks.ts'
-import { LARGEST_REMAINDER } from './exhaustion.ts'
 import { footprint } from './footprint.ts'
 import type { Images } from './image.ts'
 import { call, deserialise, type Interpreter, type Pointer } from './interpreter.ts'
@@ -51,26 +51,24 @@ export class Preparation {
     const interpreter = this.#interpreter
     const { bootstrap, context, undefinedValue, instance } = interpreter
     const { native } = instance
-    const { limits } = request
     const base = program.image.memory
-    const { state, repeated } = this.#states.find(program, object)
-    // If building it would go beyond the limit, it has to be built, to fail as it does.
-    const kept =
-      state !== undefined && state.peak + LARGEST_REMAINDER <= limits.memoryBytes ? state : undefined
+    const { state: kept, repeated } = this.#states.find(program, object)
     let self: Pointer
     if (kept !== undefined) {
       this.#images.restore(kept.image)
       self = kept.self
+      meter.reused(kept.steps)
     } else {
       this.#images.restore(program.image)
-      meter.beginInput(base)
+      meter.beginInput(base, object)
       const received = deserialise(interpreter, object)
       call(interpreter, bootstrap.receive, undefinedValue, [received])
       self = native.getIndex(context, received, 0)
       this.#images.clearStack()
-      if (repeated && state === undefined) this.#keep(program, object, self, meter.peak)
+      if (repeated && instance.meters.memory.value - base <= HEAPS.imaged)
+        this.#keep(program, object, self, meter.loading)
     }
-    meter.beginInput(base)
+    meter.beginInput(base, event)
     const prepared = deserialise(interpreter, event)
     call(interpreter, bootstrap.prepare, undefinedValue, [prepared])
     seedStream(interpreter, request)
@@ -84,12 +82,12 @@ export class Preparation {
 
   // Keeps the heap as it is now, with the state in it and nothing else. Where the state lies is only relied on if reading
   // it there gives what it was built from.
-  #keep(program: Program, object: Uint8Array, self: Pointer, peak: number): void {
+  #keep(program: Program, object: Uint8Array, self: Pointer, steps: number): void {
     const image = this.#images.capture(program.image)
     const found = footprint(this.#interpreter, self)
-    const given = new ValueReader(openMessage(object)).next('the state', object.length)!
+    const given = new ValueReader(openMessage(object)).next('the state')!
     const words = found !== undefined && sameValue(found.value, given) ? found.words : undefined
-    this.#states.keep({ program, message: object.slice(), image, self, peak, words })
+    this.#states.keep({ program, message: object.slice(), image, self, steps, words })
   }
 }
 

@@ -141,8 +141,6 @@ function describeProgram(interpreter: Interpreter, images: Images, adopted: Poin
   const { native } = instance
   const { data, handlers } = readHead(head)
   const methods = new Map(handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)]))
-  // Garbage is collected when half of a handler's memory is spent.
-  instance.setWord(interpreter.collectAt, instance.meters.memory.value + DEFAULT_LIMITS.memoryBytes / 2)
   return { image: images.capture(images.base), data, handlers, methods }
 }
 
@@ -151,8 +149,8 @@ function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } 
     const message = openMessage(bytes)
     const reader = new ValueReader(message)
     if (message.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
-    // Whatever the heap held fits; what is shared may be written out up to the size of a state.
-    const maxBytes = Math.max(bytes.length, DEFAULT_LIMITS.stateBytes)
+    // Names and shared parts count each time. They may make the data as large as a state, or four times as large as its message.
+    const maxBytes = Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
     const data = reader.next('the default export', maxBytes) as PlainObject
     const handlers = reader.next('handlers', DEFAULT_LIMITS.loadMemoryBytes) as Value as string[]
     return { data, handlers }

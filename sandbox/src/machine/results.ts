@@ -5,10 +5,11 @@
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
 import { bodyStart, type Outline, outline } from '../values/outline.ts'
-import { SizeError, sameValue, type Value, ValueError } from '../values/value.ts'
+import { encodedSize } from '../values/size.ts'
+import { SizeError, sameValue, ValueError } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
-import { invalidValue, notPlain, partTooLarge, valueFailure } from './failures.ts'
+import { invalidValue, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
 import { MAKING, type Verdict } from './handlers.ts'
 import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
@@ -18,7 +19,7 @@ import { readTexts } from './running.ts'
 
 /**
  * @param untouched is the state known to be as it was?
- * @throws InvocationFailure when something in it is not a value, or is too large
+ * @throws InvocationFailure when something in it is not a value
  */
 export function results(
   interpreter: Interpreter,
@@ -90,7 +91,7 @@ class Writer {
     if (sameFirst(object, bytes)) return created ? bytes : NOTHING
     this.#checked(bytes, ['the state'], ofAnyKind)
     try {
-      return created || stateChanged(object, bytes, this.#request.limits.stateBytes) ? bytes : NOTHING
+      return created || stateChanged(object, bytes) ? bytes : NOTHING
     } catch (error) {
       throw valueFailure(error)
     }
@@ -112,17 +113,12 @@ class Writer {
   }
 
   #checked(bytes: Uint8Array, names: readonly string[], ofAnyKind = false): Outline {
-    const { limits } = this.#request
     const found = outline(bytes)
     if (found === undefined)
       throw new InvocationFailure(invalidValue(this.#examined() || problemIn(bytes, names)))
     const { items } = found
     if (!ofAnyKind && items[0] !== undefined && items[0].tag !== TAG.object)
       throw new InvocationFailure(notPlain(names[0]!))
-    for (let index = 0; index < items.length; index++) {
-      const { size } = items[index]!
-      if (size > limits.stateBytes) throw new InvocationFailure(partTooLarge(names[index]!, size, limits))
-    }
     return found
   }
 
@@ -186,15 +182,19 @@ const HEAD = 2
  * Whether the state has changed, if its bytes differ. The object may have written the same value with its keys in another order, or a
  * number in another form. Comparing the values avoids a needless quorum write. For `local` a false alarm costs little, so its bytes decide.
  *
- * @param maxBytes what the new state may take when its shared parts are written out
- * @throws ValueError, and SizeError when what the object left is not a value, or too large a one
+ * @throws ValueError when what the object left is not a value
  */
-function stateChanged(before: Uint8Array, after: Uint8Array, maxBytes: number): boolean {
-  return !sameValue(first(before, before.length)!, first(after, maxBytes)!)
-}
-
-function first(message: Uint8Array, maxBytes: number): Value | undefined {
-  return new ValueReader(openMessage(message)).next('the state', maxBytes)
+function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
+  const read = (message: Uint8Array, maxBytes?: number) =>
+    new ValueReader(openMessage(message)).next('the state', maxBytes)!
+  const former = read(before)
+  try {
+    // Shared parts may expand without end. Properties that are undefined count while reading, but are no part of the value.
+    return !sameValue(former, read(after, encodedSize(former) + after.length))
+  } catch (error) {
+    if (error instanceof SizeError) return true
+    throw error
+  }
 }
 
 // The version, and how many names there are.

@@ -1,7 +1,7 @@
 // Runs promises in the heap to their end, and turns thrown values into errors with texts.
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { MAX_TEXT } from './bootstrap.ts'
-import { AttemptEnded, ClockForbidden, InterpreterFault } from './instance.ts'
+import { AttemptEnded, ClockForbidden, HeapFull, InterpreterFault } from './instance.ts'
 import { call, type Interpreter, MODULE_NAME, type Pointer, serialise, thrownBy } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import type { InvocationError } from './outcome.ts'
@@ -96,7 +96,14 @@ export function isStumble(stopped: unknown): boolean {
   return STUMBLES.some((kind) => stopped instanceof kind)
 }
 
-const STUMBLES = [WebAssembly.RuntimeError, RangeError, InterpreterFault, ClockForbidden, AttemptEnded]
+const STUMBLES = [
+  WebAssembly.RuntimeError,
+  RangeError,
+  InterpreterFault,
+  ClockForbidden,
+  AttemptEnded,
+  HeapFull
+]
 
 function ownLines(stack: string): string {
   return stack

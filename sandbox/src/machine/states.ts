@@ -18,8 +18,8 @@ export interface KeptState {
   readonly image: HeapImage
   /** Points to the state. */
   readonly self: Pointer
-  /** The most memory that building it took at once, beyond the program's. */
-  readonly peak: number
+  /** Native steps that building it took. */
+  readonly steps: number
   /** Its words in the heap; undefined when they are not known. */
   readonly words: Int32Array | undefined
 }

@@ -4,28 +4,25 @@
 // code that is nested some thousands of levels deep does not fit. So an invocation that runs out of stack runs again in a worker, which has
 // enough. A handler that has already waited cannot run again, and stays STACK_EXCEEDED.
 import { SANDBOX_LIMITS } from '../limits.ts'
-import { Machine } from '../machine/machine.ts'
+import { Machines } from '../machine/machines.ts'
 import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
-import { selfCheck } from '../machine/self-check.ts'
 import { failed, type Job, type WorkerId, type Workplace } from './job.ts'
 import { Pool } from './pool.ts'
 
 export class OwnThread implements Workplace {
   readonly #workerId: WorkerId = Symbol()
-  #machine: Machine | undefined
+  #machine: Machines | undefined
   /** Runs what needs more stack. */
   readonly #deep: Pool
 
-  private constructor(machine: Machine, deep: Pool) {
+  private constructor(machine: Machines, deep: Pool) {
     this.#machine = machine
     this.#deep = deep
   }
 
   /** @throws what the machine fails with when it checks itself */
   static async start(module: Promise<WebAssembly.Module>): Promise<OwnThread> {
-    const machine = new Machine(await module, SANDBOX_LIMITS.imageBytes)
-    selfCheck(machine)
-    return new OwnThread(machine, new Pool(module, 1))
+    return new OwnThread(new Machines(await module, SANDBOX_LIMITS.imageBytes), new Pool(module, 1))
   }
 
   run(request: MachineRequest, fairness: string, answer: Job['answer'], workerId?: WorkerId): void {

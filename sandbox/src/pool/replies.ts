@@ -10,7 +10,9 @@ const REPLY = {
   memory: 4,
   microseconds: 5,
   frameBytes: 6,
-  parcel: 7
+  parcel: 7,
+  extra: 8,
+  loading: 9
 } as const
 
 /** A reply's verdict: a decision's place in DECISIONS, or one of these. */
@@ -42,11 +44,13 @@ export class ReplySender {
   /** @param tellHandlers has the caller's side not been told yet which handlers this code has? */
   send(reply: MachineReply, tellHandlers: boolean): void {
     const { at, numbers } = this.#ring
-    const { instructions, steps, memory, microseconds } = reply.usage
+    const { instructions, steps, memory, microseconds, extra = 0, loading = 0 } = reply.usage
     numbers[at + REPLY.instructions] = instructions
     numbers[at + REPLY.steps] = steps
     numbers[at + REPLY.memory] = memory
     numbers[at + REPLY.microseconds] = microseconds
+    numbers[at + REPLY.extra] = extra
+    numbers[at + REPLY.loading] = loading
     if (reply.ok) this.#outcome(reply, tellHandlers)
     else {
       this.#ring.post({ error: reply.error, handlers: undefined, frame: undefined })
@@ -121,11 +125,15 @@ export class ReplyReceiver {
     if (verdict === NOT_RUN) return undefined
     const parcel = numbers[at + REPLY.parcel] === 0 ? undefined : ring.parcel()
     if (parcel?.handlers !== undefined) code.handlers = parcel.handlers
+    const extra = numbers[at + REPLY.extra]!
+    const loading = numbers[at + REPLY.loading]!
     const usage = {
       instructions: numbers[at + REPLY.instructions]!,
       steps: numbers[at + REPLY.steps]!,
       memory: numbers[at + REPLY.memory]!,
-      microseconds: numbers[at + REPLY.microseconds]!
+      microseconds: numbers[at + REPLY.microseconds]!,
+      ...(extra === 0 ? {} : { extra }),
+      ...(loading === 0 ? {} : { loading })
     }
     if (verdict === FAILED) return { ok: false, error: parcel!.error!, usage }
     const changes = numbers[at + REPLY.changes]!

@@ -1,6 +1,6 @@
 // A slot of the pool: one worker thread, and its successor if it is lost. The slot keeps each job until it is answered.
 import { MessageChannel, Worker } from 'node:worker_threads'
-import { SANDBOX_LIMITS } from '../limits.ts'
+import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineReply } from '../machine/outcome.ts'
 import { Fifo } from './fifo.ts'
 import { type FromWorker, failed, type Job, type Start, type WorkerData, type WorkerId } from './job.ts'
@@ -31,7 +31,7 @@ export class Slot {
   readonly #watch = new Watch(
     () => {
       this.#receive()
-      return { progress: this.#read, patience: this.#given.first?.job.request.limits.wallClockMs }
+      return { progress: this.#read, patience: this.#patience }
     },
     () => this.#stuck()
   )
@@ -186,8 +186,16 @@ export class Slot {
     return this.#given.drain().map(({ job }) => job)
   }
 
+  /** Milliseconds that the running job may take. */
+  get #patience(): number | undefined {
+    const request = this.#given.first?.job.request
+    return (
+      request && request.limits.wallClockMs * (1 + Math.floor(request.frame.length / INPUT.wallClockBytes))
+    )
+  }
+
   #stuck(): void {
-    const patience = this.#given.first?.job.request.limits.wallClockMs
+    const patience = this.#patience
     this.#replace(
       failed('WALL_CLOCK_EXCEEDED', `the worker did not answer within ${patience} ms and was replaced`)
     )

@@ -1,8 +1,7 @@
-// A worker thread: a machine, and a loop that runs the jobs in the ring. Between jobs the thread sleeps without returning to its event loop.
+// A worker thread: its machines, and a loop that runs the jobs in the ring. Between jobs the thread sleeps without returning to its event loop.
 import { parentPort, workerData } from 'node:worker_threads'
 import { SANDBOX_LIMITS } from '../limits.ts'
-import { Machine } from '../machine/machine.ts'
-import { selfCheck } from '../machine/self-check.ts'
+import { Machines } from '../machine/machines.ts'
 import type { FromWorker, Start, WorkerData } from './job.ts'
 import { JobReceiver, type ReceivedJob } from './jobs.ts'
 import { ReplySender } from './replies.ts'
@@ -20,13 +19,12 @@ const replies = new ReplySender(replyEnds)
 
 // The thread loads its code while the caller's thread still rewrites the interpreter.
 port.once('message', ({ module }: Start) => {
-  const machine = new Machine(module, imageBytes)
-  selfCheck(machine)
+  const machines = new Machines(module, imageBytes)
   say('ready')
-  work(machine)
+  work(machines)
 })
 
-function work(machine: Machine): never {
+function work(machines: Machines): never {
   let untold = 0
   let round = 0
   for (;;) {
@@ -44,7 +42,7 @@ function work(machine: Machine): never {
       replies.notRun()
       untold += 1
     } else {
-      const microseconds = run(machine, job)
+      const microseconds = run(machines, job)
       untold += microseconds + 1
       // It was much dearer than expected, so what was given in the belief that it is cheap may be so too. It goes back to
       // the queue, where other keys have their turn: all of it, so that what waits keeps its order.
@@ -55,8 +53,8 @@ function work(machine: Machine): never {
 }
 
 // Answers how long it took.
-function run(machine: Machine, { code, request }: ReceivedJob): number {
-  const reply = machine.run(request)
+function run(machines: Machines, { code, request }: ReceivedJob): number {
+  const reply = machines.run(request)
   replies.send(reply, reply.ok && !code.told)
   if (reply.ok) code.told = true
   return reply.usage.microseconds

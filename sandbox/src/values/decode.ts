@@ -46,8 +46,10 @@ export class ValueReader {
   readonly #starts: number[] = []
   readonly #open: boolean[] = []
   #next = 0
-  #budget = 0
-  #allowed = 0
+  #spent = 0
+  #most = 0
+  #limit = 0
+  #allowed: (() => number) | undefined
   // The way to what is being read: put together only for an error, because values are many and errors are not.
   readonly #path: (string | number)[] = []
 
@@ -65,12 +67,17 @@ export class ValueReader {
 
   /**
    * @param path what the item is called in errors
-   * @param maxBytes what it may take when shared parts are written out each time
+   * @param maxBytes reading stops when its size (size.ts) is certain to be larger; shared parts count each time
+   * @param allowed is asked for the true limit when `maxBytes` are reached. Reading then continues up to twice that limit, so that the
+   * caller can tell the exact size of an item that is a little too large
    * @returns undefined for an undefined item
    * @throws ValueError, and SizeError
    */
-  next(path: string, maxBytes: number): Value | undefined {
-    this.#budget = this.#allowed = maxBytes
+  next(path: string, maxBytes = Number.POSITIVE_INFINITY, allowed?: () => number): Value | undefined {
+    this.#spent = 0
+    this.#most = maxBytes
+    this.#limit = maxBytes
+    this.#allowed = allowed
     this.#path.length = 0
     this.#path.push(path)
     return this.#value(0)
@@ -88,18 +95,21 @@ export class ValueReader {
     return this.#next++
   }
 
-  // No byte is counted twice where it is read once, so that a message without shared parts never costs more than it has.
-  #spend(from: number): void {
-    this.#budget -= this.#cursor.at - from
-    if (this.#budget < 0) throw new SizeError(String(this.#path[0]), this.#allowed, this.#allowed)
+  #spend(bytes: number): void {
+    this.#spent += bytes
+    if (this.#spent <= this.#most) return
+    if (this.#allowed === undefined) throw new SizeError(String(this.#path[0]), this.#most, this.#limit)
+    this.#limit = this.#allowed()
+    this.#most = 2 * this.#limit
+    this.#allowed = undefined
+    this.#spend(0)
   }
 
   #value(depth: number): Value | undefined {
     const cursor = this.#cursor
     const start = cursor.at
     const tag = cursor.byte()
-    if (tag !== TAG.reference) this.#spend(start)
-    const from = cursor.at
+    if (tag !== TAG.reference) this.#spend(1)
     switch (tag) {
       case TAG.null:
         return null
@@ -119,14 +129,11 @@ export class ValueReader {
         const text = cursor.text()
         if (!text.isWellFormed())
           throw this.#error('is text with half a surrogate pair, which is not a value')
-        this.#spend(from)
+        this.#spend(text.length)
         return text
       }
-      case TAG.bigint: {
-        const value = this.#bigint()
-        this.#spend(from)
-        return value
-      }
+      case TAG.bigint:
+        return this.#bigint()
       case TAG.reference:
         return this.#shared(cursor.unsigned(), depth)
       default:
@@ -160,10 +167,9 @@ export class ValueReader {
     const path = this.#path
     const object: Record<string, Value> = {}
     for (let count = cursor.unsigned(); count > 0; count--) {
-      const from = cursor.at
       const reference = cursor.unsigned()
       const key = reference % 2 === 1 ? String((reference - 1) / 2) : this.#names[reference / 2 - 1]!
-      this.#spend(from)
+      this.#spend(key.length)
       path.push(key)
       const value = this.#value(depth)
       path.pop()
@@ -189,7 +195,6 @@ export class ValueReader {
 
   #bytes(): Value {
     const cursor = this.#cursor
-    const from = cursor.at
     const kind = cursor.byte()
     const length = cursor.unsigned()
     const offset = cursor.unsigned()
@@ -197,9 +202,9 @@ export class ValueReader {
       throw this.#error('is a typed array other than Uint8Array, which is not a value')
     const back = this.#enterBuffer()
     const start = cursor.at
+    this.#spend(length)
     const value = new Uint8Array(cursor.bytes.subarray(start + offset, start + offset + length))
     this.#cursor.at = back ?? start + this.#bufferLength
-    this.#spend(back === undefined ? from : this.#cursor.at - length)
     return value
   }
 
@@ -255,6 +260,7 @@ export class ValueReader {
       throw this.#error(`is a big integer of ${length} bytes; at most ${BIGINT_BYTES} are allowed`)
     }
     if (length === 0) return 0n
+    this.#spend(length)
     const start = cursor.take(length)
     const bytes = Buffer.from(cursor.bytes.subarray(start, cursor.at)).reverse()
     return BigInt.asIntN(length * 8, BigInt(`0x${bytes.toString('hex')}`))

@@ -4,7 +4,7 @@ import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { room, Sink } from './sink.ts'
 import { BIGINT_BYTES, hasPlainPrototype, SizeError, VALUE_DEPTH, ValueError } from './value.ts'
 
-/** A value to encode, the name it has in messages, and the bytes it may take. */
+/** A value to encode, and the name it has in messages. Encoding stops when its size (size.ts) is certain to be above `maxBytes`. */
 export interface Part {
   readonly name: string
   readonly value: unknown
@@ -59,10 +59,9 @@ function writeMessage(parts: readonly Part[]): void {
   body.byte(TAG.array)
   body.unsigned(parts.length)
   for (const part of parts) {
-    budget = body.length + names.length + part.maxBytes
+    spent = 0
     current = part
     write(part.value, part.name, 0)
-    checkSize()
   }
   frame.byte(VERSION)
   frame.unsigned(indices.size)
@@ -76,23 +75,19 @@ const frame = new Sink()
 const names = new Sink()
 const body = new Sink()
 const indices = new Map<string, number>()
-let budget = 0
+let spent = 0
 let current: Part = { name: '', value: null, maxBytes: 0 }
 
-const LONG_TEXT = 256
-
-/** @param more bytes that are about to follow */
-function checkSize(more = 0): void {
-  const { name, maxBytes } = current
-  const size = body.length + names.length + more
-  if (size > budget) throw new SizeError(name, size - budget + maxBytes, maxBytes)
+function spend(bytes: number): void {
+  spent += bytes
+  if (spent > current.maxBytes) throw new SizeError(current.name, current.maxBytes, current.maxBytes)
 }
 
 function write(value: unknown, path: string, depth: number): void {
+  spend(1)
   switch (typeof value) {
     case 'string':
-      // The same long text may stand in many places: what does not fit is not copied first.
-      if (value.length > LONG_TEXT) checkSize(value.length)
+      spend(value.length)
       if (!value.isWellFormed())
         throw new ValueError(path, 'is text with half a surrogate pair, which is not a value')
       body.byte(TAG.text)
@@ -146,6 +141,7 @@ function writeBigint(value: bigint, path: string): void {
     throw new ValueError(path, `is a big integer of more than ${BIGINT_BYTES} bytes`)
   }
   const length = Math.floor(bitLength(magnitude) / 8) + 1
+  spend(length)
   const digits = BigInt.asUintN(length * 8, value)
     .toString(16)
     .padStart(length * 2, '0')
@@ -162,7 +158,6 @@ function bitLength(value: bigint): number {
 
 function writeObject(value: object, path: string, depth: number): void {
   if (depth > VALUE_DEPTH) throw new ValueError(path, `is nested more than ${VALUE_DEPTH} levels deep`)
-  checkSize()
   // Its traps would run in the middle of the encoder, and need not answer the same twice.
   if (types.isProxy(value)) throw new ValueError(path, 'is a Proxy, which is not a value')
   if (value instanceof Uint8Array) writeBytes(value)
@@ -180,6 +175,7 @@ function makerOf(value: object): string {
 
 function writeBytes(value: Uint8Array): void {
   const length: number = Reflect.apply(byteLengthOf, value, [])
+  spend(length)
   body.byte(TAG.typedArray)
   body.byte(UINT8_ARRAY)
   body.unsigned(length)
@@ -203,13 +199,9 @@ function writeArray(value: readonly unknown[], path: string, depth: number): voi
   body.byte(TAG.array)
   const { length } = value
   body.unsigned(length)
-  if (length > budget) checkSizeOf(length)
+  // An array that cannot fit may be sparse: it is refused before it is walked.
+  if (length > current.maxBytes) spend(length)
   for (let index = 0; index < length; index++) write(value[index], `${path}[${index}]`, depth)
-}
-
-// An array longer than the budget cannot fit, and may be sparse: it is refused before it is walked.
-function checkSizeOf(length: number): void {
-  throw new SizeError(current.name, length, current.maxBytes)
 }
 
 function writeProperties(value: object, path: string, depth: number): void {
@@ -229,6 +221,7 @@ function writeProperties(value: object, path: string, depth: number): void {
     const item = (value as Record<string, unknown>)[key]
     if (item === undefined || key === without) continue
     count--
+    spend(key.length)
     body.unsigned(nameIndex(key))
     write(item, `${path}.${key}`, depth)
   }

@@ -1,4 +1,4 @@
-// The shape of a message without building its values: where each item lies and how large it is. On the way everything is refused that the
+// The shape of a message without building its values: where each item lies. On the way everything is refused that the
 // interpreter can write and that is not a value. Its serialiser knows twelve kinds besides the values' own: dates, boxed primitives,
 // buffers and the other typed arrays can stand in an outcome; bytecode, modules, templates and shared buffers are never written; what else
 // there is (functions, symbols, proxies, accessors, maps, errors…) it refuses itself. A tag that is not in the list below is refused, so
@@ -11,8 +11,6 @@ export interface Item {
   readonly tag: number
   readonly start: number
   readonly end: number
-  /** Its bytes together with the property names that occur first in it. */
-  readonly size: number
   /** Property names that it and the items before it use. */
   readonly names: number
 }
@@ -38,16 +36,8 @@ export function outline(bytes: Uint8Array): Outline | undefined {
   const items: Item[] = []
   for (let length = walk.unsigned(); length > 0; length--) {
     const start = walk.at
-    const before = walk.names
     if (!walk.value() || walk.names > count) return undefined
-    const nameBytes = nameEnds[walk.names]! - nameEnds[before]!
-    items.push({
-      tag: bytes[start]!,
-      start,
-      end: walk.at,
-      size: walk.at - start + nameBytes,
-      names: walk.names
-    })
+    items.push({ tag: bytes[start]!, start, end: walk.at, names: walk.names })
   }
   return walk.at === bytes.length ? { bytes, nameEnds, items } : undefined
 }

@@ -30,13 +30,13 @@ export class ValueError extends Error {
   }
 }
 
-/** A value is larger than it may be. `used` is what it took when reading or writing it was given up. */
+/** A value is larger than it may be. Unless it is exact, `used` is what it took when reading or writing it was given up. */
 export class SizeError extends Error {
   readonly used: number
   readonly allowed: number
 
-  constructor(part: string, used: number, allowed: number) {
-    super(`${part} takes more than ${used} bytes; at most ${allowed} are allowed`)
+  constructor(part: string, used: number, allowed: number, isExact = false) {
+    super(`${part} takes ${isExact ? '' : 'more than '}${used} bytes; at most ${allowed} are allowed`)
     this.name = 'SizeError'
     this.used = used
     this.allowed = allowed
@@ -90,6 +90,6 @@ export function sameValue(a: Value, b: Value): boolean {
   )
 }
 
-function isArray(value: Value): value is readonly Value[] {
+export function isArray(value: Value): value is readonly Value[] {
   return Array.isArray(value)
 }

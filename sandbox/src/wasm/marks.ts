@@ -23,7 +23,7 @@ export const MARKS = {
   shift: SHIFT,
   /** The table lies in the lower part of the C stack's 5 MiB. At most 1 MiB of them, at the upper end, may be used. */
   table: 0x10_0000,
-  /** A mark for each block of 16 MiB. */
+  /** A mark for each block of 16 MiB. A larger memory has a longer table. */
   tableBytes: 0x100_0000 >> SHIFT,
   blockBytes: 1 << SHIFT,
   /** A mark also covers these bytes behind its block. So one mark covers so many bytes from its address on. */

@@ -16,12 +16,13 @@ import type { Action, Failed, Finished } from '@halley/sandbox'
 /** The outcome with encoded values, or a failure if one cannot be encoded. */
 export function outcomeOf(outcome: Finished | Failed, invocation: Invocation): Outcome {
   const usage = usageOf(outcome.usage)
-  const micros = outcome.usage.microseconds
-  if (!outcome.ok) return { ok: false, failure: failureOf(outcome.error), usage, micros }
+  const { microseconds: micros, loading } = outcome.usage
+  const costs = loading === undefined ? { micros } : { micros, loading }
+  if (!outcome.ok) return { ok: false, failure: failureOf(outcome.error), usage, ...costs }
   try {
-    return { ...yieldedBy(outcome, usage, invocation), micros }
+    return { ...yieldedBy(outcome, usage, invocation), ...costs }
   } catch (error) {
-    return { ...refused(error, usage), micros }
+    return { ...refused(error, usage), ...costs }
   }
 }
 

@@ -32,6 +32,12 @@ const STEP_MICROS = 0.004
 /** Microseconds of a byte of state, argument or reply that goes in or comes out. */
 const BYTE_MICROS = 0.02
 
+/**
+ * Microseconds of a step of reading a large input, with the host's work on the same values. It is charged in place of the bytes if it is
+ * more: 100 KiB of empty objects take twenty times as long as 100 KiB of records.
+ */
+const LOADING_MICROS = 0.01
+
 /** Microseconds of a byte of source that is loaded for the first time, beyond the steps that it takes. */
 const SOURCE_BYTE_MICROS = 0.3
 
@@ -62,7 +68,7 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     (invocation.event === 'timer' ? TICK_MICROS : 0) +
     instructions * INSTRUCTION_MICROS +
     steps * STEP_MICROS +
-    moved * BYTE_MICROS +
+    Math.max(moved * BYTE_MICROS, (outcome.loading ?? 0) * LOADING_MICROS) +
     loaded * SOURCE_BYTE_MICROS
   const micros = Math.ceil(charged)
   const isRemembered = outcome.ok && outcome.remembered === true

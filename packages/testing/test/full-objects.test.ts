@@ -1,0 +1,84 @@
+// An object that has grown to the limit of its state keeps working.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { encodeValue, VALUE_BYTES } from '@halley/model'
+import { encodedSize, type Value } from '@halley/sandbox'
+import fc from 'fast-check'
+import { createTestNetwork, type TestNode } from '../src/index.ts'
+
+test('the sandbox measures a value as nodes store it', () => {
+  const halves = fc
+    .tuple(fc.integer({ min: -4_096, max: 4_096 }), fc.integer({ min: -30, max: 20 }))
+    .map(([digits, exponent]) => digits * 2 ** exponent)
+  const finite = { noNaN: true, noDefaultInfinity: true }
+  const number = fc
+    .oneof(halves, fc.maxSafeInteger(), fc.float(finite), fc.double(finite))
+    .map((value) => value + 0)
+  const text = fc.string({ unit: 'binary', maxLength: 300, size: 'max' })
+  const { value } = fc.letrec<{ value: Value }>((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 2 },
+      fc.oneof(number, text, fc.boolean(), fc.constant(null), fc.bigInt(), fc.uint8Array()),
+      fc.array(tie('value'), { maxLength: 30 }),
+      fc.dictionary(text, tie('value'))
+    )
+  }))
+  fc.assert(
+    fc.property(
+      fc.oneof(number, value),
+      (drawn) => encodedSize(drawn) === encodeValue(drawn, 'it', 1e9).length
+    ),
+    { seed: 1, numRuns: 1_000 }
+  )
+})
+
+const BOARD = `export default {
+  cards: [],
+  onUpdate({ add, remove }) {
+    if (remove !== undefined) this.cards = this.cards.filter((card) => card.id !== remove)
+    for (let n = 0; n < add; n++) this.cards.push({ id: this.cards.length, title: 'Write the release notes', at: Date.now() })
+  },
+  onGet() { return this.cards.map(({ id, title }) => ({ id, title })) },
+  onMerge(siblings) { return siblings.reduce((a, b) => (a.state.cards.length < b.state.cards.length ? a : b)).state }
+}`
+
+test('an object grows to its limit, is refused more, and can then be read, shrunk, merged and given new code', async () => {
+  await using network = await createTestNetwork({ nodes: 5, story: false })
+  const [here] = network.nodes as [TestNode]
+  const count = async () => ((await here.get('board')).value as unknown[]).length
+  await here.put('board', { code: BOARD })
+  for (const add of [500, 50, 5, 1]) {
+    const grow = async () => {
+      for (;;) await here.put('board', { value: { add } })
+    }
+    await assert.rejects(grow, {
+      code: 'STATE_TOO_LARGE',
+      message: /^the state takes \d+ bytes; at most 102400 are allowed/
+    })
+  }
+  const { versions } = await here.inspect('board')
+  assert.ok((versions[0]?.stateBytes ?? 0) > VALUE_BYTES - 50)
+  const full = await count()
+
+  await network.advance('1m')
+  await here.put('board', { value: { remove: 0 } })
+  assert.equal(await count(), full - 1)
+
+  const holder = network.nodes.find(({ id }) => id === network.replicas('board')[0]?.node) as TestNode
+  const others = network.nodes.filter((node) => node !== holder)
+  const helper = others.find(({ id }) =>
+    network.replicas('board').every(({ node }) => node !== id)
+  ) as TestNode
+  network.partition([holder, helper])
+  await network.advance('30s')
+  await holder.put('board', { value: { remove: 1 } })
+  await (others.find((node) => node !== helper) as TestNode).put('board', { value: { remove: 2 } })
+  network.heal()
+  await network.advance('1m')
+  assert.equal(await count(), full - 2)
+
+  await here.deploy('board', {
+    code: 'export default { onUpgrade({ cards }) { this.cards = cards.slice(-50) }, onGet() { return this.cards } }'
+  })
+  assert.equal(await count(), 50)
+})

@@ -1,0 +1,45 @@
+// The machines of one thread: a small one for most events, and a large one for those that might not fit into it.
+//
+// A state of 100 KiB can take 8 MB of heap, and a merge has several of them. The large machine is created when it is first needed. The
+// operating system gives it memory only as it is used, but never takes that back. So the machine is dropped after an event that used much.
+//
+// The request alone decides which machine runs it, so the outcome is the same in every thread.
+import { HEAPS, INPUT, SANDBOX_LIMITS } from '../limits.ts'
+import { Machine } from './machine.ts'
+import type { MachineReply, MachineRequest } from './outcome.ts'
+import { selfCheck } from './self-check.ts'
+
+export class Machines {
+  readonly #module: WebAssembly.Module
+  readonly #imageBytes: number
+  readonly #small: Machine
+  #large: Machine | undefined
+
+  /**
+   * @param imageBytes how many bytes of images of code each machine keeps
+   * @throws what a machine fails with when it checks itself
+   */
+  constructor(module: WebAssembly.Module, imageBytes: number) {
+    this.#module = module
+    this.#imageBytes = imageBytes
+    this.#small = new Machine(module, imageBytes)
+    selfCheck(this.#small)
+  }
+
+  run(request: MachineRequest): MachineReply {
+    const isChain = request.type === 'resume' || request.type === 'drop'
+    const isLarge = isChain ? this.#large?.holds(request.chain) === true : mayTake(request) > HEAPS.smallRoom
+    if (!isLarge) return this.#small.run(request)
+    const { stateImageBytes, builtBytes } = SANDBOX_LIMITS
+    this.#large ??= new Machine(this.#module, this.#imageBytes, stateImageBytes, builtBytes, HEAPS.large)
+    const reply = this.#large.run(request)
+    if (this.#large.touched > HEAPS.retained && this.#large.kept.chains === 0) this.#large = undefined
+    return reply
+  }
+}
+
+/** The most heap that an event can need: for its input, for the handler, and for writing the outcome. */
+function mayTake({ frame, limits }: MachineRequest): number {
+  const input = INPUT.heapPerByte * frame.length
+  return (1 + INPUT.extraPerByte) * input + limits.memoryBytes + 8 * limits.stateBytes
+}

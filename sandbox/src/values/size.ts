@@ -1,0 +1,47 @@
+// The size of a value, as limits count it: its bytes in CBOR (RFC 8949), which is how nodes store and send it.
+//
+// The messages that cross into the heap (format.ts) are no measure. They write a repeated name once, and a small number in two bytes.
+import { isArray, type Value } from './value.ts'
+
+export function encodedSize(value: Value): number {
+  if (typeof value === 'string') return withHead(Buffer.byteLength(value))
+  if (typeof value === 'number') return numberSize(value)
+  if (typeof value === 'bigint')
+    return 1 + withHead(Math.ceil((value < 0n ? -1n - value : value).toString(16).length / 2))
+  if (typeof value === 'boolean' || value === null) return 1
+  if (value instanceof Uint8Array) return withHead(value.length)
+  if (isArray(value)) return value.reduce((sum: number, item) => sum + encodedSize(item), head(value.length))
+  let [size, count] = [0, 0]
+  for (const name of Object.keys(value)) {
+    const item = value[name]
+    if (item === undefined) continue
+    size += encodedSize(name) + encodedSize(item)
+    count++
+  }
+  return head(count) + size
+}
+
+function head(argument: number): number {
+  if (argument < 24) return 1
+  if (argument < 2 ** 8) return 2
+  if (argument < 2 ** 16) return 3
+  return argument < 2 ** 32 ? 5 : 9
+}
+
+function withHead(length: number): number {
+  return head(length) + length
+}
+
+/** A float takes 16, 32 or 64 bits: the fewest that hold it exactly. */
+function numberSize(value: number): number {
+  if (Number.isSafeInteger(value)) return head(value < 0 ? -1 - value : value)
+  if (Math.fround(value) !== value) return 9
+  return isHalf(Math.abs(value)) ? 3 : 5
+}
+
+/** Of the subnormal half floats, the encoder of nodes writes only powers of two. */
+function isHalf(magnitude: number): boolean {
+  const exponent = Math.floor(Math.log2(magnitude))
+  if (exponent < -24 || exponent > 15) return false
+  return Number.isInteger(magnitude / 2 ** (exponent < -14 ? exponent : exponent - 10))
+}
