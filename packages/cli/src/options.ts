@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander'
 import { nodeArgument, wholeArgument } from './arguments.ts'
 import type { Target } from './ask.ts'
 
-const DEFAULT_NODE = 'http://127.0.0.1:7070'
+export const DEFAULT_NODE = 'http://127.0.0.1:7070'
 
 export interface NodeOptions extends Target {
   readonly json?: boolean
@@ -24,7 +24,7 @@ export function withNode(command: Command): Command {
 export type Nodes = string | readonly string[]
 
 /** Adds the same, for commands that ask several nodes. @param unset the value without the option */
-export function withNodes(command: Command, unset: Nodes = DEFAULT_NODE): Command {
+export function withNodes(command: Command, unset: Nodes = []): Command {
   const node = new Option('--node <url>', 'HTTP address of a node to ask; repeatable')
     .argParser((text: string, before: Nodes) => [...(before === unset ? [] : before), nodeArgument(text)])
     .default(unset, DEFAULT_NODE)

@@ -57,7 +57,7 @@ export function addBackup(program: Command, terminal: Terminal): void {
         terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
     })
   example(
-    withNodes(command, []),
+    withNodes(command),
     'halley backup monday',
     'halley backup monday --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
   )

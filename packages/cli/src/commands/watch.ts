@@ -8,7 +8,7 @@ import { download, isMisaddressed, isTimeout, objectPath, payloadQuery } from '.
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { example, type Nodes, nodesOf, withNodes } from '../options.ts'
+import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes } from '../options.ts'
 import { printableLine } from '../print.ts'
 import { isTransient } from '../retries.ts'
 import { isRead, type Terminal } from '../terminal.ts'
@@ -36,7 +36,11 @@ export function addWatch(program: Command, terminal: Terminal): void {
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
     .action((key: string, options: WatchCommand) => watch(key, options, terminal))
-  example(withNodes(command), 'halley watch greeting', `halley watch room --payload '{"name": "Ann"}'`)
+  example(
+    withNodes(command, DEFAULT_NODE),
+    'halley watch greeting',
+    `halley watch room --payload '{"name": "Ann"}'`
+  )
 }
 
 async function watch(

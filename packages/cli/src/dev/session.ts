@@ -176,7 +176,7 @@ export class Session {
   }
 
   async #get(typed: string): Promise<string> {
-    const payload = await typedValue(typed)
+    const payload = typedValue(typed)
     const result = await this.#node.get(this.#key, payload === undefined ? {} : { payload })
     this.#contexts.set(this.#asked, result.context)
     if (!result.found) throw absent()
@@ -185,7 +185,7 @@ export class Session {
   }
 
   async #put(typed: string): Promise<string> {
-    const value = await typedValue(typed)
+    const value = typedValue(typed)
     if (value === undefined) throw invalid('put needs a value, such as put {add: 2}')
     const context = this.#contexts.get(this.#asked)
     const result = await this.#node.put(this.#key, { value, ...(context === undefined ? {} : { context }) })
@@ -199,7 +199,7 @@ export class Session {
   }
 
   async #delete(typed: string): Promise<string> {
-    const payload = await typedValue(typed)
+    const payload = typedValue(typed)
     const { found, context } = await this.#node.delete(this.#key, payload === undefined ? {} : { payload })
     this.#contexts.set(this.#asked, context)
     if (!found) throw absent()

@@ -4,6 +4,7 @@ import { basename, dirname, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { CliError } from '../errors.ts'
 import { readCode } from '../files.ts'
+import { behindLinks, isStream } from '../streams.ts'
 
 /** Editors write a file in several steps. This many milliseconds after the first one, the file is complete. */
 const SETTLED_MS = 30
@@ -17,7 +18,8 @@ const SETTLED_MS = 30
 export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerator<string | CliError, void> {
   const first = await readCode(file).catch(asResult)
   if (first instanceof CliError && first.code !== 'CODE_INVALID') throw first
-  const saves = savesOf(file, end)
+  // A pipe has only one version, which `readCode` keeps.
+  const saves = savesOf((await isStream(file)) ? file : await behindLinks(file), end)
   try {
     let last: string | undefined
     while (end?.aborted !== true) {
