@@ -2,8 +2,9 @@
 #
 #   docker build --file deploy/Dockerfile --tag halley .
 #   echo "operate $(openssl rand -hex 24)" >deploy/tokens
+#   openssl rand -hex 32 >deploy/secret
 #   docker run --publish 127.0.0.1:7070:7070 --volume halley:/data --volume "$PWD/deploy/tokens:/tokens:ro" \
-#       --env HALLEY_TOKENS=/tokens --stop-timeout 80 halley
+#       --volume "$PWD/deploy/secret:/secret:ro" --env HALLEY_TOKENS=/tokens --env HALLEY_SECRET_FILE=/secret --stop-timeout 80 halley
 
 FROM node:24-bookworm-slim AS package
 WORKDIR /halley
@@ -19,7 +20,8 @@ RUN --mount=type=bind,from=package,source=/package,target=/package \
 
 # For the metric halley_build_info: --build-arg HALLEY_COMMIT="$(git rev-parse HEAD)"
 ARG HALLEY_COMMIT=""
-# Within the container's own network. Nobody else reaches it unless its port is published. HALLEY_TOKENS says who may do what.
+# Within the container's own network. Nobody else reaches it unless its port is published. HALLEY_TOKENS says which clients may do
+# what, and HALLEY_SECRET_FILE which nodes may join.
 ENV HALLEY_COMMIT=$HALLEY_COMMIT HALLEY_HTTP=0.0.0.0:7070 NODE_ENV=production
 
 # The user `node`, by number: so orchestrators see that it is not root.

@@ -20,6 +20,7 @@ tests:
       - { series: 'halley_http_connections{instance="a"}', values: '1000x60' }
       - { series: 'halley_http_connections_allowed{instance="a"}', values: '1024x60' }
       - { series: 'halley_clock_ahead_seconds{instance="a"}', values: '-300x60' }
+      - { series: 'halley_tls_certificate_expiry_timestamp_seconds{instance="a"}', values: '86400x60' }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -34,6 +35,7 @@ tests:
           - { labels: '{alertname="HalleyOverloaded"}', value: 1 }
           - { labels: '{alertname="HalleyConnectionsFull"}', value: 1 }
           - { labels: '{alertname="HalleyClockWrong"}', value: 1 }
+          - { labels: '{alertname="HalleyCertificateExpires"}', value: 1 }
 
   # A healthy node causes none.
   - interval: 30s
@@ -44,5 +46,7 @@ tests:
       - { series: 'halley_stores_refused_total{instance="a"}', values: '3x60' }
       - { series: 'halley_disk_free_bytes{instance="a"}', values: '5e10x60' }
       - { series: 'halley_clock_ahead_seconds{instance="a"}', values: '0x60' }
+      - { series: 'halley_tls_certificate_expiry_timestamp_seconds{instance="a"}', values: '7776000x60' }
+      - { series: 'halley_tls_certificate_expiry_timestamp_seconds{instance="without-tls"}', values: '0x60' }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 20m, exp_samples: [] }

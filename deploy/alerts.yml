@@ -65,3 +65,8 @@ groups:
         for: 5m
         annotations:
           summary: 'The clock of {{ $labels.instance }} is {{ $value }} s ahead of most others. Set it.'
+
+      - alert: HalleyCertificateExpires
+        expr: (halley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 24 * 3600
+        annotations:
+          summary: 'The TLS certificate of {{ $labels.instance }} expires in less than 14 days, or has expired. Renew it.'

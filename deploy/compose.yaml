@@ -1,6 +1,7 @@
 # Three nodes on one machine, which is enough for every object to have three copies:
 #
 #   echo "operate $(openssl rand -hex 24)" >deploy/tokens
+#   openssl rand -hex 32 >deploy/secret
 #   docker compose --project-name halley --file deploy/compose.yaml up --build --detach
 #   HALLEY_TOKEN=@deploy/tokens npx halley status
 #
@@ -15,9 +16,10 @@ x-node: &node
   stop_grace_period: 80s
   read_only: true
   tmpfs: /tmp
-  secrets: [tokens]
+  secrets: [tokens, secret]
   environment:
     HALLEY_TOKENS: /run/secrets/tokens
+    HALLEY_SECRET_FILE: /run/secrets/secret
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']
 
@@ -47,6 +49,8 @@ services:
 secrets:
   tokens:
     file: ./tokens
+  secret:
+    file: ./secret
 
 volumes:
   node1:

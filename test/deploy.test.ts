@@ -33,6 +33,14 @@ describe('deploy', () => {
     }
   })
 
+  it('gives every node a secret', () => {
+    const program = createProgram({ out: () => {}, err: () => {}, colour: false }, [])
+    const start = program.commands.find((one) => one.name() === 'start')
+    const name = start?.options.find(({ long }) => long === '--secret-file')?.envVar
+    for (const file of [unit, compose, container])
+      assert.match(file, new RegExp(`${name}[=:] ?\\S*/secret\\b`))
+  })
+
   it('has a valid systemd unit with few permissions', (t) => {
     if (!isThere('systemd-analyze')) return t.skip('systemd-analyze is not installed')
     const folder = mkdtempSync(join(tmpdir(), 'halley-unit-'))

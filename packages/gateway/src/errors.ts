@@ -11,7 +11,7 @@ export const GATEWAY_ERRORS = {
   HOST_FOREIGN: {
     means: 'the Host header names neither this machine nor a name given with `--http-host`; details: host',
     advice:
-      'Ask for the address of the node, or start it with `--tokens`, with `--http-host` and that name, or with `--http-proxy` and the address of its proxy.',
+      'Ask for the address of the node, or start it with `--tokens`, or with `--http-host` and that name, also behind a proxy.',
     retry: false
   },
   ORIGIN_FOREIGN: {
@@ -106,7 +106,8 @@ export const GATEWAY_ERRORS = {
   CERTIFICATE_INVALID: {
     means:
       'the files of `--tls-cert` and `--tls-key` cannot be read, or are no certificate with its private key; details: file',
-    advice: 'Give both in PEM, the certificate with those of its authorities.',
+    advice:
+      'Give both in PEM, the certificate with those of its authorities, and the key without a passphrase.',
     retry: false
   },
   LISTEN_FAILED: {

@@ -9,8 +9,9 @@
 //   Sec-Fetch-Site    Must not name another site. Browsers send it also with requests that have no Origin, such as images and links.
 //                     Those matter too, because a get runs handlers.
 //
-// Any host name is accepted from a named proxy, because nginx sends the one in its `proxy_pass`, and from everybody if the gateway has
-// tokens, which foreign pages do not know. There a page is known by Sec-Fetch-Site, or by an Origin with a name given by the operator.
+// If the gateway has tokens, which foreign pages do not know, any host name is accepted. A named proxy may also use a name that no page
+// can rebind: an IP address, or a name without a dot, such as the upstream of nginx. Its X-Forwarded-Host is checked like its Host. In both
+// cases the Origin may differ from the Host, and the gateway's own pages are known by Sec-Fetch-Site or by a name given by the operator.
 //
 // Pages of the origins that the operator allows are served, and told so in the headers of CORS, without which a browser hides the answer
 // from its page.
@@ -24,16 +25,18 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { GatewayError } from './errors.ts'
 import type { IsProxy } from './proxies.ts'
 
-/**
- * @param names host names that clients may use, besides those of this machine; each may have a port, or be a URL
- * @param isTrusted whether the client at an address may use any host name
- * @param origins of the pages that are served, such as https://app.example; `*` for all
- */
+interface Trusted {
+  /** Host names that clients may use, besides those of this machine; each may have a port, or be a URL. */
+  readonly names: readonly string[]
+  /** Of the pages that are served, such as https://app.example; `*` for all. */
+  readonly origins: readonly string[]
+  readonly hasTokens: boolean
+  readonly isProxy: IsProxy
+}
+
 export function refuseForeignPages(
   app: FastifyInstance,
-  names: readonly string[],
-  isTrusted: IsProxy,
-  origins: readonly string[]
+  { names, origins, hasTokens, isProxy }: Trusted
 ): void {
   const allowed = new Set(origins)
   const known = new Set(['localhost', ...names.map(nameInOption)])
@@ -44,24 +47,39 @@ export function refuseForeignPages(
   app.addHook('onRequest', (request, reply, done) => {
     const { socket } = request
     const { host, origin, 'sec-fetch-site': site } = request.headers
-    const mayUseAnyName = isTrusted(socket.remoteAddress)
+    const isProxied = !hasTokens && isProxy(socket.remoteAddress)
+    const checkHost = (given: string) => {
+      const name = normalizeHost(given)
+      if (!isOwnName(name, known, request) && !(isProxied && cannotBeRebound(name))) throw foreignHost(given)
+    }
     // Only HTTP/1.0 allows a request without Host, and browsers do not use HTTP/1.0.
-    if (host !== undefined && !mayUseAnyName && hosts.get(socket) !== host) {
-      if (!isOwnName(normalizeHost(host), known, request)) throw foreignHost(host)
+    if (host !== undefined && !hasTokens && hosts.get(socket) !== host) {
+      checkHost(host)
       hosts.set(socket, host)
     }
+    if (isProxied)
+      for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ?? [])
+        checkHost(forwarded)
     if (origin !== undefined && (allowed.has(origin) || allowed.has('*') || isForAllPages(request))) {
       if (!answersPage(request, reply, origin)) done()
       return
     }
     if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {
-      const isOwnPage = site === 'same-origin' || known.has(normalizeHost(hostOfOrigin(origin) ?? ''))
-      if (!mayUseAnyName || !isOwnPage) throw foreignPage(origin)
+      const name = normalizeHost(hostOfOrigin(origin) ?? '')
+      // A rebound page is of the same origin, too. With HTTPS it would need a certificate that the proxy does not have.
+      const isSafe = hasTokens || origin.startsWith('https:') || cannotBeRebound(name)
+      const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
+      if (!(hasTokens || isProxied) || !isOwnPage) throw foreignPage(origin, isProxied)
     }
     if (site !== undefined && site !== 'same-origin' && site !== 'none' && !isFollowedLink(request))
       throw foreignPage(String(site))
     done()
   })
+}
+
+/** Whether the name is none that a stranger can register in the DNS. */
+function cannotBeRebound(name: string | undefined): boolean {
+  return name !== undefined && (isIPv4(name) || !name.includes('.'))
 }
 
 /** Whether somebody comes from a link to a page that the node shows. The page with the link learns nothing of it. */
@@ -145,8 +163,8 @@ function foreignHost(host: string): GatewayError {
 }
 
 /** @param origin the Origin header, or else the value of Sec-Fetch-Site */
-function foreignPage(origin: string): GatewayError {
+function foreignPage(origin: string, isProxied = false): GatewayError {
   const shown = origin.slice(0, 253)
-  const message = `a foreign web page (${shown}) may not send requests to this node, unless it is started with --allow-origin`
+  const message = `a foreign web page (${shown}) may not send requests to this node, unless it is started with --allow-origin${isProxied ? ', or with --http-host and the name of its proxy' : ''}`
   return new GatewayError('ORIGIN_FOREIGN', message, { origin: shown })
 }

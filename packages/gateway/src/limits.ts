@@ -34,6 +34,8 @@ export const GATEWAY_LIMITS = {
   noticeMs: 10_000,
   /** Interval at which tokens and certificates are read again, in milliseconds. */
   reloadMs: 2_000,
+  /** A certificate that expires within this time is a warning, in milliseconds. Let's Encrypt's clients renew theirs 30 days ahead. */
+  expiryWarningMs: 14 * 24 * 3_600_000,
   /** Time for a client to send all headers, in milliseconds. */
   headersMs: 10_000,
   /** Time for a client to send the whole request, in milliseconds. */

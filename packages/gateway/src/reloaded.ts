@@ -2,7 +2,7 @@
 //
 // The contents are compared, not the times of the files: a mounted secret may change without a newer time. Contents that cannot be used are
 // reported once, and the last good ones stay in use.
-import { readFile } from 'node:fs/promises'
+import { readFile, stat } from 'node:fs/promises'
 import { decodeText } from '@halley/model'
 import { GatewayError } from './errors.ts'
 
@@ -30,7 +30,8 @@ export async function readReloaded<T>(
   // A certificate and its key may be in the same file.
   const each = [...new Set(files)]
   const names = each.join(' and ')
-  const read = async () => (await Promise.all(each.map((file) => textOf(code, file)))).join('\n')
+  const readers = await Promise.all(each.map((file) => readerOf(code, file)))
+  const read = async () => (await Promise.all(readers.map((reader) => reader()))).join('\n')
   let refused: string | undefined
   const use = (text: string) => {
     try {
@@ -68,6 +69,15 @@ export async function readReloaded<T>(
       }
     }
   }
+}
+
+/** A pipe can be read only once, so its text is kept. */
+async function readerOf(code: Code, file: string): Promise<() => Promise<string>> {
+  // `textOf` says why a file cannot be read.
+  const found = await stat(file).catch(() => undefined)
+  if (found?.isFile()) return () => textOf(code, file)
+  const text = await textOf(code, file)
+  return async () => text
 }
 
 async function textOf(code: Code, file: string): Promise<string> {

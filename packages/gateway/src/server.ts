@@ -3,7 +3,7 @@
 import { lookup } from 'node:dns/promises'
 import { STATUS_CODES } from 'node:http'
 import { type AddressInfo, createServer as createListener, type Socket } from 'node:net'
-import { createSecureContext, type SecureContextOptions } from 'node:tls'
+import type { SecureContextOptions } from 'node:tls'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import type { Connection, Connections } from './connections.ts'
 import { drained } from './early-answers.ts'
@@ -18,16 +18,6 @@ export interface Address {
   readonly host: string
   /** TCP port; 0 takes a free one. */
   readonly port: number
-}
-
-/** Checks the text of a certificate and its private key, in PEM. @throws Error */
-export function parseCertificate(pem: string): SecureContextOptions {
-  if (!/BEGIN (?:TRUSTED )?CERTIFICATE/.test(pem)) throw new Error('there is no certificate in PEM')
-  if (!/BEGIN [A-Z ]*PRIVATE KEY/.test(pem))
-    throw new Error('there is no private key; --tls-key names its file')
-  const certificate = { cert: pem, key: pem }
-  createSecureContext(certificate)
-  return certificate
 }
 
 /** A server without routes. With a certificate, it serves HTTPS. */

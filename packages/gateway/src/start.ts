@@ -10,6 +10,7 @@ import { Quota } from '@halley/model'
 import type { FastifyInstance } from 'fastify'
 import { HalleyError, type HalleyNode } from 'halley'
 import { understandBodies } from './bodies.ts'
+import { parseCertificate } from './certificate.ts'
 import { serveClient } from './client-file.ts'
 import { type ConnectionCounts, Connections } from './connections.ts'
 import { serveConsole } from './console.ts'
@@ -35,10 +36,11 @@ import { nameRequests } from './request-ids.ts'
 import { connectionFigures, limitRequests } from './request-limits.ts'
 import { serveRing } from './ring.ts'
 import { RouteTable } from './routes.ts'
-import { type Address, answerClientErrors, createServer, listen, parseCertificate } from './server.ts'
+import { type Address, answerClientErrors, createServer, listen } from './server.ts'
 import { Sockets } from './socket.ts'
 import { checkTokens, parseTokens, refuseOperators } from './tokens.ts'
 import { opensSocket } from './upgrades.ts'
+import { expiryFigure, Warnings } from './warnings.ts'
 import { EVENT_STREAM, serveWatching, watchesOf } from './watching.ts'
 
 export interface GatewayOptions extends Address {
@@ -50,7 +52,7 @@ export interface GatewayOptions extends Address {
   readonly tls?: { readonly cert: string; readonly key: string }
   /** An address that serves everything. The other one then serves only objects and the health of the node. Default: none. */
   readonly admin?: Address
-  /** Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` and `Host` are trusted. Default: none. */
+  /** Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` is trusted. Default: none. */
   readonly proxies?: readonly string[]
   /** Origins of the web pages that may send requests, such as `https://app.example`; `*` for all. Default: none but the gateway itself. */
   readonly origins?: readonly string[]
@@ -94,7 +96,11 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const watch = watchesOf(node, watches.signal)
   const http = { connections: 0, allowed, refused: 0, open: false }
   const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
-  metrics.show(connectionFigures({ counts: http, ...incidents }))
+  metrics.show([
+    ...connectionFigures({ counts: http, ...incidents }),
+    expiryFigure(() => certificate?.current)
+  ])
+  const warnings = new Warnings(node, tokens !== undefined, () => certificate?.current)
 
   const connected: Connections[] = []
   const sockets: Sockets[] = []
@@ -105,7 +111,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   }
 
   const create = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
-    const app = createServer(isProxy, onFault, certificate?.current)
+    const app = createServer(isProxy, onFault, certificate?.current.context)
     const routes = new RouteTable(app)
     const connections = new Connections(app.server, {
       ...incidents,
@@ -120,12 +126,12 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     watchRequests(app, state, metrics)
     const nextId = nameRequests(app)
     deliverEarlyAnswers(app, connections)
-    refuseForeignPages(
-      app,
-      [host, ...names],
-      tokens === undefined ? isProxy : () => true,
-      options.origins ?? []
-    )
+    refuseForeignPages(app, {
+      names: [host, ...names],
+      origins: options.origins ?? [],
+      hasTokens: tokens !== undefined,
+      isProxy
+    })
     if (tokens !== undefined) checkTokens(app, connections, () => tokens.current)
     limitRequests(app, connections)
     understandBodies(app)
@@ -160,6 +166,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
       failed
     })
     serveInTurn(app, connections, serve)
+    warnings.serve(app)
     serveObjects(app, node)
     serveKeys(app, node)
     socket.serve()
@@ -196,9 +203,11 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const endHour = hour.begin()
   const reload = async () => {
     if (await tokens?.reload()) for (const connections of connected) connections.recheck()
-    if (certificate === undefined || !(await certificate.reload())) return
-    for (const { server } of apps) (server as HttpsServer).setSecureContext(certificate.current)
+    if (certificate !== undefined && (await certificate.reload()))
+      for (const { server } of apps) (server as HttpsServer).setSecureContext(certificate.current.context)
+    warnings.log(onNotice)
   }
+  warnings.log(onNotice)
   const isReloading = tokens !== undefined || certificate !== undefined
   const reloading = isReloading ? setInterval(reload, GATEWAY_LIMITS.reloadMs).unref() : undefined
   const stop = async () => {

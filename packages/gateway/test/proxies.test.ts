@@ -33,7 +33,7 @@ test('nobody else does', async (t) => {
   assert.equal(await addressSeen(unnamed, '203.0.113.9'), '127.0.0.1')
 })
 
-test('a named proxy may use any host name, and pages behind it are recognized', async (t) => {
+test('a named proxy may use the name of its upstream, and pages behind it are recognized', async (t) => {
   const { ask } = await served(t, {}, { proxies: ['127.0.0.1'], names: ['store.example'] })
   const statusOf = async (headers: Record<string, string>) =>
     (await ask('GET', '/healthz', { headers })).status
@@ -45,4 +45,25 @@ test('a named proxy may use any host name, and pages behind it are recognized', 
   assert.equal(await statusOf({ host, origin: 'http://evil.example' }), 403)
   assert.equal(await statusOf({ host, origin: 'null' }), 403)
   assert.equal(await statusOf({ host, origin: 'https://store.example', 'sec-fetch-site': 'cross-site' }), 403)
+})
+
+test('without tokens, a named proxy does not open the node to DNS rebinding', async (t) => {
+  const { ask, node } = await served(t, {}, { proxies: ['127.0.0.1'], names: ['store.example'] })
+  const page = { origin: 'http://evil.example:7070', 'sec-fetch-site': 'same-origin' }
+  for (const [headers, code] of [
+    [{ host: 'evil.example:7070' }, 'HOST_FOREIGN'],
+    [{ host: 'evil.example:7070', ...page }, 'HOST_FOREIGN'],
+    [{ host: '127.0.0.1:7070', 'x-forwarded-host': 'store.example, evil.example' }, 'HOST_FOREIGN'],
+    [{ host: '127.0.0.1:7070', ...page }, 'ORIGIN_FOREIGN']
+  ] as const) {
+    const { error } = (await ask('GET', '/v1/objects/k', { headers })).json
+    assert.equal(error?.code, code, JSON.stringify(headers))
+    assert.match(error.message, /--http-host/)
+  }
+  assert.deepEqual(node.asked, [])
+  for (const host of ['store.example', '192.0.2.1:8080', '[2001:db8::1]'])
+    assert.equal(
+      (await ask('GET', '/v1/objects/k', { headers: { host, origin: `http://${host}` } })).status,
+      200
+    )
 })

@@ -1,28 +1,34 @@
 // HTTPS: with a certificate that openssl makes for the test, and with one that replaces it while the gateway runs.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { json, text } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
-import type { TLSSocket } from 'node:tls'
+import { connect, type TLSSocket } from 'node:tls'
+import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
-import { served } from './served.ts'
+import { bearer, connected, fileOf, served, until } from './served.ts'
 
 const skip = spawnSync('openssl', ['version']).status === 0 ? false : 'openssl is not installed'
+
+const EC = ['ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1']
 
 function certify(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'halley-tls-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]
-  const make = (name: string) => {
+  const make = (name: string, kind = EC, days = 90) => {
     const subject = ['-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1']
-    const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
-    const files = ['-keyout', key, '-out', cert, '-days', '2']
-    execFileSync('openssl', ['req', '-x509', ...curve, ...subject, ...files], { stdio: 'pipe' })
+    const files = ['-keyout', key, '-out', cert, '-days', String(days)]
+    execFileSync('openssl', ['req', '-x509', '-nodes', '-newkey', ...kind, ...subject, ...files], {
+      stdio: 'pipe'
+    })
   }
   make('first')
   return { cert, key, make }
@@ -47,7 +53,10 @@ test('a gateway with a certificate serves HTTPS, and takes a renewed one', { ski
   // The new key is there before its certificate.
   writeFileSync(cert, before)
   await gateway.reload()
-  assert.match(notices.splice(0).join(), /^cannot use .*key values mismatch; what was read before/)
+  assert.match(
+    notices.splice(0).join(),
+    /^cannot use .*does not belong to the certificate; what was read before/
+  )
   assert.equal(await nameAt(gateway.url, cert), 'first')
   writeFileSync(cert, after)
   await gateway.reload()
@@ -65,4 +74,82 @@ test('a certificate without its key is refused, and both may be in one file', { 
   writeFileSync(cert, Buffer.concat([readFileSync(key), readFileSync(cert)]))
   const { gateway } = await served(t, {}, { tls: { cert, key: cert } })
   assert.equal(await nameAt(gateway.url, cert), 'first')
+})
+
+const AT = { host: '127.0.0.1', port: 0 }
+
+async function answerOf(url: string, headers = {}) {
+  return (await once(get(url, { rejectUnauthorized: false, agent: false, headers }), 'response'))[0]
+}
+
+test('a key of another algorithm is refused, at the start and at a renewal', { skip }, async (t) => {
+  const { cert, key, make } = certify(t)
+  const { gateway, notices } = await served(t, {}, { tls: { cert, key } })
+  const [trusted, before] = [await fileOf(t, readFileSync(cert)), readFileSync(key)]
+  make('second', ['ed25519'])
+  writeFileSync(key, before)
+  await gateway.reload()
+  assert.match(notices.join(), /does not belong to the certificate; what was read before/)
+  assert.equal(await nameAt(gateway.url, trusted), 'first')
+  await assert.rejects(startGateway(new FakeNode(), { ...AT, tls: { cert, key } }), {
+    code: 'CERTIFICATE_INVALID',
+    message: /does not belong to the certificate/
+  })
+})
+
+test('an encrypted key is refused with advice', { skip }, async (t) => {
+  const { cert, key } = certify(t)
+  const plain = createPrivateKey(readFileSync(key))
+  for (const type of ['pkcs8', 'sec1'] as const) {
+    writeFileSync(key, plain.export({ type, format: 'pem', cipher: 'aes-256-cbc', passphrase: 'hidden' }))
+    await assert.rejects(startGateway(new FakeNode(), { ...AT, tls: { cert, key } }), {
+      code: 'CERTIFICATE_INVALID',
+      message: /encrypted with a passphrase; decrypt it with/
+    })
+  }
+})
+
+test('the expiry of a certificate is a metric, and a warning until it is renewed', { skip }, async (t) => {
+  const { cert, key, make } = certify(t)
+  make('first', EC, 2)
+  const { gateway, notices } = await served(t, {}, { tls: { cert, key } })
+  const warnings = async () => String(Object(await json(await answerOf(`${gateway.url}/v1/status`))).warnings)
+  const seconds = new X509Certificate(readFileSync(cert)).validToDate.getTime() / 1_000
+  const metrics = await text(await answerOf(`${gateway.url}/metrics`))
+  assert.ok(metrics.includes(`\nhalley_tls_certificate_expiry_timestamp_seconds ${seconds}\n`))
+  await gateway.reload()
+  assert.match(await warnings(), /^the TLS certificate expires on 2\d{3}-/)
+  assert.deepEqual(notices, [await warnings()])
+
+  const later = t.mock.method(Date, 'now', () => seconds * 1_000 + 1)
+  await gateway.reload()
+  assert.match(notices.at(-1) ?? '', /^the TLS certificate expired on /)
+  later.mock.restore()
+  make('second')
+  await gateway.reload()
+  assert.equal(await warnings(), '')
+})
+
+test('the time to show a token includes the handshake, and a failed one is counted', { skip }, async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const { cert, key } = certify(t)
+  const { gateway, notices } = await served(
+    t,
+    {},
+    { tls: { cert, key }, tokens: await fileOf(t, 'monitor m') }
+  )
+  const [plain, shaking] = [await connected(gateway.url), await connected(gateway.url)]
+  plain.socket.write('GET / HTTP/1.1\r\n\r\n')
+  await plain.closed
+  await until(() => notices.length > 0)
+  assert.match(notices.join(), /ended with an error: "http request"/)
+  shaking.socket.write('\x16\x03\x01\x02\x00\x01')
+  const silent = connect({ ...AT, port: Number(new URL(gateway.url).port), rejectUnauthorized: false })
+  const closed = new Promise((resolve) => silent.on('error', resolve).on('close', resolve).resume())
+  await once(silent, 'secureConnect')
+  t.mock.timers.tick(GATEWAY_LIMITS.strangerMs)
+  await Promise.all([shaking.closed, closed])
+  const metrics = await text(await answerOf(`${gateway.url}/metrics`, bearer('m')))
+  assert.match(metrics, /^halley_http_connections 1$/m)
+  assert.match(metrics, /^halley_http_connection_errors_total 1$/m)
 })

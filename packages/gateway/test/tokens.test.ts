@@ -1,5 +1,6 @@
 // Tokens: what each right allows, how a file of them may be written, and what a change of the file does.
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -157,4 +158,33 @@ test('a gateway without tokens beyond loopback says that it is open', async (t) 
     const url = `http://127.0.0.1:${new URL(gateway.url).port}`
     assert.equal((await ask(url, 'GET', '/v1/status', { headers: bearer('secret') })).json.http.open, isOpen)
   }
+})
+
+test('tokens without a required secret are a warning in the log, in status and in health', async (t) => {
+  const tokens = await fileOf(t, 'monitor m')
+  for (const [options, cluster, warning] of [
+    [{ tokens }, {}, /any node that reaches it can join.*--secret-file$/],
+    [{ tokens }, { secret: 'optional' }, /without --secret-optional/],
+    [{ tokens }, { secret: 'required' }, /^$/],
+    [{}, {}, /^$/]
+  ] as const) {
+    const status = () => ({ ...new FakeNode().status(), cluster })
+    const { ask, notices } = await served(t, { status }, options)
+    assert.match(notices.join(), warning)
+    for (const path of ['/v1/status', '/v1/health']) {
+      const { warnings } = (await ask('GET', path, { headers: bearer('m') })).json
+      assert.deepEqual(
+        warnings.filter((one: string) => one.includes('secret')),
+        notices
+      )
+    }
+  }
+})
+
+test('tokens from a pipe stay in use', { skip: process.platform === 'win32' }, async (t) => {
+  const tokens = `${await fileOf(t, '')}.pipe`
+  execFileSync('mkfifo', [tokens])
+  const [{ ask, gateway }] = await Promise.all([served(t, {}, { tokens }), writeFile(tokens, 'read piped')])
+  for (const _ of [1, 2]) await gateway.reload()
+  assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('piped') })).status, 200)
 })

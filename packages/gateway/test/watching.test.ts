@@ -101,6 +101,20 @@ describe('a watch over HTTP', () => {
     }
   })
 
+  it('says how often it sends them, which a client may choose within bounds', async (t) => {
+    const { node, gateway } = await served(t)
+    node.watching = (signal) => feed(GOT).changes(signal)
+    for (const [asked, used] of [
+      ['2000', '2000'],
+      ['1', '1000'],
+      ['999999', '15000'],
+      ['often', '15000']
+    ] as const) {
+      const { response } = await open(t, `${gateway.url}/v1/objects/k/watch`, { 'halley-heartbeat': asked })
+      assert.equal(response.headers['halley-heartbeat'], used)
+    }
+  })
+
   it('ends with its client, and with the gateway', async (t) => {
     const { node, gateway } = await served(t)
     const signals: (AbortSignal | undefined)[] = []

@@ -54,7 +54,7 @@ export async function saveIdentity(path: string, identity: Identity, hardLink = 
   const create = (file: string) =>
     writeFile(file, identity.privateKey, { mode: 0o600, flush: true, flag: 'wx' })
   try {
-    await mkdir(dirname(path), { recursive: true })
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 })
     await create(draft)
     try {
       await hardLink(draft, path)

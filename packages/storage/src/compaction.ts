@@ -11,7 +11,7 @@
 import { renameSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
-import { removeFile, renameFile } from './folder/files.ts'
+import { removeFile, removeHidden, renameFile } from './folder/files.ts'
 import { isCopied, stampFile } from './folder/stamp.ts'
 import {
   CHECKPOINT_BYTES,
@@ -40,6 +40,7 @@ function draftOf(file: string): string {
 /** Removes what a process has left that ended during a compaction. */
 export async function removeDraft(file: string): Promise<void> {
   for (const name of [draftOf(file), `${draftOf(file)}-lock`]) await removeFile(name)
+  await removeHidden(draftOf(file))
 }
 
 /** Compacts a database that nobody uses. The log stays, because the copy has the same note about it. If the copy fails, the file is as before. */

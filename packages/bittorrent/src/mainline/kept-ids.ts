@@ -34,7 +34,7 @@ export class KeptIds {
     if (this.#folder === undefined) return
     const file = fileOf(this.#folder, family)
     try {
-      writeFileSync(`${file}.new`, id)
+      writeFileSync(`${file}.new`, id, { mode: 0o600 })
       renameSync(`${file}.new`, file)
     } catch {
       this.#failed()

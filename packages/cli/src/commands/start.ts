@@ -143,7 +143,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     )
     .option(
       '--http-proxy <address>',
-      'proxy in front of the HTTP interface, or a range such as 10.0.0.0/8, whose X-Forwarded-For and Host are trusted; repeatable (default: none)',
+      'proxy in front of the HTTP interface, or a range such as 10.0.0.0/8, whose X-Forwarded-For is trusted; repeatable (default: none)',
       proxiesArgument
     )
     .option(
@@ -223,10 +223,13 @@ export function addStart(program: Command, terminal: Terminal): void {
       'name of the cluster; nodes with another name are refused (default: none)',
       tokenArgument
     )
-    .option(
-      '--secret-file <file>',
-      'file with the secret of the cluster; other nodes have to know it; repeatable, to replace a secret (default: none)',
-      listed
+    .addOption(
+      new Option(
+        '--secret-file <file>',
+        'file with the secret of the cluster; other nodes have to know it; repeatable, to replace a secret (default: none)'
+      )
+        .argParser(listed)
+        .env('HALLEY_SECRET_FILE')
     )
     .option('--secret-optional', 'accept nodes without the secret as well, while it is introduced')
     .addOption(
@@ -347,7 +350,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     'halley start',
     'halley start --data /tmp/second --http 127.0.0.1:0 --bootstrap /ip4/127.0.0.1/tcp/4001/p2p/12D3Koo…',
     'halley start --listen /ip4/0.0.0.0/tcp/4001 --announce /dns4/node7.example.org/tcp/4001',
-    'halley start --http 0.0.0.0:7070 --tokens /etc/halley/tokens --tls-cert cert.pem --tls-key key.pem',
+    'halley start --http 0.0.0.0:7070 --tokens tokens --secret-file secret --tls-cert cert.pem --tls-key key.pem',
     'halley start --bittorrent 0.0.0.0:6881 --tracker 0.0.0.0:6969',
     'halley start --placement ring --zone rack-7 --weight 2 --bootstrap /ip4/10.0.0.1/tcp/4001/p2p/12D3Koo…'
   )

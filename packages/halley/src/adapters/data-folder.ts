@@ -1,4 +1,4 @@
-// Creates the data folder if it is missing, and refuses one that cannot be used.
+// Creates the data folder if it is missing, private to its user, and refuses one that cannot be used.
 import { mkdirSync, type Stats, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { HalleyError } from '../errors.ts'
@@ -23,7 +23,7 @@ export function prepareDataFolder(data: string, look: Look = statSync): void {
       throw new HalleyError('FOLDER_UNUSABLE', `cannot create the data folder ${data}: there is no ${folder}`)
     missing.unshift(folder)
   }
-  for (const folder of missing) create(folder)
+  for (const folder of missing) create(folder, folder === resolve(data) ? 0o700 : 0o777)
 }
 
 type Look = (folder: string, options: { throwIfNoEntry: false }) => Pick<Stats, 'isDirectory'> | undefined
@@ -37,9 +37,9 @@ function lookAt(folder: string, data: string, look: Look): ReturnType<Look> {
   }
 }
 
-function create(folder: string): void {
+function create(folder: string, mode: number): void {
   try {
-    mkdirSync(folder)
+    mkdirSync(folder, mode)
   } catch (error) {
     // Another process has just created it.
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return

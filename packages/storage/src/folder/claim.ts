@@ -16,11 +16,13 @@
 //
 // Alternatives that do not work: a file with the process id is wrong after `kill -9` and in containers. An abstract socket exists only on
 // Linux, and is not seen in other network namespaces.
+
 import { readFileSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { constants, hostname } from 'node:os'
 import { join } from 'node:path'
 import * as lmdb from 'lmdb'
 import { messageOf, StorageError } from '../errors.ts'
+import { PRIVATE_DATABASE, PRIVATE_FILE } from './files.ts'
 
 const FILE = 'in-use.mdb'
 const HOLDER_FILE = 'in-use.json'
@@ -71,7 +73,13 @@ export async function claimFolder(folder: string): Promise<Claim> {
 function openTable(folder: string): lmdb.RootDatabase {
   const path = join(folder, FILE)
   try {
-    return lmdb.open({ path, noSubdir: true, overlappingSync: false, mapSize: 64 * 1024 })
+    return lmdb.open({
+      path,
+      noSubdir: true,
+      overlappingSync: false,
+      mapSize: 64 * 1024,
+      ...PRIVATE_DATABASE
+    })
   } catch (error) {
     throw cannotOpen(path, error)
   }
@@ -127,7 +135,7 @@ function placeHere(): string {
 function noteHolder(folder: string): void {
   try {
     const holder: Holder = { pid: process.pid, host: hostname(), place: placeHere() }
-    writeFileSync(join(folder, HOLDER_FILE), `${JSON.stringify(holder)}\n`)
+    writeFileSync(join(folder, HOLDER_FILE), `${JSON.stringify(holder)}\n`, { mode: PRIVATE_FILE })
   } catch {
     // On a full disk the file is missing, and the message to a second process has less detail.
   }

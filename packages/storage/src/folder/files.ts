@@ -1,6 +1,7 @@
 // The data folder and its files: creating the folder, and renaming and removing files so that this survives a power cut.
 import {
   accessSync,
+  chmodSync,
   closeSync,
   constants,
   fsyncSync,
@@ -10,14 +11,21 @@ import {
   rmSync,
   statSync
 } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { StorageError } from '../errors.ts'
+
+/** Only the user who runs the node may read its objects. A folder that exists keeps its mode, so the files are private, too. */
+const PRIVATE_FOLDER = 0o700
+export const PRIVATE_FILE = 0o600
+
+/** For lmdb-js, whose types lack this option. */
+export const PRIVATE_DATABASE = { permissionsMode: PRIVATE_FILE }
 
 /** Creates the folder unless it exists. Throws NOT_A_FOLDER, NO_PERMISSION or DISK_FULL. */
 export function prepareFolder(folder: string): void {
   try {
-    mkdirSync(folder, { recursive: true })
+    mkdirSync(folder, { recursive: true, mode: PRIVATE_FOLDER })
     if (!statSync(folder).isDirectory()) throw notAFolder(folder)
     accessSync(folder, constants.R_OK | constants.W_OK | constants.X_OK)
   } catch (error) {
@@ -49,6 +57,33 @@ export async function renameFile(
 ): Promise<void> {
   await retry(() => rename(from, to))
   syncFolder(dirname(to))
+}
+
+/** Makes a private file with a function that takes no mode. It writes in a private folder, where nobody can open the file meanwhile. */
+export async function createPrivately(
+  file: string,
+  create: (file: string) => Promise<unknown>
+): Promise<void> {
+  const hidden = join(hidingFolderOf(file), 'file')
+  await removeHidden(file)
+  mkdirSync(dirname(hidden), PRIVATE_FOLDER)
+  try {
+    await create(hidden)
+    // File systems without modes, such as exFAT, may refuse this. Their folders are not private either.
+    if ((statSync(dirname(hidden)).mode & 0o777) === PRIVATE_FOLDER) chmodSync(hidden, PRIVATE_FILE)
+    await retry(() => renameSync(hidden, file))
+  } finally {
+    await removeHidden(file)
+  }
+}
+
+/** Removes what `createPrivately` has left if the process ended meanwhile. */
+export function removeHidden(file: string): Promise<void> {
+  return retry(() => rmSync(hidingFolderOf(file), { recursive: true, force: true }))
+}
+
+function hidingFolderOf(file: string): string {
+  return `${file}-hidden`
 }
 
 /** Removes the file if it exists. */

@@ -19,10 +19,12 @@
 //
 // `mapSizeBytes` is only the initial size of the memory map: lmdb-js doubles it when necessary. Old maps stay until the database is closed.
 // They take address space, not memory.
+
 import { type FileHandle, open as openFile } from 'node:fs/promises'
 import { type Database, open, type RootDatabase, type Transaction } from 'lmdb'
 import type { Engine, Snapshot, Span } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
+import { createPrivately, PRIVATE_DATABASE } from '../folder/files.ts'
 import { MAP_BYTES, PAGE_BYTES } from '../limits.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
 import { type Demand, type Extent, Room } from './room.ts'
@@ -86,6 +88,7 @@ export async function openLmdbEngine(
     mapSize: mapSizeBytes,
     pageSize,
     maxDbs: SPACES.length + 1,
+    ...PRIVATE_DATABASE,
     ...BYTES
   })
   silenceFailedCommits(root)
@@ -166,7 +169,7 @@ export async function openLmdbEngine(
   }
 
   async function copyTo(target: string): Promise<void> {
-    await root.backup(target, true)
+    await createPrivately(target, (hidden) => root.backup(hidden, true))
     const copy = await openFile(target, 'r+')
     await copy.sync().finally(() => copy.close())
   }

@@ -11,7 +11,7 @@ import { closeSync, constants, openSync, readFileSync, readSync } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { syncFolder } from '../folder/files.ts'
+import { PRIVATE_FILE, syncFolder } from '../folder/files.ts'
 import { LOG_BLOCK_BYTES, LOG_SEGMENT_BYTES } from '../limits.ts'
 import { SALT_BYTES } from './frame.ts'
 
@@ -31,7 +31,7 @@ const HEAD_BYTES = CHECKSUM_AT + 4
 /** Creates a complete and durable file. Resolves to its salt. Rejects with the system's error. */
 export async function createLogFile(file: string): Promise<Buffer> {
   const salt = randomBytes(SALT_BYTES)
-  const handle = await open(file, 'w')
+  const handle = await open(file, 'w', PRIVATE_FILE)
   try {
     const zeros = new Uint8Array(LOG_SEGMENT_BYTES / 4)
     await writeWhole(handle, writeHead(salt), 0)
