@@ -4,9 +4,10 @@
 //   2. The description names the service that forwards ports, and its address.
 //   3. That service is asked to forward the port (SOAP). Where the port belongs to another machine, the next ones are tried.
 //
-// The router forgets the port after an hour, so it is asked again in time. At a stop the port is closed.
+// The router forgets the port after an hour, so it is asked again in time. Every mapping that may exist is noted before it is asked for, and
+// removed when it is not needed any more: at a stop, if only one of TCP and UDP was granted, or if the node has got another port.
 //
-// This is not done by a library, because that of libp2p knows only routers of version 2 of the standard, and does not close the port.
+// libp2p's module is not used, because it finds only routers of version 2 of the standard, and does not forward the UDP port of punch.ts.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -21,6 +22,9 @@ const LEASE_S = 3_600
 const PROTOCOLS = ['TCP', 'UDP']
 /** So many ports are tried, if other machines have the first ones. */
 const PORTS = 10
+/** Any machine of the local network can answer. So many descriptions are fetched, and so much of an answer is read. */
+const LOCATIONS = 8
+const ANSWER_BYTES = 256 * 1024
 /** Codes by which routers say that another machine has the port, and that they forward ports for ever only. */
 const TAKEN = '718'
 const PERMANENT = '725'
@@ -31,11 +35,25 @@ export interface Forwarder {
   readonly url: URL
 }
 
+interface Mapping {
+  readonly forwarder: Forwarder
+  readonly port: number
+  readonly protocol: string
+  /** The address of this machine that the port leads to. */
+  readonly client: string
+  /** Whether the router granted it when it was last asked. If not, the port may be another machine's. */
+  isConfirmed: boolean
+}
+
 export class Upnp {
   readonly #port: number
   readonly #search: Endpoint
   readonly #onForwarded: (port: number) => void
-  #forwarder: Forwarder | undefined
+  /** The mappings that may exist at a router. */
+  readonly #mappings = new Map<string, Mapping>()
+  readonly #closing = new AbortController()
+  /** The last `open`. They run one after the other. */
+  #opening = Promise.resolve()
   #forwarded: number | undefined
   #renewing: NodeJS.Timeout | undefined
   #state = 'no answer yet'
@@ -57,80 +75,126 @@ export class Upnp {
   }
 
   /** Asks the router now, and again before it forgets the port. Never rejects. */
-  async open(): Promise<void> {
+  open(): Promise<void> {
+    this.#opening = this.#opening.then(() => this.#open())
+    return this.#opening
+  }
+
+  /** Removes all mappings, also those that the router is just being asked for. Never rejects. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#opening
+    clearTimeout(this.#renewing)
+    await this.#remove(() => true)
+  }
+
+  async #open(): Promise<void> {
+    if (this.#closing.signal.aborted) return
     clearTimeout(this.#renewing)
     try {
-      this.#forwarder = await findForwarder(this.#search)
-      this.#forwarded = await this.#forward(this.#forwarder)
+      const forwarder = await findForwarder(this.#search, this.#closing.signal)
+      for (const mapping of this.#mappings.values()) mapping.isConfirmed = false
+      this.#forwarded = await this.#forward(forwarder)
       this.#state = `the router forwards its port ${this.#forwarded}`
       this.#onForwarded(this.#forwarded)
+      await this.#remove(({ isConfirmed }) => !isConfirmed)
     } catch (error) {
       this.#state = messageOf(error)
     }
     this.#renewing = setTimeout(() => void this.open(), (LEASE_S / 2) * 1_000).unref()
   }
 
-  async close(): Promise<void> {
-    clearTimeout(this.#renewing)
-    const [forwarder, port] = [this.#forwarder, this.#forwarded]
-    if (forwarder === undefined || port === undefined) return
-    const close = (protocol: string) =>
-      call(forwarder, 'DeletePortMapping', {
-        NewRemoteHost: '',
-        NewExternalPort: port,
-        NewProtocol: protocol
-      })
-    // If the router does not answer any more, it forgets the port by itself.
-    await Promise.allSettled(PROTOCOLS.map(close))
-  }
-
   async #forward(forwarder: Forwarder): Promise<number> {
     const first = this.#forwarded ?? this.#port
-    for (let port = first; port < first + PORTS; port++) {
+    const last = Math.min(first + PORTS - 1, 65_535)
+    for (let port = first; port <= last; port++) {
+      this.#closing.signal.throwIfAborted()
       const refusals = await Promise.all(PROTOCOLS.map((protocol) => this.#ask(forwarder, port, protocol)))
       const refusal = refusals.find((code) => code !== undefined)
       if (refusal === undefined) return port
+      // A renewal that fails leaves the port in use until its lease ends.
+      if (refusal === TAKEN || port !== this.#forwarded)
+        await this.#remove((mapping) => mapping.port === port)
       if (refusal !== TAKEN) throw new Error(`the router refuses to forward port ${port}: error ${refusal}`)
     }
-    throw new Error(`other machines have the ports ${first} to ${first + PORTS - 1} of the router`)
+    throw new Error(`other machines have the ports ${first} to ${last} of the router`)
   }
 
-  /** Resolves to the code of an error, if there is one. */
+  /** Resolves to the code of an error, if there is one. Never rejects. */
   async #ask(forwarder: Forwarder, port: number, protocol: string): Promise<string | undefined> {
+    const client = new OwnNetworks().towards(forwarder.url.hostname) ?? ''
+    const name = `${forwarder.url} ${client} ${protocol} ${port}`
+    const isRenewal = this.#mappings.has(name)
+    const mapping = { forwarder, port, protocol, client, isConfirmed: false }
+    this.#mappings.set(name, mapping)
     const ask = (lease: number) =>
       call(forwarder, 'AddPortMapping', {
-        NewRemoteHost: '',
-        NewExternalPort: port,
-        NewProtocol: protocol,
+        ...keyOf(mapping),
         NewInternalPort: this.#port,
-        NewInternalClient: new OwnNetworks().towards(forwarder.url.hostname) ?? '',
+        NewInternalClient: client,
         NewEnabled: 1,
         NewPortMappingDescription: 'halley',
         NewLeaseDuration: lease
       })
-    const code = await ask(LEASE_S)
-    return code === PERMANENT ? ask(0) : code
+    try {
+      const first = await ask(LEASE_S)
+      const { code } = first.code === PERMANENT ? await ask(0) : first
+      mapping.isConfirmed = code === undefined
+      if (code === TAKEN || (code !== undefined && !isRenewal)) this.#mappings.delete(name)
+      return code
+    } catch (error) {
+      // The router may have made the mapping all the same.
+      return `(${messageOf(error)})`
+    }
+  }
+
+  /** A mapping that the router does not answer about stays noted, and is tried again at the stop. */
+  async #remove(isUnwanted: (mapping: Mapping) => boolean): Promise<void> {
+    const remove = async ([name, mapping]: [string, Mapping]): Promise<void> => {
+      if (mapping.isConfirmed || !(await isForeign(mapping)))
+        await call(mapping.forwarder, 'DeletePortMapping', keyOf(mapping))
+      this.#mappings.delete(name)
+    }
+    await Promise.allSettled([...this.#mappings].filter(([, mapping]) => isUnwanted(mapping)).map(remove))
   }
 }
 
+function keyOf({ port, protocol }: Mapping): Record<string, string | number> {
+  return { NewRemoteHost: '', NewExternalPort: port, NewProtocol: protocol }
+}
+
+/** Whether the router says that the port leads to another machine. Many routers would let this node remove that mapping. */
+async function isForeign(mapping: Mapping): Promise<boolean> {
+  const answer = await call(mapping.forwarder, 'GetSpecificPortMappingEntry', keyOf(mapping)).catch(
+    () => undefined
+  )
+  const client = /<NewInternalClient>\s{0,64}([^<\s]+)/.exec(answer?.text ?? '')?.[1]
+  return client !== undefined && client !== mapping.client
+}
+
 /** @throws Error if no router answers that forwards ports */
-async function findForwarder(search: Endpoint): Promise<Forwarder> {
+async function findForwarder(search: Endpoint, signal: AbortSignal): Promise<Forwarder> {
   const socket = createSocket('udp4')
   try {
     socket.bind()
     await once(socket, 'listening')
-    const { promise, resolve } = Promise.withResolvers<Forwarder>()
+    const { promise, resolve, reject } = Promise.withResolvers<Forwarder>()
+    const tried = new Set<string>()
+    socket.on('error', reject)
     socket.on('message', (bytes, { address }) => {
-      const location = /^location: *(\S+)/im.exec(bytes.toString('latin1'))?.[1]
-      // Nobody can send this node to another machine than his own.
-      if (location === undefined || !URL.canParse(location) || new URL(location).hostname !== address) return
-      describe(new URL(location)).then(
+      const location = URL.parse(/^location: *(\S+)/im.exec(bytes.toString('latin1'))?.[1] ?? '')
+      // Whoever answers can send this node only to their own machine.
+      if (location?.protocol !== 'http:' || location.hostname !== address) return
+      if (tried.has(location.href) || tried.size >= LOCATIONS) return
+      tried.add(location.href)
+      // Other devices answer too, and a router may still follow.
+      describe(location).then(
         (found) => found && resolve(found),
         () => {}
       )
     })
     for (const device of DEVICES) socket.send(question(device, search), search.port, search.host)
-    const found = await Promise.race([promise, pause(ROUTER_MS, undefined, { ref: false })])
+    const found = await Promise.race([promise, pause(ROUTER_MS, undefined, { ref: false, signal })])
     if (found === undefined) throw new Error('no router answers that forwards ports')
     return found
   } finally {
@@ -151,29 +215,41 @@ function question(device: string, { host, port }: Endpoint): string {
 
 async function describe(location: URL): Promise<Forwarder | undefined> {
   const answer = await fetch(location, { signal: AbortSignal.timeout(ROUTER_MS), redirect: 'error' })
-  return forwarderIn(await answer.text(), location)
+  return forwarderIn(await textOf(answer), location)
+}
+
+/** @throws Error if the answer is too long */
+async function textOf({ body }: Response): Promise<string> {
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length
+    if (bytes > ANSWER_BYTES) throw new Error(`the answer has more than ${ANSWER_BYTES} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks).toString()
 }
 
 /** Finds the service that forwards ports in the description of a router. */
 export function forwarderIn(description: string, location: URL): Forwarder | undefined {
-  for (const [service] of description.matchAll(/<service>.*?<\/service>/gs)) {
+  for (const service of description.split('<service>').slice(1)) {
     const type = /<serviceType>\s*(urn:schemas-upnp-org:service:WAN(?:IP|PPP)Connection:\d)\s*</.exec(
       service
     )?.[1]
     const path = /<controlURL>\s*([^<\s]+)\s*</.exec(service)?.[1]
     if (type === undefined || path === undefined || !URL.canParse(path, location.href)) continue
     const url = new URL(path, location)
-    if (url.hostname === location.hostname) return { type, url }
+    if (url.protocol === location.protocol && url.hostname === location.hostname) return { type, url }
   }
   return undefined
 }
 
-/** Calls the service. Resolves to the code of an error, if there is one. */
+/** Calls the service. `code` is that of an error. @throws Error if there is no answer */
 async function call(
   { type, url }: Forwarder,
   action: string,
   values: Readonly<Record<string, string | number>>
-): Promise<string | undefined> {
+): Promise<{ readonly code?: string; readonly text: string }> {
   const parts = Object.entries(values).map(([name, value]) => `<${name}>${value}</${name}>`)
   const answer = await fetch(url, {
     method: 'POST',
@@ -182,6 +258,8 @@ async function call(
     signal: AbortSignal.timeout(ROUTER_MS),
     redirect: 'error'
   })
-  const text = await answer.text()
-  return answer.ok ? undefined : (/<errorCode>\s*(\d+)/.exec(text)?.[1] ?? String(answer.status))
+  const text = await textOf(answer)
+  return answer.ok
+    ? { text }
+    : { code: /<errorCode>\s*(\d{1,9})/.exec(text)?.[1] ?? String(answer.status), text }
 }
