@@ -5,7 +5,8 @@
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the object. Others need not send it again.
 //
 // A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is made good by the next answer.
-// If there is no room for a subscription, the node only answers, and the subscriber learns of changes when it asks again.
+// If there is no room, a subscription replaces one of the node that has the most, so no node can keep the others out. If that is the
+// subscriber itself, this node only answers, and the subscriber learns of changes when it asks again.
 import {
   FORMS,
   type Key,
@@ -41,6 +42,9 @@ interface Subscription {
 /** Subscriptions at the most, about 200 bytes each. */
 const SUBSCRIPTIONS = 100_000
 
+/** While there is no room, ended subscriptions are looked for this often. Each look goes through all of them. */
+const SWEEP_MS = 1_000
+
 /** The longest time that a subscription may last. */
 const LONGEST_MS = 600_000
 
@@ -53,10 +57,14 @@ const PACE_MS = 50
 export class Subscribers {
   readonly #init: SubscribersInit
   readonly #byKey = new Map<Key, Map<NodeId, Subscription>>()
+  readonly #byNode = new Map<NodeId, Set<Key>>()
+  readonly #capacity: number
   #size = 0
+  #sweptAt = Number.NEGATIVE_INFINITY
 
-  constructor(init: SubscribersInit) {
+  constructor(init: SubscribersInit, capacity = SUBSCRIPTIONS) {
     this.#init = init
+    this.#capacity = capacity
   }
 
   /** A node begins or renews its watch. */
@@ -94,23 +102,38 @@ export class Subscribers {
 
   /** The node is down. If it comes back, it subscribes again. */
   down(node: NodeId): void {
-    for (const key of this.#byKey.keys()) this.#remove(key, node)
+    for (const key of this.#byNode.get(node) ?? []) this.#remove(key, node)
   }
 
   #add(node: NodeId, key: Key, subscription: Subscription): void {
-    const subscribers = this.#byKey.get(key)
-    if (subscribers?.has(node) !== true) {
-      if (this.#size >= SUBSCRIPTIONS) this.#sweep()
-      if (this.#size >= SUBSCRIPTIONS) return this.#init.counts.add('watchesRefused')
+    if (this.#byKey.get(key)?.has(node) !== true) {
+      if (this.#size >= this.#capacity) this.#sweep()
+      if (this.#size >= this.#capacity) {
+        // One watch goes without a subscription either way.
+        this.#init.counts.add('watchesRefused')
+        if (!this.#evictFor(node)) return
+      }
       this.#size++
+      this.#byNode.set(node, (this.#byNode.get(node) ?? new Set<Key>()).add(key))
     }
-    if (subscribers === undefined) this.#byKey.set(key, new Map([[node, subscription]]))
-    else subscribers.set(node, subscription)
+    this.#byKey.set(key, (this.#byKey.get(key) ?? new Map<NodeId, Subscription>()).set(node, subscription))
+  }
+
+  /** Ends the oldest subscription of the node that has the most, unless that would leave it with fewer than `asker`. */
+  #evictFor(asker: NodeId): boolean {
+    let [greediest, most] = [asker, (this.#byNode.get(asker)?.size ?? 0) + 1]
+    for (const [node, { size }] of this.#byNode) if (size > most) [greediest, most] = [node, size]
+    if (greediest === asker) return false
+    const [oldest] = this.#byNode.get(greediest) as Set<Key>
+    this.#remove(oldest as Key, greediest)
+    return true
   }
 
   /** Subscriptions that are over stay until their key changes, or until there is no room. */
   #sweep(): void {
     const now = this.#init.now()
+    if (now - this.#sweptAt < SWEEP_MS) return
+    this.#sweptAt = now
     for (const [key, subscribers] of this.#byKey)
       for (const [node, { until }] of subscribers) if (until <= now) this.#remove(key, node)
   }
@@ -120,5 +143,7 @@ export class Subscribers {
     if (subscribers?.delete(node) !== true) return
     this.#size--
     if (subscribers.size === 0) this.#byKey.delete(key)
+    const keys = this.#byNode.get(node)
+    if (keys?.delete(key) && keys.size === 0) this.#byNode.delete(node)
   }
 }
