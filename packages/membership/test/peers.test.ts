@@ -67,6 +67,29 @@ describe('peers', () => {
     assert.equal(peers.deadline()?.reason, 'probe a silent peer')
   })
 
+  it('strangers that only send and answer pings have no say about the time', () => {
+    const aheadAfterPings = (areNodes: boolean): number => {
+      const { peers, take } = setUp()
+      for (const peer of ['B', 'C', 'D']) {
+        if (areNodes) peers.connected(peer, 0)
+        peers.receive(peer, { type: 'ping', id: 1 }, 0)
+      }
+      for (let now = 0; now <= 100_000; now += 1_000) {
+        peers.tick(now)
+        for (const effect of take()) {
+          if (effect.type !== 'message.send' || effect.message.type !== 'ping') continue
+          peers.receive(
+            effect.to,
+            { type: 'pong', id: effect.message.id, coordinates: AT, wall: now + 3_600_000 },
+            now
+          )
+        }
+      }
+      return peers.clocks.aheadBy(100_000, 100_000)
+    }
+    assert.deepEqual([aheadAfterPings(false), aheadAfterPings(true)], [0, 3_600_000])
+  })
+
   it('any other message shows that the peer is up, and is left to other parts', () => {
     const { peers, take } = setUp()
     peers.liveness.suspect('B', 0)

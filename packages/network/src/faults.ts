@@ -2,7 +2,7 @@
 //
 // Code that meets an invalid message aborts its stream with the error; libp2p does the same when a protocol handler throws. One middleware
 // watches how every stream ends, so this covers libp2p's own protocols too. Timeouts, resets and lost connections are not faults.
-import type { Connection, Libp2p } from '@libp2p/interface'
+import type { Connection, Libp2p, MessageStream, StreamMessageEvent } from '@libp2p/interface'
 import { messageOf, NetworkError, type NetworkErrorCode } from './errors.ts'
 
 const FAULT_CODES: ReadonlySet<NetworkErrorCode> = new Set([
@@ -41,6 +41,22 @@ export function watchStreams(libp2p: Libp2p, onFault: (fault: NetworkError) => v
 
 function isFault(error: Error): boolean {
   return error instanceof NetworkError ? FAULT_CODES.has(error.code) : FAULT_NAMES.test(error.name)
+}
+
+/**
+ * Aborts a stream as a fault once more than so many bytes have arrived. Returns a function that lifts the limit.
+ *
+ * The stream's reader has to listen already, or begin to without an `await`: a stream that has any listener buffers nothing.
+ */
+export function limitBytes(stream: MessageStream, most: number): () => void {
+  let bytes = 0
+  const count = ({ data }: StreamMessageEvent): void => {
+    bytes += data.byteLength
+    // The reader gets these bytes first, and must not find the stream aborted in the middle of them.
+    if (bytes > most) queueMicrotask(() => stream.abort(violation(`more than ${most} bytes`)))
+  }
+  stream.addEventListener('message', count)
+  return () => stream.removeEventListener('message', count)
 }
 
 /** The reason to abort a stream with when another stream has failed, whose peer is the one to blame. */

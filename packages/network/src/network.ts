@@ -1,7 +1,7 @@
 // The network over libp2p: an implementation of the port that puts these parts together.
 //
 //     cluster/   admits only nodes of the same cluster
-//     libp2p/    the host: libp2p with Halley's settings and encryption
+//     libp2p/    the host: libp2p with Halley's settings, encryption and limits on inbound connections
 //     links/     sends frames, through one long-lived stream for each pair of nodes
 //     reach/     whether others can dial this node; relays for nodes that nobody can dial
 //     peers/     presence: who is connected, and redials lost peers · roster: which nodes are known · directory: their addresses
@@ -13,13 +13,16 @@ import type { ClusterOptions } from './cluster/terms.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
+import { Inbound } from './libp2p/inbound.ts'
 import { Lanes } from './links/lanes.ts'
+import type { LinkEvents } from './links/links.ts'
 import { type NetworkOptionName, type NetworkTuning, tuned } from './options.ts'
 import { askNearestBy, routingTableOf } from './overlay/kad-dht.ts'
 import { nodePosition } from './overlay/nearest.ts'
 import { Overlay } from './overlay/overlay.ts'
 import { Directory } from './peers/directory.ts'
 import { Presence } from './peers/presence.ts'
+import { Probe } from './peers/probe.ts'
 import { Roster } from './peers/roster.ts'
 import type { ClusterView, Network, NetworkEvents, NodeId, PeerView, ReachView } from './port.ts'
 import {
@@ -43,6 +46,8 @@ import { Upnp } from './reach/upnp.ts'
 
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
 const CLOSE_MS = 300
+/** How long a peer has to answer the probe before it is asked again, in milliseconds. */
+const PROBE_MS = 2_000
 
 /** The options that are numbers are in the table of `options.ts`. */
 export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, number>> {
@@ -86,6 +91,7 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
   const pinned = bootstrap.filter(({ peer }) => peer !== undefined).map(({ address }) => address)
   const ports = [...(options.lastPorts ?? [])]
   const dialBack = new DialBack()
+  const inbound = new Inbound(tuning)
   let reachability: Reachability | undefined
   const host = await createHost({
     privateKey,
@@ -93,14 +99,14 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
     ports,
     announce,
     announced: (addresses) => reachability?.announce(addresses) ?? addresses,
-    gater: dialBack.gater,
+    gater: { ...dialBack.gater, ...inbound.gater },
     agent: options.agent ?? 'halley',
     bootstrap: pinned,
     mdns: options.mdns === true,
     tuning
   })
   reachability = new Reachability(host, dialBack, announce)
-  const network = new Libp2pNetwork(host, tuning, options.events, dialBack, reachability, options.cluster)
+  const network = new Libp2pNetwork(host, tuning, options, dialBack, reachability, inbound)
   await network.acceptStreams()
   await startHost(host, listen)
   options.events.onListening?.(ports.slice(0, listen.length))
@@ -132,10 +138,10 @@ class Libp2pNetwork implements Network {
   constructor(
     host: Host,
     tuning: NetworkTuning,
-    events: NetworkEvents,
+    { events, cluster }: Libp2pNetworkOptions,
     dialBack: DialBack,
     reachability: Reachability,
-    cluster?: ClusterOptions
+    inbound: Inbound
   ) {
     this.self = host.peerId.toString()
     this.#host = host
@@ -159,10 +165,19 @@ class Libp2pNetwork implements Network {
       onMisfit: (reason) => events.onMisfit?.(reason)
     }
     this.#gate = new Gate(host, tuning, toldByGate, cluster)
+    inbound.watch(host, (connection) => this.#gate.verdictOn(connection))
+    const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
+    const toldByLinks: LinkEvents = {
+      onFrame: (from, frame) => {
+        if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
+      },
+      onUndeliverable: (peer, frames, reason) => events.onUndeliverable(peer, frames, reason),
+      onProgress: (peer) => events.onProgress?.(peer)
+    }
     this.#links = new Lanes(
       host,
       tuning,
-      events,
+      toldByLinks,
       (peer) => this.#presence.dialFailed(peer),
       (connection) => this.#gate.passed(connection)
     )
@@ -175,6 +190,7 @@ class Libp2pNetwork implements Network {
     this.#presence = new Presence(host, this.#gate, this.#roster, routingTableOf(dht), tuning, {
       events,
       onConnection: (peer) => this.#links.endBackoff(peer),
+      probe: async (peer) => probe === undefined || probe.ask(peer, PROBE_MS),
       onMet: (connection, told) => {
         reachability.met(connection, told)
         shortcuts.met(connection, told)

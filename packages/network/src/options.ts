@@ -74,7 +74,8 @@ export const NETWORK_OPTIONS = {
     default: 1_000,
     min: 8,
     max: 65_535,
-    meaning: 'most connections; libp2p closes some if there are more'
+    meaning:
+      'most connections, of which one address may open four fifths; libp2p closes some if there are more'
   },
   maxInboundPerSecond: {
     default: 1_000,
@@ -86,7 +87,8 @@ export const NETWORK_OPTIONS = {
     default: 256,
     min: 1,
     max: 65_535,
-    meaning: 'most inbound connections that have not finished their handshake; further ones are refused'
+    meaning:
+      'most inbound connections that are not admitted yet; a further one replaces the oldest of its address'
   },
   handshakeTimeoutMs: { default: 5_000, min: 100, max: 60_000, meaning: 'time for an inbound handshake' },
   relayConnections: {

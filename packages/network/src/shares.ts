@@ -14,6 +14,9 @@ const MULTIPLES = { peer: 2, address: 4 } as const
 /** Who is charged for a slot. */
 export type Holder = `${keyof typeof MULTIPLES} ${string}`
 
+/** Stands for all peers whose address is not known. */
+export const NO_SOURCE: Holder = 'address unknown'
+
 export class Shares {
   readonly #capacity: number
   readonly #held = new Map<Holder, number>()

@@ -7,7 +7,7 @@ import type { ClusterOptions, Kept } from '../src/cluster/terms.ts'
 import { askNearestBy } from '../src/overlay/kad-dht.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
-import { bytes, Recorder } from './recorder.ts'
+import { bytes, eventually, Recorder } from './recorder.ts'
 import { freePort, plainHost, startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
@@ -40,14 +40,6 @@ async function start(
 }
 
 const idOf = ({ network }: Started) => network.cluster?.().id
-
-async function eventually(what: string, condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`waited 60 s for: ${what}`)
-    await setTimeout(20)
-  }
-}
 
 async function connected(...nodes: readonly Started[]): Promise<void> {
   for (const a of nodes)

@@ -45,7 +45,7 @@ export class Peers {
     this.coordinates = new RoundTrips({ options, prng, wall, send })
   }
 
-  /** There is a channel to the peer. */
+  /** There is a channel to the peer, and the network has found that it is a node of the cluster. */
   connected(peer: NodeId, now: Millis, program = FIRST_PROGRAM): void {
     this.programs.met(peer, program)
     this.liveness.heard(peer)
@@ -64,7 +64,8 @@ export class Peers {
     this.liveness.heard(from)
     if (message.type === 'ping') {
       this.coordinates.answer(from, message.id)
-      this.coordinates.connected(from, now)
+      // Anybody can send a ping. Only nodes that take part are measured, and so have a say about the time.
+      if (this.programs.of(from) !== undefined) this.coordinates.connected(from, now)
       return true
     }
     if (message.type !== 'pong') return false

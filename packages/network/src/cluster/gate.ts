@@ -8,6 +8,8 @@
 // Until both have agreed, every other stream waits. If the peer is refused, they fail and the connection is closed. Only libp2p's question
 // who a peer is (identify) is open to everybody. Pings wait, too: the overlay takes a peer that answers one into its routing table.
 //
+// Admission only opens the streams. A peer has a say in this node's id and settings when it takes part (`enrol`, votes.ts).
+//
 // Nodes of the first release cannot meet. They are admitted unless this node requires a secret.
 //
 // When the id of this node's cluster changes, it meets its peers again. So the nodes of a new cluster agree, in whatever order they start.
@@ -41,13 +43,14 @@ import {
   type ClusterOptions,
   explain,
   type Greeting,
+  isBehind,
   judge,
   type Kept,
   NO_ID,
-  type QuorumTerms,
   readGreeting,
   showQuorum
 } from './terms.ts'
+import { outvotedBy, type Vote } from './votes.ts'
 
 export type GateEvents = Required<Pick<NetworkEvents, 'onClash' | 'onMisfit'>>
 
@@ -88,6 +91,8 @@ interface Acquaintance {
   /** Resolves when there is a verdict, or the connection is closed. */
   readonly decided: Promise<void>
   readonly decide: (isAdmitted: boolean) => void
+  /** Resolves to whether the peer speaks the node protocol, when it has told its protocols. False if the connection is closed first. */
+  readonly speaksHalley: PromiseWithResolvers<boolean>
   /** Whether the peer is admitted. */
   verdict?: boolean
   /** What the peer said. Undefined: it runs the first release, or has not said anything yet. */
@@ -98,6 +103,8 @@ interface Acquaintance {
   canMeet: boolean
   /** Whether it is a node of the first release. */
   isOld: boolean
+  /** Whether it has answered the probe (peers/probe.ts). */
+  takesPart: boolean
 }
 
 export class Gate {
@@ -110,12 +117,14 @@ export class Gate {
   readonly #acquaintances = new WeakMap<Connection, Acquaintance>()
   /** When each clash occurred last. */
   readonly #clashes = new Map<string, number>()
+  /** The peers that were found at bootstrap addresses, by address. */
+  readonly #named = new Map<string, NodeId>()
   #kept: Kept
   #founding: NodeJS.Timeout | undefined
   /** While this node has no id: who makes it up, and since when nothing new was heard of that. */
   #founder: NodeId
   #calmSince = steadyMs()
-  /** Whether a peer was admitted since the start. */
+  /** Whether another node has taken part since the start. */
   #hasCompany = false
   /** Why the cluster that this node wants to be in has refused it. */
   #refusal: ClusterClash | undefined
@@ -137,7 +146,11 @@ export class Gate {
   async guard(): Promise<void> {
     for (const protocol of GUARDED)
       this.#host.use(protocol, async (stream, connection, next) => {
+        // A stream that nobody reads would buffer 4 MB.
+        const mustWait = this.#acquaintance(connection).verdict !== true && stream.readStatus === 'readable'
+        if (mustWait) stream.pause()
         await this.passed(connection)
+        if (stream.readStatus === 'paused') stream.resume()
         next(stream, connection)
       })
     const meet = (stream: Stream, connection: Connection): Promise<void> => this.#meet(stream, connection, 1)
@@ -162,6 +175,7 @@ export class Gate {
    */
   async admits(connection: Connection, protocols: readonly string[]): Promise<boolean> {
     const acquaintance = this.#acquaintance(connection)
+    acquaintance.speaksHalley.resolve(protocols.includes(HALLEY_PROTOCOL))
     if (!protocols.includes(MEETING_PROTOCOL))
       this.#meetFirstRelease(connection, protocols.includes(HALLEY_PROTOCOL))
     else {
@@ -176,6 +190,23 @@ export class Gate {
         await this.#begin(connection)
     }
     return (await this.verdictOn(connection)) === true
+  }
+
+  /** The operator has named this address, and the peer has answered there. */
+  named(address: string, peer: NodeId): void {
+    this.#named.set(address, peer)
+    this.#checkFit()
+  }
+
+  /** The admitted peer of this connection takes part in the cluster. */
+  enrol(connection: Connection): void {
+    const acquaintance = this.#acquaintance(connection)
+    acquaintance.takesPart = true
+    this.#hasCompany = true
+    this.#refusal = undefined
+    const { greeting } = acquaintance
+    if (greeting !== undefined) this.#agreeOnId(connection, greeting)
+    this.#checkFit()
   }
 
   /**
@@ -254,18 +285,19 @@ export class Gate {
       const knowsSecret = isSecretCommon && (await this.#exchangeProofs(talk, meeting, side))
       if (isSecretCommon && !knowsSecret && [own.secret, other.secret].includes('required'))
         return this.#refuse(connection, side, 'secret', own, other)
+      const isRelated = areRelated(own, other)
+      // Another program is let in like one that does not greet, but this node neither takes its id nor waits for one from it.
+      if (!isRelated && !(await acquaintance.speaksHalley.promise)) return acquaintance.decide(true)
       // Another meeting has changed this node's cluster meanwhile. Then it has begun a new meeting here as well, and that one decides.
       if (this.#kept !== before) return
       acquaintance.greeting = other
       acquaintance.knowsSecret = knowsSecret
       if (judgement.is === 'waiting') return this.#wait(other.founder)
-      this.#admit(acquaintance)
-      // The peer may be taking over the id of a third node at this moment. So an id counts as shared only when the peer says that it has
-      // it, and a node that has taken over an id meets the other one again to say so.
-      if (judgement.takes) {
-        this.#takeOver(other.id as string)
-        this.#meetAgain((peer) => peer === acquaintance)
-      } else if (!this.#kept.isShared && areRelated(own, other)) this.#keep({ ...this.#kept, isShared: true })
+      acquaintance.decide(true)
+      // A node that joins cannot wait for the probe: without an id it would admit the nodes of two clusters meanwhile.
+      if (judgement.takes && !isRelated) this.#takeOver(other.id as string, acquaintance)
+      else if (acquaintance.takesPart) this.#agreeOnId(connection, other)
+      this.#checkFit()
       if (own.quorum?.join() !== other.quorum?.join()) this.#tell(connection, 'quorum', own, other)
     } finally {
       clearTimeout(late)
@@ -309,19 +341,9 @@ export class Gate {
     if (acquaintance.verdict !== undefined) return
     acquaintance.isOld = isHalley
     const own = this.#greeting(connection)
-    const isAdmitted = own.secret !== 'required'
-    if (isAdmitted && isHalley) this.#admit(acquaintance)
-    // Another program, which is no company.
-    else if (isAdmitted) acquaintance.decide(true)
+    if (own.secret !== 'required') acquaintance.decide(true)
     else if (isHalley) this.#refuse(connection, 0, 'secret', own, undefined)
     else this.#dismiss(connection, 0)
-  }
-
-  #admit(acquaintance: Acquaintance): void {
-    this.#hasCompany = true
-    this.#refusal = undefined
-    acquaintance.decide(true)
-    this.#checkFit()
   }
 
   #refuse(
@@ -332,9 +354,11 @@ export class Gate {
     other: Greeting | undefined
   ): void {
     const told = this.#tell(connection, clash, own, other)
-    // Whom this node dials is of the cluster that it wants to join, or is in already. What others say when they dial proves nothing.
+    // Only a trusted peer that this node has dialled speaks for the cluster that it wants to join, or is in already. A stranger can get
+    // itself dialled, through the overlay.
     const isOurs = own.isFree || (other !== undefined && areRelated(own, other))
-    if (isOurs && connection.direction === 'outbound' && !this.#hasCompany) this.#refusal = told
+    const isBelieved = connection.direction === 'outbound' && this.#isTrusted(told.peer)
+    if (isOurs && isBelieved && !this.#hasCompany) this.#refusal = told
     this.#dismiss(connection, side)
     this.#checkFit()
   }
@@ -366,12 +390,25 @@ export class Gate {
     this.#keep({ ...this.#kept, id: isOld ? NO_ID : randomBytes(8).toString('hex') })
   }
 
-  #takeOver(id: string): void {
+  /**
+   * Follows a node of this cluster that has a newer id. The peer may be taking over the id of a third node at this moment. So an id counts
+   * as shared only when the peer says that it has it.
+   */
+  #agreeOnId(connection: Connection, other: Greeting): void {
+    const own = this.#greeting(connection)
+    if (!areRelated(own, other)) return
+    if (isBehind(own, other)) this.#takeOver(other.id as string, this.#acquaintance(connection))
+    else if (!this.#kept.isShared) this.#keep({ ...this.#kept, isShared: true })
+  }
+
+  /** Takes over the id of a peer, and meets it again to say so. */
+  #takeOver(id: string, from: Acquaintance): void {
     clearInterval(this.#founding)
     const { id: before, former } = this.#kept
     const earlier = before === undefined ? former : [before, ...former]
     const others = earlier.filter((one) => one !== id && one !== NO_ID)
     this.#keep({ id, former: others.slice(0, FORMER_AT_MOST), isShared: true })
+    this.#meetAgain((peer) => peer === from)
   }
 
   /** Remembers a change. Peers that may decide otherwise now are met again. */
@@ -424,13 +461,22 @@ export class Gate {
   #rareQuorum(): string | undefined {
     const { quorum: own } = this.#options
     if (own === undefined) return undefined
-    const quorums = new Map([[this.#self, own]])
-    for (const [{ remotePeer }, { verdict, greeting }] of this.#connections())
-      if (verdict === true && greeting?.quorum !== undefined)
-        quorums.set(remotePeer.toString(), greeting.quorum)
-    const usual = usualQuorum(quorums)
-    if (usual.join() === own.join()) return undefined
+    const nodes = new Set([this.#self])
+    const votes = new Map<NodeId, Vote>()
+    for (const [{ remotePeer }, { verdict, takesPart, greeting, knowsSecret }] of this.#connections()) {
+      if (verdict !== true || !takesPart) continue
+      const node = remotePeer.toString()
+      nodes.add(node)
+      if (greeting?.quorum !== undefined)
+        votes.set(node, { node, quorum: greeting.quorum, isTrusted: knowsSecret || this.#isTrusted(node) })
+    }
+    const usual = outvotedBy({ node: this.#self, quorum: own }, [...votes.values()], nodes.size)
+    if (usual === undefined) return undefined
     return `its quorum is ${showQuorum(own)}, and that of most nodes ${showQuorum(usual)}`
+  }
+
+  #isTrusted(peer: NodeId): boolean {
+    return this.#options.known.has(peer) || [...this.#named.values()].includes(peer)
   }
 
   // ── connections ──
@@ -450,23 +496,18 @@ export class Gate {
         acquaintance.verdict = isAdmitted
         resolve()
       },
+      speaksHalley: Promise.withResolvers(),
       knowsSecret: false,
       canMeet: false,
-      isOld: false
+      isOld: false,
+      takesPart: false
     }
     this.#acquaintances.set(connection, acquaintance)
     connection.addEventListener('close', () => {
       resolve()
+      acquaintance.speaksHalley.resolve(false)
       this.#checkFit()
     })
     return acquaintance
   }
-}
-
-/** The quorum that most nodes have. If there are two of them, it is that of the node with the smallest id, so that all nodes come to the same. */
-function usualQuorum(quorums: ReadonlyMap<NodeId, QuorumTerms>): QuorumTerms {
-  const inOrder = [...quorums].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, quorum]) => quorum)
-  const groups = [...Map.groupBy(inOrder, (quorum) => quorum.join()).values()]
-  const [most] = groups.sort((a, b) => b.length - a.length) as [QuorumTerms[]]
-  return most[0] as QuorumTerms
 }

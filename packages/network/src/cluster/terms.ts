@@ -8,6 +8,7 @@
 //   otherwise                                              refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not fit.
+import type { ProbeFrames } from '../peers/probe.ts'
 
 /** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
 export const NO_ID = 'none'
@@ -37,6 +38,8 @@ export interface ClusterOptions {
   readonly placement: string
   /** N, R and W for objects without their own. */
   readonly quorum?: QuorumTerms
+  /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
+  readonly probe?: ProbeFrames
   /** Nodes that this one knew at its last stop. */
   readonly known: ReadonlySet<string>
   /** Whether the node has no objects. */
@@ -96,7 +99,7 @@ function isFormer(id: string, { former }: Greeting): boolean {
 }
 
 /** Whether the cluster has changed its id, and this node does not know it yet. If each has the other's former id, the smaller id stays. */
-function isBehind(own: Greeting, other: Greeting): boolean {
+export function isBehind(own: Greeting, other: Greeting): boolean {
   const [ownId, otherId] = [own.id as string, other.id as string]
   if (ownId === otherId || !isFormer(ownId, other)) return false
   return !isFormer(otherId, own) || otherId < ownId

@@ -24,6 +24,9 @@ const HELD_BACK_STREAMS = 16
 const LENGTH_BYTES = 2
 const MESSAGE_BYTES = 0xffff
 
+/** Streams wait for a slow peer, but yamux's own answers do not. They would pile up for a peer that sends pings and never reads. */
+const UNSENT_BYTES = 2 ** 25
+
 /** The encrypter, with these improvements for all of its connections. */
 export function withLessOverhead<Components>(
   create: (components: Components) => ConnectionEncrypter
@@ -33,14 +36,19 @@ export function withLessOverhead<Components>(
     const [inbound, outbound] = [encrypter.secureInbound, encrypter.secureOutbound]
     encrypter.secureInbound = async (raw, options) => {
       const secured = await inbound.call(encrypter, inOnePiece(raw), options)
-      return { ...secured, connection: withFewUpdates(withFrameDecoder(secured.connection)) }
+      return { ...secured, connection: improved(secured.connection) }
     }
     encrypter.secureOutbound = async (raw, options) => {
       const secured = await outbound.call(encrypter, inOnePiece(raw), options)
-      return { ...secured, connection: withFewUpdates(withFrameDecoder(secured.connection)) }
+      return { ...secured, connection: improved(secured.connection) }
     }
     return encrypter
   }
+}
+
+function improved<Connection extends MessageStream>(connection: Connection): Connection {
+  connection.maxWriteBufferLength = UNSENT_BYTES
+  return withFewUpdates(withFrameDecoder(connection))
 }
 
 /** Writes each message in one piece. */

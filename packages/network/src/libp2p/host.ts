@@ -13,6 +13,7 @@ import type {
   Libp2p,
   PeerId,
   PrivateKey,
+  Stream,
   Transport,
   Upgrader
 } from '@libp2p/interface'
@@ -25,8 +26,9 @@ import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
 import { isUsable } from '../addresses.ts'
 import { messageOf, NetworkError } from '../errors.ts'
+import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
-import { checkAnswers, refuseRecords } from '../overlay/kad-dht.ts'
+import { checkMessages, refuseRecords } from '../overlay/kad-dht.ts'
 import {
   BUCKET_BITS,
   BUCKET_SIZE,
@@ -70,11 +72,22 @@ const ADDRESSES = 8
 const WINDOW_BYTES = 2 ** 21
 const PUSH_MS = 50
 
+/** Questions of the overlay to one peer at a time. By default kad-dht asks 64, and drops those of a peer beyond 32. */
+const KAD_STREAMS = 64
+/** Streams of a connection besides the relayed ones, of which there may be one for each connection of the node. */
+const OTHER_STREAMS = 2 * KAD_STREAMS
+/** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a stranger has named. */
+const PARALLEL_DIALS = 512
+/** A ping has 32 bytes, and a stream of its own. */
+const PING_BYTES = 4_096
+
 /**
- * In which order the addresses of a peer are dialled. Only a node that cannot be dialled has addresses behind relays. Its others are those
- * of its own network, where nobody may answer, so they come last.
+ * In which order the addresses of a peer are dialled. Those that the peer has told come first, because anybody can name others. Only a node
+ * that cannot be dialled has addresses behind relays. Its others are those of its own network, where nobody may answer, so they come last.
  */
-function inOrder({ multiaddr: a }: Address, { multiaddr: b }: Address): -1 | 0 | 1 {
+function inOrder(first: Address, second: Address): -1 | 0 | 1 {
+  if (first.isCertified !== second.isCertified) return first.isCertified ? -1 : 1
+  const [a, b] = [first.multiaddr, second.multiaddr]
   if (isRelayed(a) !== isRelayed(b)) return isRelayed(a) ? -1 : 1
   return loopbackAddressLast(a, b) || publicAddressesFirst(a, b)
 }
@@ -85,6 +98,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   // libp2p would adapt these timeouts to durations that it measures by the wall clock. If that clock is set back, the timeouts become NaN,
   // and every ping and query fails from then on. With an infinite interval the measurements have no influence.
   const fixed = (ms: number) => ({ interval: Number.POSITIVE_INFINITY, minTimeout: ms, maxTimeout: ms })
+  const streams = tuning.maxConnections + OTHER_STREAMS
+  const few = streamLimit(STREAMS_PER_CONNECTION)
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
   if (settings.bootstrap.length > 0) discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
@@ -102,12 +117,21 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     transports: [withLastPorts(tcp(), settings.ports), relayedTransport(tuning.maxConnections)],
     connectionEncrypters: [withLessOverhead(noise({ crypto: channelCrypto }))],
     // A relay that slows a stream down has to hold what its window allows, and libp2p ends a stream that holds more than 4 MB.
-    streamMuxers: [yamux({ streamOptions: { maxStreamWindowSize: WINDOW_BYTES } })],
+    streamMuxers: [
+      yamux({
+        ...streamLimit(streams),
+        maxEarlyStreams: streams,
+        streamOptions: { maxStreamWindowSize: WINDOW_BYTES }
+      })
+    ],
     peerDiscovery: discovery,
     connectionManager: {
       maxConnections: tuning.maxConnections,
       inboundConnectionThreshold: tuning.maxInboundPerSecond,
-      maxIncomingPendingConnections: tuning.maxHalfOpen,
+      // inbound.ts keeps them below `maxHalfOpen`, and sees only those that libp2p lets through.
+      maxIncomingPendingConnections: 2 * tuning.maxHalfOpen,
+      maxParallelDials: PARALLEL_DIALS,
+      maxDialQueueLength: 2 * PARALLEL_DIALS,
       addressDialTimeout: tuning.dialTimeoutMs,
       dialTimeout: tuning.dialTimeoutMs * ADDRESSES,
       addressSorter: inOrder,
@@ -124,15 +148,16 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     },
     services: {
       // `Presence` sends the question, and repeats it until there is an answer.
-      identify: identify({ runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
-      // Tells the peers when the addresses of this node have changed.
-      push: identifyPush({ runOnSelfUpdate: false, debounce: PUSH_MS }),
+      identify: identify({ ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
+      // Tells the peers when the addresses of this node have changed. By default a second push is dropped while the first is in flight.
+      push: identifyPush({ ...few, runOnSelfUpdate: false, debounce: PUSH_MS }),
       // kad-dht pings, too. If a heartbeat found the only stream in use, libp2p would close the connection.
-      ping: ping(streamLimit(STREAMS_PER_CONNECTION)),
+      ping: ping(few),
       // Makes connections of what no transport of libp2p knows (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
       dht: kadDHT({
         protocol: KAD_PROTOCOL,
+        ...streamLimit(KAD_STREAMS),
         clientMode: false,
         peerInfoMapper: passthroughMapper,
         kBucketSize: BUCKET_SIZE,
@@ -150,7 +175,8 @@ export async function createHost(settings: HostSettings): Promise<Host> {
     // The default would tell strangers the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
-  checkAnswers(host.services.dht)
+  limitPings(host.services.ping)
+  checkMessages(host.services.dht)
   refuseRecords(host.services.dht)
   return host
 }
@@ -185,6 +211,18 @@ export function dialPeer(
   // libp2p makes one dial of these two. The first call keeps it going, and the second one reports its failure.
   libp2p.dial(peer).catch(() => {})
   return libp2p.dial(peer, options)
+}
+
+/** The library echoes all that it gets, and buffers it without limit for a peer that does not read. Its handler is private. */
+function limitPings(service: Ping): void {
+  const internals = service as unknown as {
+    handlePing(stream: Stream, connection: Connection): Promise<void>
+  }
+  const echo = internals.handlePing
+  internals.handlePing = (stream, connection) => {
+    limitBytes(stream, PING_BYTES)
+    return echo(stream, connection)
+  }
 }
 
 async function refuseRecord(): Promise<void> {

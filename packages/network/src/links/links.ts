@@ -27,6 +27,8 @@ const LAST_FRAMES_MS = 300
 /** The errors by which libp2p says that a connection is being closed. */
 const CLOSING = new Set(['ConnectionClosedError', 'MuxerClosedError'])
 
+export type LinkEvents = Pick<NetworkEvents, 'onFrame' | 'onUndeliverable' | 'onProgress'>
+
 interface Backoff {
   untilMs: number
   lengthMs: number
@@ -48,7 +50,7 @@ export class Links implements LinkOwner {
   readonly settleTimeoutMs: number
   readonly #tuning: NetworkTuning
   readonly #libp2p: Libp2p
-  readonly #events: NetworkEvents
+  readonly #events: LinkEvents
   readonly #onDialFailed: (peer: NodeId) => void
   readonly #passed: (connection: Connection) => Promise<void>
   readonly #lane: Lane | undefined
@@ -65,7 +67,7 @@ export class Links implements LinkOwner {
   constructor(
     libp2p: Libp2p,
     tuning: NetworkTuning,
-    events: NetworkEvents,
+    events: LinkEvents,
     onDialFailed: (peer: NodeId) => void,
     passed: (connection: Connection) => Promise<void>,
     lane?: Lane

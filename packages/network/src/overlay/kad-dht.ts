@@ -1,11 +1,11 @@
 // What Halley needs of kad-dht that the library does not offer: to ask one node a question, to decide who is in the routing table, to check
-// answers, and to refuse records. This is the only file that reaches into private parts of the library. Tests check each of these parts
+// messages, and to refuse records. This is the only file that reaches into private parts of the library. Tests check each of these parts
 // with the real library, whose version is pinned.
-import type { PeerId, PeerInfo, Stream } from '@libp2p/interface'
+import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { usable } from '../addresses.ts'
-import { violation } from '../faults.ts'
+import { limitBytes, violation } from '../faults.ts'
 import type { NodeId } from '../port.ts'
 import { BUCKET_SIZE } from '../protocol.ts'
 
@@ -34,7 +34,10 @@ interface Internals {
     find(peer: PeerId): Promise<PeerId | undefined>
     remove(peer: PeerId): Promise<void>
   }
-  readonly rpc: { readonly handlers: Record<string, unknown> }
+  readonly rpc: {
+    readonly handlers: Record<string, unknown>
+    onIncomingStream(stream: Stream, connection: Connection): Promise<void>
+  }
 }
 
 function internalsOf(dht: KadDHT): Internals {
@@ -92,17 +95,20 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
 /** An honest answer names k peers, and perhaps the one whose id is the key. */
 const ANSWER_PEERS = 2 * BUCKET_SIZE
 const ANSWER_BYTES = 512 * 1024
+/** A question has one key, and a stream of its own. */
+const QUESTION_BYTES = 16 * 1024
 
-/** kad-dht takes answers of 4 MB, and stores and dials every peer and address in them. This checks each answer before it does. */
-export function checkAnswers(dht: KadDHT): void {
-  const { network } = internalsOf(dht)
+/** kad-dht takes messages of 4 MB, and stores and dials every peer and address in an answer. This checks each message before it does. */
+export function checkMessages(dht: KadDHT): void {
+  const { network, rpc } = internalsOf(dht)
+  const serve = rpc.onIncomingStream.bind(rpc)
+  rpc.onIncomingStream = (stream, connection) => {
+    limitBytes(stream, QUESTION_BYTES)
+    return serve(stream, connection)
+  }
   const exchange = network._writeReadMessage
   network._writeReadMessage = async (stream, question, options) => {
-    let bytes = 0
-    stream.addEventListener('message', ({ data }) => {
-      bytes += data.byteLength
-      if (bytes > ANSWER_BYTES) stream.abort(violation(`the answer has more than ${ANSWER_BYTES} bytes`))
-    })
+    limitBytes(stream, ANSWER_BYTES)
     const named: PeerInfo[] = []
     const collector: Discovery = { safeDispatchEvent: (_, { detail }) => named.push(detail) }
     const answer = await exchange.call(collector, stream, question, options)

@@ -1,7 +1,8 @@
 // Keeps track of which peers are connected and which of them speak Halley, and tells the other parts when that changes.
 //
-// A new peer counts as connected when it has told its protocols and addresses (libp2p's identify protocol), and belongs to the same cluster
-// (cluster/gate.ts). A peer without addresses can send and receive frames, but it does not enter the roster, because nobody could dial it.
+// A new peer counts as connected when it has told its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
+// (cluster/gate.ts), and has answered the probe (probe.ts). A peer without addresses can send and receive frames, but it does not enter the
+// roster, because nobody could dial it.
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections.
@@ -17,6 +18,7 @@ import type { NetworkTuning } from '../options.ts'
 import type { RoutingTable } from '../overlay/kad-dht.ts'
 import type { NetworkEvents, NodeId } from '../port.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
+import { NO_SOURCE, sourceOf } from '../shares.ts'
 import { Redialer } from './redialer.ts'
 import type { Roster } from './roster.ts'
 
@@ -24,6 +26,8 @@ export interface PresenceOwner {
   readonly events: NetworkEvents
   /** A connection to the peer was opened, whatever it speaks. */
   onConnection(peer: NodeId): void
+  /** Resolves to whether a peer that speaks Halley answers the probe. */
+  probe(peer: NodeId): Promise<boolean>
   /** A node entered the roster. */
   onNewNode(peer: NodeId): void
   /** A peer of the same cluster is connected, whatever it speaks. */
@@ -47,6 +51,8 @@ export class Presence {
   readonly #redialer: Redialer
   /** Connected peers that have told their protocols. The value is the name of their program, or undefined if they do not speak Halley. */
   readonly #identified = new Map<NodeId, string | undefined>()
+  /** The addresses that the peer of each connection has told last. */
+  readonly #addresses = new WeakMap<Connection, readonly string[]>()
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
   readonly #expected = new Set<NodeId>()
@@ -157,16 +163,23 @@ export class Presence {
       return
     }
     this.#owner.onMet(connection, { ...told, listenAddrs })
-    const addresses = listenAddrs.map((address) => address.toString())
-    this.#onIdentified(
-      connection,
-      protocols.includes(HALLEY_PROTOCOL),
-      addresses,
-      agentVersion.slice(0, AGENT_CHARACTERS)
-    )
+    const agent = agentVersion.slice(0, AGENT_CHARACTERS)
+    const isNode =
+      protocols.includes(HALLEY_PROTOCOL) && (await this.#retry(connection, () => this.#examine(connection)))
+    this.#onIdentified(connection, isNode === true ? agent : undefined)
     if (this.#roster.has(remotePeer.toString())) {
       await this.#retry(connection, () => this.#routingTable.add(remotePeer))
     }
+  }
+
+  /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
+  async #examine(connection: Connection): Promise<true> {
+    const id = connection.remotePeer.toString()
+    if (this.#roster.has(id) || this.#identified.get(id) !== undefined || (await this.#owner.probe(id)))
+      return true
+    // Until it answers it counts as another program, so that lookups do not wait for it.
+    if (!this.#identified.has(id)) this.#onIdentified(connection, undefined)
+    throw new Error('the peer has not answered the probe')
   }
 
   /** Tries until it works or the connection is gone, with the same backoff as between dials. */
@@ -183,17 +196,19 @@ export class Presence {
     return undefined
   }
 
-  #onIdentified(connection: Connection, halley: boolean, addresses: string[], agent: string): void {
+  /** @param agent the program of the node; undefined if the peer is no node */
+  #onIdentified(connection: Connection, agent: string | undefined): void {
     // The connection may have closed before the answer was handled. `#onLost` has run then, and does not run again.
     if (this.#stopped || connection.status !== 'open') return
     const id = connection.remotePeer.toString()
     const before = this.#identified.get(id)
-    this.#identified.set(id, halley ? agent : undefined)
+    this.#identified.set(id, agent ?? before)
     for (const resolve of this.#awaitingIdentify.get(id) ?? []) resolve()
     this.#awaitingIdentify.delete(id)
-    if (!halley) return
+    if (agent === undefined) return
+    this.#gate.enrol(connection)
     const wasAlone = this.#roster.size === 0
-    if (addresses.length > 0 && this.#roster.reached(id, addresses, steadyMs())) this.#owner.onNewNode(id)
+    this.#enterRoster(connection)
     this.#redialer.found(id)
     // Another program under the same id: the peer's process was replaced, before we noticed that the old connection is dead.
     if (before !== undefined && before !== agent) this.#owner.events.onDisconnected(id)
@@ -201,14 +216,21 @@ export class Presence {
     if (wasAlone && this.#roster.size > 0) this.#owner.onJoined()
   }
 
-  /** A connected peer tells other addresses than before. It may have found its first relay, and can be dialled from now on. */
+  /** A peer tells its addresses. It may have found its first relay, and can be dialled from now on. */
   #onNewAddresses({ connection, peerId, listenAddrs }: IdentifyResult): void {
-    const id = peerId.toString()
-    const addresses = usable(listenAddrs).map((address) => address.toString())
-    if (this.#identified.get(id) === undefined || addresses.length === 0) return
-    if (!this.#roster.reached(id, addresses, steadyMs())) return
-    this.#owner.onNewNode(id)
-    void this.#retry(connection, () => this.#routingTable.add(peerId))
+    if (listenAddrs.length > 0) this.#addresses.set(connection, usable(listenAddrs).map(String))
+    if (this.#identified.get(peerId.toString()) !== undefined && this.#enterRoster(connection))
+      void this.#retry(connection, () => this.#routingTable.add(peerId))
+  }
+
+  /** Returns whether the node is new there. */
+  #enterRoster(connection: Connection): boolean {
+    const id = connection.remotePeer.toString()
+    const addresses = this.#addresses.get(connection) ?? []
+    const source = sourceOf(connection.remoteAddr)
+    const isNew = addresses.length > 0 && this.#roster.reached(id, addresses, steadyMs(), source)
+    if (isNew) this.#owner.onNewNode(id)
+    return isNew
   }
 
   /** A relayed peer counts as expected until it is refused. It would be refused again, and so both would dial each other for ever. */
@@ -222,8 +244,9 @@ export class Presence {
   async #onDisconnect(id: NodeId): Promise<void> {
     if (!this.#expected.delete(id) || this.#stopped) return this.#onLost(id)
     const peer = peerIdFromString(id)
+    const source = this.#roster.get(id)?.source ?? NO_SOURCE
     const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0
-    this.#redialer.pursue(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs)
+    this.#redialer.pursue(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
     await pause(NEXT_WAY_MS, undefined, { ref: false })
     // On a busy machine that takes longer. This joins a dial that is under way.
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
@@ -242,7 +265,8 @@ export class Presence {
     if (bootstrap !== undefined) this.#redialer.pursue(bootstrap, true, delayMs)
     // Near the limit libp2p closes connections on purpose. To redial these peers would only make it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
-    if (this.#roster.has(id) && !isNearLimit) this.#redialer.pursue(id, false, delayMs)
+    const known = this.#roster.get(id)
+    if (known !== undefined && !isNearLimit) this.#redialer.pursue(id, false, delayMs, known.source)
   }
 
   /** Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again later. */
@@ -252,7 +276,10 @@ export class Presence {
     const dialling = this.#libp2p.dial(multiaddr(target), { signal })
     const connection = await dialling.finally(() => this.#untried.delete(target))
     const id = connection.remotePeer.toString()
+    for (const [former, address] of this.#bootstrapOf)
+      if (address === target) this.#bootstrapOf.delete(former)
     this.#bootstrapOf.set(id, target)
+    this.#gate.named(target, id)
     await this.#awaitIdentity(connection, { signal })
     if (this.#identified.get(id) !== undefined) this.#owner.onJoined()
   }

@@ -7,6 +7,7 @@
 // Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies by a quarter at random, so that a node
 // that restarts is not dialled by all others at the same moment.
 import { steadyMs } from '@halley/clock'
+import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
 
 export interface RedialTiming {
   readonly redialFirstMs: number
@@ -17,6 +18,8 @@ export interface RedialTiming {
 interface Target {
   readonly permanent: boolean
   readonly sinceMs: number
+  /** Frees the slot of a target that is not permanent. */
+  readonly release: () => void
   dueMs: number
   pauseMs: number
   dialling: boolean
@@ -31,6 +34,7 @@ export class Redialer {
   readonly #isAlone: () => boolean
   /** By peer id, or by bootstrap address. */
   readonly #targets = new Map<string, Target>()
+  readonly #shares = new Shares(MAX_TARGETS)
   #timer: NodeJS.Timeout | undefined
   #stopped = false
 
@@ -44,18 +48,30 @@ export class Redialer {
     this.#isAlone = isAlone
   }
 
-  /** Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled for ever. */
-  pursue(target: string, permanent: boolean, delayMs: number): void {
+  /**
+   * Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled for ever.
+   * @param source the address that the peer was connected from; the peers of one address get only their share of the redials
+   */
+  pursue(target: string, permanent: boolean, delayMs: number, source: Holder = NO_SOURCE): void {
     if (this.#stopped || this.#targets.has(target)) return
-    if (!permanent && this.#targets.size >= MAX_TARGETS) return
+    const release = permanent ? () => {} : this.#shares.tryTake([source])
+    if (release === undefined) return
     const now = steadyMs()
     const pauseMs = this.#timing.redialFirstMs
-    this.#targets.set(target, { permanent, sinceMs: now, dueMs: now + delayMs, pauseMs, dialling: false })
+    this.#targets.set(target, {
+      permanent,
+      release,
+      sinceMs: now,
+      dueMs: now + delayMs,
+      pauseMs,
+      dialling: false
+    })
     this.#schedule()
   }
 
   /** The target is connected, no matter which side has dialled. */
   found(target: string): void {
+    this.#targets.get(target)?.release()
     this.#targets.delete(target)
   }
 
@@ -79,7 +95,7 @@ export class Redialer {
     target.dialling = true
     try {
       await this.#dial(name)
-      if (this.#targets.get(name) === target) this.#targets.delete(name)
+      if (this.#targets.get(name) === target) this.found(name)
     } catch {
       // Whatever the reason is, the target is dialled again later.
       const now = steadyMs()
@@ -87,7 +103,8 @@ export class Redialer {
       target.dueMs = now + target.pauseMs * (0.75 + Math.random() / 2)
       target.pauseMs = Math.min(target.pauseMs * 2, this.#timing.redialMaxMs)
       const isOver = now - target.sinceMs >= this.#timing.abandonAfterMs
-      if (isOver && !target.permanent && !this.#isAlone()) this.#targets.delete(name)
+      if (isOver && !target.permanent && !this.#isAlone() && this.#targets.get(name) === target)
+        this.found(name)
       this.#schedule()
     }
   }

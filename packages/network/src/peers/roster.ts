@@ -3,20 +3,25 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it was connected and has told that it speaks Halley and where it can be dialled.
+//   1. A node enters when it is connected, has answered the probe, and has told where it can be dialled.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
 //      this.
-//   4. If the roster is full, a new node replaces the one that has been disconnected for longest.
+//   4. If the roster is full, a new node replaces the one that has been disconnected for longest. If its address has used up its share
+//      (shares.ts), it replaces only a node of that address.
 //
 // The current time is an argument of each method, so that tests need no clock.
 import { nearestTo, nodePosition, sharedPrefixBits } from '../overlay/nearest.ts'
 import type { NodeId } from '../port.ts'
+import { type Holder, NO_SOURCE, Shares } from '../shares.ts'
 
 export interface KnownPeer {
   readonly id: NodeId
   /** Where the node is in the key space; see overlay/nearest.ts. */
   readonly position: Uint8Array
+  /** The address that the node was first connected from, and the function that frees its slot. */
+  readonly source: Holder
+  readonly release: () => void
   addresses: readonly string[]
   connected: boolean
   /** When the node was connected last, in milliseconds. */
@@ -32,14 +37,14 @@ export class Roster {
   readonly self: NodeId
   readonly #selfPosition: Uint8Array
   readonly #forgetAfterMs: number
-  readonly #capacity: number
+  readonly #shares: Shares
   readonly #peers = new Map<NodeId, KnownPeer>()
 
   constructor(self: NodeId, forgetAfterMs: number, capacity: number = MAX_KNOWN_PEERS) {
     this.self = self
     this.#selfPosition = nodePosition(self)
     this.#forgetAfterMs = forgetAfterMs
-    this.#capacity = capacity
+    this.#shares = new Shares(capacity)
   }
 
   get size(): number {
@@ -59,7 +64,7 @@ export class Roster {
   }
 
   /** The node is connected, speaks Halley and can be dialled at `addresses`. Returns whether it is new. */
-  reached(id: NodeId, addresses: readonly string[], nowMs: number): boolean {
+  reached(id: NodeId, addresses: readonly string[], nowMs: number, source: Holder = NO_SOURCE): boolean {
     const known = this.#peers.get(id)
     if (known !== undefined) {
       known.addresses = addresses
@@ -68,10 +73,12 @@ export class Roster {
       known.failingSinceMs = undefined
       return false
     }
-    if (this.#peers.size >= this.#capacity && !this.#makeRoom()) return false
+    if (!this.#shares.hasRoomFor([source]) && !this.#makeRoom(source)) return false
     const peer = {
       id,
       position: nodePosition(id),
+      source,
+      release: this.#shares.take([source]),
       addresses,
       connected: true,
       lastSeenMs: nowMs,
@@ -95,7 +102,7 @@ export class Roster {
     if (known === undefined || known.connected) return false
     known.failingSinceMs ??= nowMs
     if (nowMs - known.failingSinceMs < this.#forgetAfterMs) return false
-    return this.#peers.delete(id)
+    return this.#forget(known)
   }
 
   /** The `count` nodes nearest to a position, this node among them. */
@@ -117,11 +124,18 @@ export class Roster {
     return count
   }
 
-  #makeRoom(): boolean {
+  #makeRoom(source: Holder): boolean {
+    const all = [...this.#peers.values()]
+    const own = all.filter((peer) => peer.source === source)
     let oldest: KnownPeer | undefined
-    for (const peer of this.#peers.values()) {
+    for (const peer of own.length > 0 ? own : all) {
       if (!peer.connected && (oldest === undefined || peer.lastSeenMs < oldest.lastSeenMs)) oldest = peer
     }
-    return oldest !== undefined && this.#peers.delete(oldest.id)
+    return oldest !== undefined && this.#forget(oldest)
+  }
+
+  #forget({ id, release }: KnownPeer): boolean {
+    release()
+    return this.#peers.delete(id)
   }
 }

@@ -150,14 +150,16 @@ export class Relay {
       })
     )
     from.addEventListener('remoteCloseWrite', () => end())
-    // The peer may have ended its stream during the handover, and those events do not come again.
-    if (from.remoteWriteStatus === 'closed') end(new Error('the peer has left during the handover'))
     return new Promise((resolve) => {
-      if (from.timeline.close !== undefined) return resolve()
-      from.addEventListener('close', ({ error }) => {
+      const closed = (error?: Error): void => {
         end(error)
+        // The other peer could otherwise hold the slot for ever, by never closing its side.
+        setTimeout(() => to.abort(new Error('the other end is gone')), RELAY_ANSWER_MS).unref()
         resolve()
-      })
+      }
+      // Events from the time of the handover do not come again.
+      if (from.remoteWriteStatus === 'closed') closed(new Error('the peer has left during the handover'))
+      else from.addEventListener('close', ({ error }) => closed(error))
     })
   }
 }

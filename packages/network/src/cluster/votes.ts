@@ -1,0 +1,39 @@
+// Decides whether a node is outvoted on the quorum (N, R, W and strictness). An outvoted node leaves requests to the others, because they
+// would not see what it writes. So a vote can take a node out of service, and three rules limit it:
+//
+//   1. Only nodes that take part vote: those that have answered the probe (peers/probe.ts).
+//   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
+//   3. A node that needs no other one (R = W = 1) yields only to a majority with a node that it has a reason to trust.
+import type { NodeId } from '../port.ts'
+import type { QuorumTerms } from './terms.ts'
+
+export interface Vote {
+  readonly node: NodeId
+  readonly quorum: QuorumTerms
+  /** Whether the operator has named the node, or it knows the secret, or it was a peer before the last stop. */
+  readonly isTrusted: boolean
+}
+
+/**
+ * The quorum that the node has to yield to, if any. A tie goes to the node with the smallest id, so that all nodes come to the same result.
+ * @param others one vote for each peer
+ * @param nodes how many nodes take part, this one and those without a quorum in their greeting included
+ */
+export function outvotedBy(
+  own: Omit<Vote, 'isTrusted'>,
+  others: readonly Vote[],
+  nodes: number
+): QuorumTerms | undefined {
+  const votes = [{ ...own, isTrusted: true }, ...others]
+    .filter(({ quorum }) => needed(quorum) <= nodes)
+    .sort((a, b) => (a.node < b.node ? -1 : 1))
+  const groups = [...Map.groupBy(votes, ({ quorum }) => quorum.join()).values()]
+  const [majority = []] = groups.sort((a, b) => b.length - a.length)
+  if (majority.some(({ node }) => node === own.node)) return undefined
+  if (needed(own.quorum) === 1 && !majority.some(({ isTrusted }) => isTrusted)) return undefined
+  return majority[0]?.quorum
+}
+
+function needed([, r, w]: QuorumTerms): number {
+  return Math.max(r, w)
+}

@@ -1,0 +1,76 @@
+// Limits what inbound connections may take. libp2p has only totals, which one address could use up.
+//
+//   accepted ──► pending (handshake, identify, meeting) ──► admitted or refused by the gate
+//
+// A pending connection has little time and few bytes. If its address has no share of the pending slots left, it replaces the oldest
+// pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its share
+// of all connections (shares.ts).
+import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
+import { limitBytes } from '../faults.ts'
+import type { NetworkTuning } from '../options.ts'
+import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
+
+/** Twice as long as new nodes may wait for the id of their cluster, by default. */
+const PENDING_MS = 60_000
+/** Streams that wait at the gate are paused, so an honest peer sends at most the windows of its two links: half of this. */
+const PENDING_BYTES = 2 ** 20
+
+interface Pending {
+  readonly socket: MultiaddrConnection
+  readonly source: Holder
+  /** What ends the limits of a pending connection. */
+  readonly ends: (() => void)[]
+}
+
+export class Inbound {
+  readonly #pendingShares: Shares
+  readonly #connections: Shares
+  /** Oldest first. The timeline is the one thing that libp2p shows of both a socket and its connection. */
+  readonly #pending = new Map<Connection['timeline'], Pending>()
+
+  constructor({ maxHalfOpen, maxConnections }: NetworkTuning) {
+    this.#pendingShares = new Shares(maxHalfOpen)
+    this.#connections = new Shares(maxConnections)
+  }
+
+  readonly gater: ConnectionGater = {
+    denyInboundConnection: (socket) => {
+      if (socket.status !== 'open' || !this.#connections.hasRoomFor([sourceOf(socket.remoteAddr)]))
+        return true
+      this.#begin(socket)
+      return false
+    },
+    denyInboundUpgradedConnection: (remotePeer, socket) => {
+      // Not earlier: between the steps of the handshake, a listener would take the bytes of the next step.
+      this.#pending.get(socket.timeline)?.ends.push(limitBytes(socket, PENDING_BYTES))
+      return !this.#connections.hasRoomFor(holdersOf({ remotePeer, remoteAddr: socket.remoteAddr }))
+    }
+  }
+
+  /** @param verdictOn resolves to whether the peer of a connection is admitted */
+  watch(libp2p: Libp2p, verdictOn: (connection: Connection) => Promise<boolean | undefined>): void {
+    libp2p.addEventListener('connection:open', ({ detail: connection }) => {
+      if (connection.status !== 'open') return
+      connection.addEventListener('close', this.#connections.take(holdersOf(connection)))
+      void verdictOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
+    })
+  }
+
+  #begin(socket: MultiaddrConnection): void {
+    const source = sourceOf(socket.remoteAddr)
+    if (!this.#pendingShares.hasRoomFor([source])) {
+      const all = [...this.#pending.values()]
+      const oldest = all.find((pending) => pending.source === source) ?? (all[0] as Pending)
+      oldest.socket.abort(new Error('too many pending connections'))
+    }
+    const late = setTimeout(() => socket.abort(new Error('not admitted in time')), PENDING_MS).unref()
+    const ends = [this.#pendingShares.take([source]), () => clearTimeout(late)]
+    this.#pending.set(socket.timeline, { socket, source, ends })
+    socket.addEventListener('close', () => this.#end(socket.timeline))
+  }
+
+  #end(timeline: Connection['timeline']): void {
+    for (const end of this.#pending.get(timeline)?.ends ?? []) end()
+    this.#pending.delete(timeline)
+  }
+}

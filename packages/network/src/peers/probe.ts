@@ -1,0 +1,53 @@
+// Finds out whether a peer takes part in storing objects. Listing the node protocol costs a stranger nothing, and would make it a home of
+// keys and give it a vote on settings and clocks. So a new peer is asked for a copy first, and is a node only once it has answered.
+//
+// The owner of the network supplies the frames, because the network does not read messages. The question is answered here, not by the
+// owner: nodes that start together would otherwise wait for each other.
+import type { NodeId } from '../port.ts'
+
+export interface ProbeFrames {
+  readonly question: Uint8Array
+  readonly answer: Uint8Array
+  /** Whether a frame answers the question. Nodes of earlier versions answer in their own way. */
+  readonly isAnswer: (frame: Uint8Array) => boolean
+}
+
+export class Probe {
+  readonly #frames: ProbeFrames
+  readonly #send: (to: NodeId, frame: Uint8Array) => void
+  readonly #asked = new Map<NodeId, PromiseWithResolvers<boolean>>()
+
+  constructor(frames: ProbeFrames, send: (to: NodeId, frame: Uint8Array) => void) {
+    this.#frames = frames
+    this.#send = send
+  }
+
+  /** Resolves to whether the peer answers in time. */
+  async ask(peer: NodeId, ms: number): Promise<boolean> {
+    const pending = this.#asked.get(peer)
+    if (pending !== undefined) return pending.promise
+    const answered = Promise.withResolvers<boolean>()
+    const late = setTimeout(answered.resolve, ms, false).unref()
+    this.#asked.set(peer, answered)
+    this.#send(peer, this.#frames.question)
+    try {
+      return await answered.promise
+    } finally {
+      clearTimeout(late)
+      this.#asked.delete(peer)
+    }
+  }
+
+  /** Returns whether the frame belongs to a probe, and so is not for the owner. */
+  takes(from: NodeId, frame: Uint8Array): boolean {
+    const { question, answer, isAnswer } = this.#frames
+    if (frame.length === question.length && Buffer.compare(frame, question) === 0) {
+      this.#send(from, answer)
+      return true
+    }
+    const pending = this.#asked.get(from)
+    if (pending === undefined || !isAnswer(frame)) return false
+    pending.resolve(true)
+    return true
+  }
+}
