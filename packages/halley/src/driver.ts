@@ -34,6 +34,7 @@ import { feedIndex } from './adapters/disk-index.ts'
 import { type Running, run } from './adapters/evaluate.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
+import { faultLog } from './adapters/peer-faults.ts'
 import { STOPPING } from './errors.ts'
 import { Followed, isWaitedFor, type RequestName } from './health/followed.ts'
 import type { Refusals } from './health/refusals.ts'
@@ -70,6 +71,7 @@ export class Driver {
   readonly #handlers: { readonly effect: Run; readonly request: string | undefined }[] = []
   /** Inputs wait, because the process has just gone on after a standstill. */
   #isHeld = false
+  readonly #logFault = faultLog((said) => this.#init.say?.(said), steadyMs)
   readonly #unwatch: () => void
   readonly #followed: Followed
   readonly #users: Users
@@ -104,7 +106,10 @@ export class Driver {
         remedy
       }),
     onMisfit: (reason) => this.feed({ type: 'cluster.misfit', reason }),
-    onFault: () => this.#init.counters.add('protocolFaults')
+    onFault: (fault) => {
+      this.#init.counters.add('protocolFaults')
+      this.#logFault(fault)
+    }
   }
 
   /** @param first inputs that the node gets before all others */

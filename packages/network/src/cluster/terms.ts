@@ -8,7 +8,6 @@
 //   otherwise                                              refused: these are two clusters
 //
 // A node is also refused if its name, placement or secret does not fit.
-import type { ProbeFrames } from '../peers/probe.ts'
 
 /** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
 export const NO_ID = 'none'
@@ -25,6 +24,14 @@ export interface Kept {
 
 /** N, R and W for objects without their own, and whether stand-ins do not count towards them. */
 export type QuorumTerms = readonly [n: number, r: number, w: number, strict?: 'strict']
+
+/** See peers/probe.ts. */
+export interface ProbeFrames {
+  readonly question: Uint8Array
+  readonly answer: Uint8Array
+  /** Whether a frame answers the question. Nodes of earlier versions answer in their own way. */
+  readonly isAnswer: (frame: Uint8Array) => boolean
+}
 
 export interface ClusterOptions {
   /** What the node remembers of its cluster. */

@@ -3,14 +3,8 @@
 //
 // The owner of the network supplies the frames, because the network does not read messages. The question is answered here, not by the
 // owner: nodes that start together would otherwise wait for each other.
+import type { ProbeFrames } from '../cluster/terms.ts'
 import type { NodeId } from '../port.ts'
-
-export interface ProbeFrames {
-  readonly question: Uint8Array
-  readonly answer: Uint8Array
-  /** Whether a frame answers the question. Nodes of earlier versions answer in their own way. */
-  readonly isAnswer: (frame: Uint8Array) => boolean
-}
 
 export class Probe {
   readonly #frames: ProbeFrames
