@@ -1,6 +1,7 @@
 // Converts IP addresses between text, bytes and the compact form of BitTorrent (BEP 5, 7, 23 and 32). The compact form is the address and
 // the port in network byte order: 6 bytes for IPv4, 18 for IPv6.
 import { isIP, isIPv6 } from 'node:net'
+import type { Holder } from '@halley/network'
 import { BittorrentError } from './errors.ts'
 
 /** Size of a compact peer, by family. */
@@ -95,6 +96,11 @@ export function isLocal(ip: string): boolean {
   const bytes = ipv6Bytes(ip)
   if ((bytes[0]! & 0xfe) === 0xfc || (bytes[0] === 0xfe && (bytes[1]! & 0xc0) === 0x80)) return true
   return bytes[15] === 1 && bytes.subarray(0, 15).every((byte) => byte === 0)
+}
+
+/** Who is charged for a request from this address. A public IPv6 /64 counts as one address, because one machine usually has all of it. */
+export function holderOf(ip: string): Holder {
+  return `address ${familyOf(ip) === 4 || isLocal(ip) ? ip : ipv6Bytes(ip).toString('hex', 0, 8)}`
 }
 
 /** Whether this can be the address of a single node. */

@@ -1,4 +1,5 @@
 // The counters and gauges of the BitTorrent gateway, each with its description. docs/metrics.md and `/metrics` show them.
+import { steadyMs } from '@halley/clock'
 import { Counts } from '@halley/model'
 
 const BITTORRENT_COUNTS = {
@@ -33,19 +34,38 @@ const BITTORRENT_COUNTS = {
   trackerRefused:
     'requests to the trackers refused, because they were invalid or their address had reached its rate limit. If it grows fast, an address floods the trackers',
   trackerBusy:
-    'requests to the trackers refused, because there were too many of them or of connections altogether. Clients retry; look at the node’s own counters',
+    'requests to the trackers refused, because there were too many of them or of connections. Clients retry; look at the node’s own counters',
   trackerFailures:
     'announcements and counts that failed in the network of Halley. Clients retry; look at the node’s own counters',
   // Swarms (swarm/keeper.ts).
   swarmPuts: 'puts to the objects of swarms, each with a batch of announcements',
-  swarmLooks: 'gets of the objects of swarms, to learn their peers'
+  swarmLooks: 'gets of the objects of swarms, to learn their peers',
+  faults:
+    'internal errors while a packet or a connection was served, which was dropped. The log has the error: please report it'
 } as const
 
 type BittorrentCount = keyof typeof BITTORRENT_COUNTS
 
+/** A client that can cause a fault must not be able to fill the log. */
+const REPORT_MS = 10_000
+
 export class BittorrentCounts extends Counts<BittorrentCount> {
-  constructor() {
+  readonly #onFault: (error: unknown) => void
+  readonly #now: () => number
+  #reportedAt = Number.NEGATIVE_INFINITY
+
+  constructor(onFault: (error: unknown) => void = () => {}, now = steadyMs) {
     super(BITTORRENT_COUNTS)
+    this.#onFault = onFault
+    this.#now = now
+  }
+
+  /** Counts an internal error, and reports one every ten seconds at most. */
+  readonly fault = (error: unknown): void => {
+    this.add('faults')
+    if (this.#now() - this.#reportedAt < REPORT_MS) return
+    this.#reportedAt = this.#now()
+    this.#onFault(error)
   }
 }
 

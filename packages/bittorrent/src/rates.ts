@@ -1,13 +1,14 @@
 // Limits how often a client may send an expensive request: a token bucket for each address, and one for all addresses together.
+//
+// A local address may be a proxy or a NAT with many clients behind it, so it may exceed its own rate. It can do so only while the common
+// bucket is more than half full, which leaves the other half to the others.
 import { LruMap } from '@halley/model'
-import { isLocal } from './addresses.ts'
+import { holderOf, isLocal } from './addresses.ts'
 import { ADDRESSES_MOST } from './mainline/limits.ts'
 
 export interface Rates {
-  /** Requests per second from one public address. */
+  /** Requests per second from one address. */
   readonly address: number
-  /** Requests per second from one local address. */
-  readonly local: number
   /** Requests per second from all addresses together. */
   readonly all: number
   /** Size of the buckets: as many requests as in this many seconds may come at once. */
@@ -32,21 +33,29 @@ export class RateLimit {
     this.#all = { left: rates.all * rates.burst, at: now }
   }
 
-  /** Counts a request. @returns undefined if it is allowed, otherwise whose limit is reached */
-  take(ip: string, now: number): 'address' | 'all' | undefined {
-    const { address, local, all, burst } = this.#rates
-    const rate = isLocal(ip) ? local : address
-    let bucket = this.#addresses.get(ip)
+  /**
+   * Counts a request.
+   * @param isServed false if it will be refused anyway. Then it costs only its address, which may be forged
+   * @returns undefined if it is allowed, otherwise whose limit is reached
+   */
+  take(ip: string, now: number, isServed = true): 'address' | 'all' | undefined {
+    const { address, all, burst } = this.#rates
+    const holder = holderOf(ip)
+    let bucket = this.#addresses.get(holder)
     if (bucket === undefined) {
-      bucket = { left: rate * burst, at: now }
-      this.#addresses.set(ip, bucket)
+      bucket = { left: address * burst, at: now }
+      this.#addresses.set(holder, bucket)
     }
-    fill(bucket, rate, burst, now)
+    fill(bucket, address, burst, now)
     fill(this.#all, all, burst, now)
-    if (bucket.left < 1) return 'address'
+    if (bucket.left < 1) {
+      if (!isLocal(ip) || this.#all.left - 1 < (all * burst) / 2) return 'address'
+      this.#all.left--
+      return undefined
+    }
     if (this.#all.left < 1) return 'all'
     bucket.left--
-    this.#all.left--
+    if (isServed) this.#all.left--
     return undefined
   }
 }

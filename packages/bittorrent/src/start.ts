@@ -24,6 +24,8 @@ export interface BittorrentOptions {
   readonly rates?: RateOptions
   /** Folder in which the ids of the Mainline node are kept for the next start. Default: none, so each start has new ids. */
   readonly folder?: string
+  /** Called with an internal error, at most once in ten seconds. It has ended only the request in which it occurred. */
+  readonly onFault?: (error: unknown) => void
 }
 
 export interface Bittorrent {
@@ -45,7 +47,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   const { tracker: at = [], trackerProxies: proxies = [] } = options
   const kept = folder === undefined ? {} : { folder }
   const code = trackerObject ?? (await readFile(new URL('./swarm/swarm.aso.js', import.meta.url), 'utf8'))
-  const counts = new BittorrentCounts()
+  const counts = new BittorrentCounts(options.onFault)
   const swarms = new SwarmKeeper(node, { code, counts })
   let mainline: Mainline | undefined
   let tracker: Tracker | undefined

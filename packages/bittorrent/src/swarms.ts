@@ -56,7 +56,8 @@ export interface Swarms {
    * @param most about how many are needed; the result may have more
    */
   everybody?(infoHash: Uint8Array, family: 4 | 6, most: number): Promise<readonly SwarmPeer[]>
-  scrape(infoHash: Uint8Array): Promise<SwarmCounts>
+  /** @param ip the address of the client that asks */
+  scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
   /** At most `most` info-hashes of swarms of which this gateway knows peers (BEP 51). */
   sample(most: number): readonly Uint8Array[]
 }

@@ -6,18 +6,21 @@ import { BittorrentError } from './errors.ts'
 export interface UdpSocket {
   /** The address that the socket listens on. */
   readonly local: Endpoint
+  /** Never throws. A packet that cannot be sent is lost, like any other. */
   send(packet: Uint8Array, to: Endpoint): void
   close(): Promise<void>
 }
 
 /**
- * @param received called with each packet; it must not throw
+ * @param received called with each packet
+ * @param onFault called if `received` throws or rejects
  * @param both whether an IPv6 socket also receives IPv4 packets, if the system allows it; it shows their addresses as `::ffff:192.0.2.1`
  * @throws BittorrentError PORT_IN_USE, LISTEN_FAILED
  */
 export async function listenUdp(
   at: Endpoint,
-  received: (packet: Buffer, from: { readonly address: string; readonly port: number }) => void,
+  received: (packet: Buffer, from: { readonly address: string; readonly port: number }) => unknown,
+  onFault: (error: unknown) => void,
   both = false
 ): Promise<UdpSocket> {
   const family = familyOf(at.ip)
@@ -46,11 +49,24 @@ export async function listenUdp(
   socket.removeAllListeners('error')
   // The kernel reports here that an earlier packet could not be delivered, which is no error of the socket.
   socket.on('error', ignore)
-  socket.on('message', received)
+  socket.on('message', (packet, from) => {
+    try {
+      const served = received(packet, from)
+      if (served instanceof Promise) served.catch(onFault)
+    } catch (error) {
+      onFault(error)
+    }
+  })
   const { address, port } = socket.address()
   return {
     local: { ip: address, port },
-    send: (packet, to) => socket.send(packet, to.port, to.ip, ignore),
+    send: (packet, to) => {
+      try {
+        socket.send(packet, to.port, to.ip, ignore)
+      } catch {
+        // Node throws for port 0, which others can name, and for a socket that was closed while the answer was prepared.
+      }
+    },
     close: () => new Promise((resolve) => socket.close(() => resolve()))
   }
 }

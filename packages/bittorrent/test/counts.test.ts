@@ -60,9 +60,8 @@ test('counts: connections beyond the limit of the tracker are counted', async (t
   const swarms = Object.assign(new MemorySwarms(), {
     counts: () => ({ seeds: 0, leechers: 0, completed: 0 })
   })
-  const server = httpTracker(new TrackerCore(swarms, NONE, STILL, counts), new Proxies([]))
+  const server = httpTracker(new TrackerCore(swarms, NONE, STILL, counts), new Proxies([]), 0)
   t.after(() => server.close())
-  server.maxConnections = 0
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => {})
   await once(socket, 'close')

@@ -42,6 +42,8 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
   const say = (said: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...said })
   const warn = (event: string, warning: string): void =>
     say({ level: 'warn', event, message: warning, details: { warning } })
+  const onFault = (fault: unknown): void =>
+    say({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
   const warning = remoteFolder(options.data)
   if (warning !== undefined) warn('remote-folder', warning)
   const running = await createNode({ ...node, log })
@@ -49,15 +51,14 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
     const gateway = await startGateway(running, {
       ...http,
       onNotice: (line) => warn('http', line),
-      onFault: (fault) =>
-        say({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
+      onFault
     })
     try {
       if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${OPEN}`)
       const torrents =
         bittorrent === undefined
           ? undefined
-          : await beginBittorrent(running, { ...bittorrent, folder: options.data })
+          : await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault })
       gateway.show(torrents?.figures ?? [])
       try {
         announce(running, gateway, torrents, options, terminal)

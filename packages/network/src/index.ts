@@ -14,3 +14,4 @@ export type {
   PeerView,
   ReachView
 } from './port.ts'
+export { type Holder, Shares } from './shares.ts'

@@ -1,7 +1,8 @@
 // Answers the queries of the DHT: the four of BEP 5, and that of BEP 51; item-answers.ts has the two of BEP 44. This module knows nothing
 // of sockets: it takes a query with the address of its sender, and returns the answer. If the swarm is in the cache, it returns no promise,
 // which makes 20,000 answers per second possible.
-import { isLocal, isUnicast } from '../addresses.ts'
+import { Shares } from '@halley/network'
+import { holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { Filters } from './filters.ts'
@@ -39,7 +40,7 @@ export class Answers {
   readonly #options: AnswersOptions
   readonly #announcements: RateLimit
   readonly #filters: Filters
-  #underway = 0
+  readonly #underway = new Shares(ANNOUNCEMENTS_UNDERWAY)
   /** The present sample of info-hashes (BEP 51), and when it ends. */
   #sample = sampleOf([])
   #sampledUntil = Number.NEGATIVE_INFINITY
@@ -114,20 +115,21 @@ export class Answers {
     const port = isInteger(implied) && implied !== 0 ? from.port : args.get('port')
     if (typeof port !== 'number' || port < 1 || port > 65_535)
       return { error: 'protocol', text: 'port is not 1 to 65535' }
-    // This comes before the check of the token, so that guesses of tokens are limited, too.
-    const reached = this.#announcements.take(from.ip, now)
+    const hasToken = tokens.holds(args.get('token'), from.ip, now)
+    // This comes before the verdict on the token, so that guesses of tokens are limited, too.
+    const reached = this.#announcements.take(from.ip, now, hasToken)
     if (reached === 'address') return { error: 'generic', text: 'too many announcements' }
-    if (reached === 'all' || this.#underway >= ANNOUNCEMENTS_UNDERWAY) return BUSY
-    const token = args.get('token')
-    if (!(token instanceof Uint8Array) || !tokens.holds(token, from.ip, now)) return BAD_TOKEN
+    if (reached === 'all') return BUSY
+    if (!hasToken) return BAD_TOKEN
     if (!isUnicast(from.ip) || (isLocal(from.ip) && !takesLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
     const seed = args.get('seed')
-    this.#underway++
+    const release = this.#underway.tryTake([holderOf(from.ip)])
+    if (release === undefined) return BUSY
     return swarms
       .announce(infoHash, { ip: from.ip, port }, typeof seed === 'number' ? { seed: seed === 1 } : {})
       .then((): Answer => ({ id: nearest.self(from.family) }), unavailable)
-      .finally(() => this.#underway--)
+      .finally(release)
   }
 
   #sampleHashes(query: Query, from: Asker, now: number): Answer {

@@ -1,5 +1,7 @@
 // Answers the two queries of BEP 44, which get and put items. The token, the sizes and the signature of a put are checked here, before the
 // network is used. The object that holds the item checks the sequence number (items/item.aso.js).
+import { Shares } from '@halley/network'
+import { holderOf } from '../addresses.ts'
 import { encode, isSorted } from '../bencode.ts'
 import { type Item, type Items, isSigned, targetOf } from '../items/item.ts'
 import { RateLimit } from '../rates.ts'
@@ -21,7 +23,7 @@ export class ItemAnswers {
   readonly #options: ItemAnswersOptions
   readonly #puts: RateLimit
   readonly #gets: RateLimit
-  #underway = 0
+  readonly #underway = new Shares(ITEMS_UNDERWAY)
 
   constructor(options: ItemAnswersOptions) {
     this.#options = options
@@ -34,9 +36,10 @@ export class ItemAnswers {
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
     const base = { ...nearest.reply(target, query, from.family), token: tokens.of(from.ip, now) }
-    if (this.#gets.take(from.ip, now) !== undefined || this.#underway >= ITEMS_UNDERWAY) return base
+    if (this.#gets.take(from.ip, now) !== undefined) return base
+    const release = this.#underway.tryTake([holderOf(from.ip)])
+    if (release === undefined) return base
     const has = query.args.get('seq')
-    this.#underway++
     return items
       .get(target)
       .then((item): Answer => {
@@ -46,21 +49,22 @@ export class ItemAnswers {
         if (seq !== undefined && isInteger(has) && has >= seq) return { ...base, seq }
         return { ...base, item, ...(seq === undefined ? {} : { seq }) }
       }, unavailable)
-      .finally(() => this.#underway--)
+      .finally(release)
   }
 
   put({ args }: Query, from: Asker, now: number): Answer | Promise<Answer> {
     const { items, tokens, nearest } = this.#options
-    const reached = this.#puts.take(from.ip, now)
+    const hasToken = tokens.holds(args.get('token'), from.ip, now)
+    const reached = this.#puts.take(from.ip, now, hasToken)
     if (reached === 'address') return { error: 'generic', text: 'too many puts' }
-    if (reached === 'all' || this.#underway >= ITEMS_UNDERWAY) return BUSY
-    const token = args.get('token')
-    if (!isBytes(token) || !tokens.holds(token, from.ip, now)) return BAD_TOKEN
+    if (reached === 'all') return BUSY
+    if (!hasToken) return BAD_TOKEN
     const item = itemOf(args)
     if ('error' in item) return item
     const cas = args.get('cas')
     if (cas !== undefined && !isInteger(cas)) return { error: 'protocol', text: 'cas is not an integer' }
-    this.#underway++
+    const release = this.#underway.tryTake([holderOf(from.ip)])
+    if (release === undefined) return BUSY
     return items
       .put(targetOf(item), item, item.k === undefined ? undefined : cas)
       .then((kept): Answer => {
@@ -68,7 +72,7 @@ export class ItemAnswers {
         if (kept === 'refused') return unavailable()
         return { error: kept, text: kept === 'casMismatch' ? 'CAS mismatch' : 'sequence number is old' }
       }, unavailable)
-      .finally(() => this.#underway--)
+      .finally(release)
   }
 }
 

@@ -41,7 +41,7 @@ export const WAITING_OF_ONE = 32
  * filters. Read-only nodes need these, since they cannot prove their addresses. So a forger can direct 1,000 bytes per second at one
  * victim, and 200,000 at all victims together.
  */
-export const UNPROVEN = { address: 1, local: 1_000, all: 200, burst: 10 } as const
+export const UNPROVEN = { address: 1, all: 200, burst: 10 } as const
 /** Answers of this size are sent to any address: an error, or an id with an IPv6 address. */
 export const SHORT_BYTES = 72
 /** Time for which an address counts as proven. */
@@ -50,20 +50,20 @@ export const PROVEN_MS = 15 * 60_000
 export const MUTE_MS = 60_000
 /** Addresses that are remembered as proven, as silent, or for a rate limit: about 100 bytes each. */
 export const ADDRESSES_MOST = 50_000
-/** Pings per second to unproven addresses. A forger can direct that many at others. */
-export const CHALLENGES_A_SECOND = 500
+/** Pings per second to unproven addresses, each of which may have several nodes. A forger can direct that many at others. */
+export const CHALLENGES = { address: 10, all: 500, burst: 1 } as const
 
-// ── rate limits: requests per second from one public address, one local address, and all; `burst` seconds' worth may come at once ──
+// ── rate limits: requests per second from one address, and from all; `burst` seconds' worth may come at once ──
 
-export const ANNOUNCEMENTS = { address: 20, local: 20_000, all: 20_000, burst: 10 } as const
+export const ANNOUNCEMENTS = { address: 20, all: 20_000, burst: 10 } as const
 /** Puts of items. Each verifies a signature, and is a durable write. */
-export const PUTS = { address: 5, local: 2_000, all: 2_000, burst: 10 } as const
+export const PUTS = { address: 5, all: 2_000, burst: 10 } as const
 /** Gets of items. Each reads a quorum. */
-export const GETS = { address: 50, local: 5_000, all: 5_000, burst: 10 } as const
+export const GETS = { address: 50, all: 5_000, burst: 10 } as const
 /** Announcements under way: as many as one gateway accepts in two seconds. */
 export const ANNOUNCEMENTS_UNDERWAY = 20_000
-/** Gets and puts of items under way. */
-export const ITEMS_UNDERWAY = 1_000
+/** Gets and puts of items under way, of which one address may have 1,000. */
+export const ITEMS_UNDERWAY = 1_250
 
 // ── contents of answers ──
 

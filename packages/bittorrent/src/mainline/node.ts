@@ -104,13 +104,13 @@ export class MainlineNode {
   }
 
   #answer(query: Query, from: Asker, bytes: number, now: number): void {
-    const { table, answers } = this.#options
+    const { table, answers, counts } = this.#options
     table.asked(query.id, from, now)
     const said = answers.to(query, from, now)
     if (said instanceof Promise)
-      void said.then((later) =>
-        this.#say(later, query.transaction, from, bytes, query.readOnly, query.method)
-      )
+      said
+        .then((later) => this.#say(later, query.transaction, from, bytes, query.readOnly, query.method))
+        .catch(counts.fault)
     else this.#say(said, query.transaction, from, bytes, query.readOnly, query.method)
     if (!query.readOnly) this.#pingNewcomer(query.id, from, now)
   }
@@ -151,7 +151,7 @@ export class MainlineNode {
   #pingNewcomer(id: Uint8Array, from: Endpoint, now: number): void {
     if (!this.#options.table.wants(id, from)) return
     const name = showEndpoint(from)
-    if (now < (this.#pinged.get(name) ?? 0) || !this.#proofs.mayChallenge(now)) return
+    if (now < (this.#pinged.get(name) ?? 0) || !this.#proofs.mayChallenge(from.ip, now)) return
     this.#ping(from, undefined, now)
   }
 

@@ -4,7 +4,7 @@
 //   1. An answer that is longer than its query is sent only to a proven address. An address is proven for 15 minutes when it answers a query of
 //      ours or shows a valid token.
 //   2. An unproven address is pinged, and its answer waits for the reply, which takes one round trip. A ping is shorter than any query. Each
-//      address gets at most one per minute, and all together `CHALLENGES_A_SECOND`.
+//      address gets at most one per minute, and all together `CHALLENGES.all` a second.
 //   3. If no reply comes, or if the client says that it answers no queries (BEP 43), the answer is shortened to the length of the query.
 //   4. Items, samples and filters cannot be shortened. They are sent in full, but at a low rate (`UNPROVEN`).
 import { LruMap } from '@halley/model'
@@ -12,7 +12,7 @@ import type { Endpoint } from '../addresses.ts'
 import { RateLimit } from '../rates.ts'
 import {
   ADDRESSES_MOST,
-  CHALLENGES_A_SECOND,
+  CHALLENGES,
   MUTE_MS,
   PROOF_MS,
   PROVEN_MS,
@@ -57,12 +57,13 @@ export class Proofs {
   /** Answers that wait for a proof, by address, oldest first. */
   readonly #waiting = new Map<string, Waiting>()
   readonly #unproven: RateLimit
+  readonly #challenges: RateLimit
   #count = 0
-  #challenges = { second: 0, count: 0 }
 
   constructor(options: ProofsOptions) {
     this.#options = options
     this.#unproven = new RateLimit(UNPROVEN, options.now)
+    this.#challenges = new RateLimit(CHALLENGES, options.now)
   }
 
   /** Number of answers that wait for a proof. */
@@ -103,7 +104,7 @@ export class Proofs {
     if (this.#count >= WAITING_MOST || now < (this.#mute.get(ip) ?? 0)) return false
     const waiting = this.#waiting.get(ip)
     if (waiting === undefined) {
-      if (!this.mayChallenge(now)) return false
+      if (!this.mayChallenge(ip, now)) return false
       this.#waiting.set(ip, { since: now, answers: [answer] })
       this.#options.challenge(answer.to)
     } else if (waiting.answers.length < WAITING_OF_ONE) waiting.answers.push(answer)
@@ -113,10 +114,8 @@ export class Proofs {
   }
 
   /** Counts a ping to an unproven address. @returns whether it may be sent */
-  mayChallenge(now: number): boolean {
-    const second = Math.floor(now / 1_000)
-    if (second !== this.#challenges.second) this.#challenges = { second, count: 0 }
-    return ++this.#challenges.count <= CHALLENGES_A_SECOND
+  mayChallenge(ip: string, now: number): boolean {
+    return this.#challenges.take(ip, now) === undefined
   }
 
   #take(ip: string): readonly Delivery[] {

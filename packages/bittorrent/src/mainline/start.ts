@@ -116,6 +116,7 @@ class Gateway {
   readonly #family: Family
   readonly #table: RoutingTable
   readonly #entries: Parts['entries']
+  readonly #counts: BittorrentCounts
   readonly #tending: NodeJS.Timeout
   #expiring: NodeJS.Timeout | undefined
   #socket: UdpSocket | undefined
@@ -124,7 +125,11 @@ class Gateway {
   static async listen(place: Endpoint, parts: Parts): Promise<Gateway> {
     const gateway = new Gateway(familyOf(place.ip), parts)
     try {
-      gateway.#socket = await listenUdp(place, (packet, from) => gateway.#receive(packet, from))
+      gateway.#socket = await listenUdp(
+        place,
+        (packet, from) => gateway.#receive(packet, from),
+        parts.counts.fault
+      )
     } catch (error) {
       await gateway.stop()
       throw error
@@ -136,6 +141,7 @@ class Gateway {
     this.#family = family
     this.#table = table
     this.#entries = entries
+    this.#counts = counts
     this.#node = new MainlineNode({
       family,
       table,
@@ -148,7 +154,7 @@ class Gateway {
       draw: randomBytes,
       now: steadyMs
     })
-    this.#tending = setInterval(() => this.#tend(), TEND_MS).unref()
+    this.#tending = this.#every(TEND_MS, () => this.#tend())
   }
 
   get local(): Endpoint {
@@ -182,16 +188,27 @@ class Gateway {
 
   #wake(): void {
     if (this.#expiring !== undefined || this.#stopped || !this.#node.isWaiting) return
-    this.#expiring = setInterval(() => {
+    this.#expiring = this.#every(EXPIRE_MS, () => {
       this.#node.expire(steadyMs())
       if (this.#node.isWaiting) return
       clearInterval(this.#expiring)
       this.#expiring = undefined
-    }, EXPIRE_MS).unref()
+    })
+  }
+
+  /** These timers work with what other nodes have said, and have no caller that would catch an error. */
+  #every(ms: number, work: () => void): NodeJS.Timeout {
+    return setInterval(() => {
+      try {
+        work()
+      } catch (error) {
+        this.#counts.fault(error)
+      }
+    }, ms).unref()
   }
 
   #tend(): void {
-    if (this.#table.size === 0) void this.join()
+    if (this.#table.size === 0) this.join().catch(this.#counts.fault)
     this.#node.tend()
     this.#wake()
   }

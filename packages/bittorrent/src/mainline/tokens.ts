@@ -36,8 +36,8 @@ export class Tokens {
   }
 
   /** Whether the token was made for this address within the last five to ten minutes. */
-  holds(token: Uint8Array, ip: string, now: number): boolean {
-    if (token.length !== TOKEN_BYTES) return false
+  holds(token: unknown, ip: string, now: number): boolean {
+    if (!(token instanceof Uint8Array) || token.length !== TOKEN_BYTES) return false
     return timingSafeEqual(token, this.of(ip, now)) || timingSafeEqual(token, hash(this.#before, ip))
   }
 

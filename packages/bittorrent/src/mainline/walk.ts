@@ -73,7 +73,8 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
       const transaction = transactionOf(packet)
       const answered = waiting.get(`${transaction} ${showEndpoint({ ip: from.address, port: from.port })}`)
       answered?.(readAnswer(packet))
-    }
+    },
+    (error) => process.emitWarning(error as Error)
   )
   const ask = (node: string, target: Uint8Array, signal: AbortSignal): Promise<Answer | undefined> =>
     new Promise((resolve) => {

@@ -100,16 +100,16 @@ export class SwarmKeeper implements Swarms {
   ): readonly SwarmPeer[] | Promise<readonly SwarmPeer[]> {
     const swarm = this.#swarm(infoHash, want.family)
     const age = this.#now() - swarm.root.viewedAt
-    if (age > VIEW_STALE_MS) return this.#reads.refresh(swarm).then(() => swarm.pick(asker, want))
+    if (age > VIEW_STALE_MS) return this.#reads.refresh(swarm, asker.ip).then(() => swarm.pick(asker, want))
     // This client gets the cached peers, so a failure of the refresh does not concern it. Once the view is stale, clients get the error.
-    if (age > VIEW_MS) this.#reads.refresh(swarm).catch(() => {})
+    if (age > VIEW_MS) this.#reads.refresh(swarm, asker.ip).catch(() => {})
     return swarm.pick(asker, want)
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
-  async scrape(infoHash: Uint8Array): Promise<SwarmCounts> {
+  async scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts> {
     const swarms = ([4, 6] as const).map((family) => this.#swarm(infoHash, family))
-    await Promise.all(swarms.map((swarm) => this.#reads.refreshAll(swarm, VIEW_MS, COUNTS_MS)))
+    await Promise.all(swarms.map((swarm) => this.#reads.refreshAll(swarm, VIEW_MS, COUNTS_MS, ip)))
     return summed(swarms.map(({ counts }) => counts))
   }
 

@@ -34,8 +34,8 @@ export const OFFERED_PEERS = 1_000
 /** Largest age of the counts of a split swarm when a client asks for them. */
 export const COUNTS_MS = 30_000
 
-/** Reads of objects under way. Beyond this, a request for a swarm that is not in the cache fails with SWARM_BUSY. */
-export const READS_MOST = 512
+/** Reads of objects under way, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with SWARM_BUSY. */
+export const READS_MOST = 640
 /** Swarms in the cache, counted separately for IPv4 and IPv6. The least recently used are dropped. */
 export const SWARMS_MOST = 50_000
 /** Peers in the cache, for all swarms: about 200 bytes each. */

@@ -1,6 +1,9 @@
 // Reads the objects that hold swarms, when their views in the cache are too old. Each object is read by one get at a time, however many
-// clients wait for it, and the number of gets for all objects is limited.
+// clients wait for it, and the number of gets for all objects is limited. A get is charged to the address `ip` of the client that
+// causes it, so that one address cannot take them all.
+import { Shares } from '@halley/network'
 import type { HalleyNode } from 'halley'
+import { holderOf } from '../addresses.ts'
 import { BittorrentError, swarmError } from '../errors.ts'
 import { FAILED_MS, READS_MOST, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, NOTHING, readView, unite, type View } from './record.ts'
@@ -10,7 +13,7 @@ export class ObjectReads {
   readonly #node: Pick<HalleyNode, 'get'>
   readonly #now: () => number
   readonly #update: (object: SwarmObject, view: View, askedAt: number) => void
-  #underWay = 0
+  readonly #underWay = new Shares(READS_MOST)
 
   constructor(
     node: Pick<HalleyNode, 'get'>,
@@ -23,53 +26,53 @@ export class ObjectReads {
   }
 
   /** Reads one object. @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
-  read(object: SwarmObject): Promise<void> {
+  read(object: SwarmObject, ip?: string): Promise<void> {
     const { failed } = object
     if (failed !== undefined && this.#now() - failed.at < FAILED_MS) return Promise.reject(failed.error)
-    object.reading ??= this.#read(object).finally(() => {
+    object.reading ??= this.#read(object, ip).finally(() => {
       object.reading = undefined
     })
     return object.reading
   }
 
   /** Reads the root object of a swarm, and some of the others: those that were read least recently. */
-  refresh(swarm: Swarm): Promise<void> {
-    swarm.refreshing ??= this.#refresh(swarm).finally(() => {
+  refresh(swarm: Swarm, ip?: string): Promise<void> {
+    swarm.refreshing ??= this.#refresh(swarm, ip).finally(() => {
       swarm.refreshing = undefined
     })
     return swarm.refreshing
   }
 
   /** Reads all objects of a swarm whose views are older than this. */
-  async refreshAll(swarm: Swarm, rootMs: number, othersMs: number): Promise<void> {
+  async refreshAll(swarm: Swarm, rootMs: number, othersMs: number, ip?: string): Promise<void> {
     const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#now() - viewedAt > ms
-    if (isOld(swarm.root, rootMs)) await this.read(swarm.root)
+    if (isOld(swarm.root, rootMs)) await this.read(swarm.root, ip)
     // Reading an object may reveal more branches, so this goes on until there are no old views.
     for (;;) {
       const old = [...swarm.objects()].filter((object) => object !== swarm.root && isOld(object, othersMs))
       if (old.length === 0) return
-      await Promise.all(old.slice(0, VIEW_OBJECTS).map((object) => this.read(object)))
+      await Promise.all(old.slice(0, VIEW_OBJECTS).map((object) => this.read(object, ip)))
     }
   }
 
-  async #refresh(swarm: Swarm): Promise<void> {
-    await this.read(swarm.root)
+  async #refresh(swarm: Swarm, ip?: string): Promise<void> {
+    await this.read(swarm.root, ip)
     // A gateway that does not know a split swarm yet reads one level after the other, until it has enough peers.
     for (let level = 0; level < swarm.levels; level++) {
       const others = [...swarm.objects()].filter((object) => object !== swarm.root)
       const oldest = others.sort((a, b) => a.askedAt - b.askedAt).slice(0, VIEW_OBJECTS)
       // If a branch does not answer, its peers are missing, but the others suffice.
-      await Promise.allSettled(oldest.map((object) => this.read(object)))
+      await Promise.allSettled(oldest.map((object) => this.read(object, ip)))
       if (swarm.cached >= VIEW_PEERS) return
     }
   }
 
-  async #read(object: SwarmObject): Promise<void> {
-    if (this.#underWay >= READS_MOST)
-      throw new BittorrentError('SWARM_BUSY', `${READS_MOST} swarms are being looked up; try again later`, {
+  async #read(object: SwarmObject, ip?: string): Promise<void> {
+    const release = this.#underWay.tryTake(ip === undefined ? [] : [holderOf(ip)])
+    if (release === undefined)
+      throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
         allowed: READS_MOST
       })
-    this.#underWay++
     const askedAt = this.#now()
     object.askedAt = askedAt
     try {
@@ -81,7 +84,7 @@ export class ObjectReads {
       object.failed = { at: this.#now(), error }
       throw error
     } finally {
-      this.#underWay--
+      release()
     }
   }
 

@@ -1,7 +1,8 @@
 // The part that the HTTP and the UDP tracker have in common. It checks the limits, passes announcements and scrapes to the store of swarms,
 // and says what to answer. The trackers themselves only parse requests and format answers.
 import { LruMap } from '@halley/model'
-import { type Endpoint, familyOf, isLocal, isUnicast } from '../addresses.ts'
+import { Shares } from '@halley/network'
+import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
@@ -41,7 +42,7 @@ export class TrackerCore {
   /** Ids of the peers that announced themselves here, by swarm and address. Clients that want the format of BEP 3 need them. */
   readonly #peerIds = new LruMap<string, Uint8Array>(PEER_IDS_MOST)
   readonly counts: BittorrentCounts
-  #underWay = 0
+  readonly #underWay = new Shares(UNDERWAY_MOST)
 
   /**
    * @param takesLocal whether a peer at this private address is accepted (private-peers.ts)
@@ -70,7 +71,7 @@ export class TrackerCore {
     const { infoHash, event, left, most = -1 } = asked
     if (!isUnicast(peer.ip) || (isLocal(peer.ip) && !this.#takesLocal(peer.ip)))
       throw refused('address is private')
-    this.#enter(peer.ip)
+    const leave = this.#enter(peer.ip)
     try {
       const family = familyOf(peer.ip)
       const seed = left !== undefined && BigInt(left) === 0n
@@ -80,7 +81,7 @@ export class TrackerCore {
       const peers = event === 'stopped' ? [] : await this.#swarms.peers(infoHash, peer, want)
       return { peers, counts: this.#swarms.counts(infoHash, family) }
     } finally {
-      this.#underWay--
+      leave()
     }
   }
 
@@ -109,12 +110,12 @@ export class TrackerCore {
   async scrape(ip: string, hashes: readonly Uint8Array[]): Promise<SwarmCounts[]> {
     const all: SwarmCounts[] = []
     for (const infoHash of hashes) {
-      this.#enter(ip)
+      const leave = this.#enter(ip)
       try {
-        all.push(await this.#swarms.scrape(infoHash))
+        all.push(await this.#swarms.scrape(infoHash, ip))
         this.counts.add('trackerScrapes')
       } finally {
-        this.#underWay--
+        leave()
       }
     }
     return all
@@ -130,17 +131,21 @@ export class TrackerCore {
           ? 'trackerBusy'
           : 'trackerFailures'
     )
-    if (!(error instanceof BittorrentError)) return 'internal error'
+    if (!(error instanceof BittorrentError)) {
+      this.counts.fault(error)
+      return 'internal error'
+    }
     if (error.code === 'TRACKER_REFUSED') return error.message
     return REASONS[error.code as keyof typeof REASONS] ?? 'internal error'
   }
 
-  #enter(ip: string): void {
+  /** @returns what to call when the request is over */
+  #enter(ip: string): () => void {
     const reached = this.#asks.take(ip, this.#now())
     if (reached === 'address') throw refused('too many requests from your address')
-    if (reached === 'all' || this.#underWay >= UNDERWAY_MOST)
-      throw new BittorrentError('SWARM_BUSY', 'too many requests; try again later')
-    this.#underWay++
+    const leave = reached === undefined ? this.#underWay.tryTake([holderOf(ip)]) : undefined
+    if (leave === undefined) throw new BittorrentError('SWARM_BUSY', 'too many requests; try again later')
+    return leave
   }
 }
 

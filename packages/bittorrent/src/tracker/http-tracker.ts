@@ -1,29 +1,33 @@
 // The HTTP tracker (BEP 3, 7, 23, 24, 31, 48). It answers GET /announce and GET /scrape in bencode. Errors are answered with status 200 and
 // a failure reason, as BEP 3 requires.
 import { createServer, type Server, type ServerResponse } from 'node:http'
-import { canonicalIp, compactOf, familyOf, ipBytes } from '../addresses.ts'
+import { Shares } from '@halley/network'
+import { canonicalIp, compactOf, familyOf, holderOf, ipBytes } from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
 import { BittorrentError } from '../errors.ts'
 import type { Told, TrackerCore } from './core.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
 import {
+  CHECK_MS,
   CONNECTIONS_MOST,
   HEADER_BYTES,
   HEADERS_MS,
   IDLE_MS,
   INTERVAL_SECONDS,
   LEAST_SECONDS,
-  REQUEST_MS
+  REQUEST_MS,
+  STALLED_MS
 } from './limits.ts'
 import type { Proxies } from './proxies.ts'
 
-/** Creates the server, which does not listen yet. */
-export function httpTracker(core: TrackerCore, proxies: Proxies): Server {
+/** Creates the server, which does not listen yet. @param connections how many may be open */
+export function httpTracker(core: TrackerCore, proxies: Proxies, connections = CONNECTIONS_MOST): Server {
   const server = createServer(
     {
       maxHeaderSize: HEADER_BYTES,
       headersTimeout: HEADERS_MS,
       requestTimeout: REQUEST_MS,
+      connectionsCheckingInterval: CHECK_MS,
       keepAliveTimeout: IDLE_MS
     },
     (request, response) => {
@@ -45,10 +49,23 @@ export function httpTracker(core: TrackerCore, proxies: Proxies): Server {
       answer()
         .catch((error: unknown) => failureOf(core, error))
         .then((said) => say(response, 200, encode(said)))
+        .catch((error: unknown) => {
+          core.counts.fault(error)
+          response.destroy()
+        })
     }
   )
-  server.maxConnections = CONNECTIONS_MOST
-  server.on('drop', () => core.counts.add('trackerBusy'))
+  server.timeout = STALLED_MS
+  const open = new Shares(connections)
+  server.on('connection', (socket) => {
+    const { remoteAddress: ip } = socket
+    const release = ip === undefined ? undefined : open.tryTake([holderOf(canonicalIp(ip))])
+    if (release !== undefined) return void socket.once('close', release)
+    if (ip !== undefined) core.counts.add('trackerBusy')
+    socket.destroy()
+  })
+  // A connection could not be accepted, as when the process has no file descriptors left. Without a listener that would end the process.
+  server.once('listening', () => server.on('error', core.counts.fault))
   return server
 }
 

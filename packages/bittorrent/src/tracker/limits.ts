@@ -13,8 +13,8 @@ export const PEERS_MOST = { 4: 200, 6: 78 } as const
 /** Largest number of swarms in a scrape: as many as fit into a UDP packet (BEP 15). The HTTP tracker has the same limit. */
 export const SCRAPES_MOST = 74
 
-/** Announcements and scraped swarms per second: from one public address, one local address, and all; 10 seconds' worth may come at once. */
-export const ASKS = { address: 50, local: 50_000, all: 50_000, burst: 10 } as const
+/** Announcements and scraped swarms per second: from one address, and from all; 10 seconds' worth may come at once. */
+export const ASKS = { address: 50, all: 50_000, burst: 10 } as const
 /** Requests under way: as many as one gateway accepts in two seconds. */
 export const UNDERWAY_MOST = 20_000
 
@@ -28,11 +28,16 @@ export const ROUND_TRIP_MS = 2_000
 
 /** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
 export const HEADER_BYTES = 8_192
+/** Open connections of one HTTP tracker. */
 export const CONNECTIONS_MOST = 10_000
 /** Time for a client to send all headers. */
 export const HEADERS_MS = 10_000
 /** Time for a client to send the whole request. */
 export const REQUEST_MS = 15_000
+/** Interval at which these two are checked. */
+export const CHECK_MS = 1_000
+/** Time after which a client that reads no answers is disconnected: longer than any announcement takes. */
+export const STALLED_MS = 60_000
 /** Time that an idle connection is kept open. */
 export const IDLE_MS = 5_000
 /** Time for open requests to finish when the tracker stops. */

@@ -109,25 +109,16 @@ async function stopBoth(server: Server, socket: UdpSocket): Promise<void> {
 const PORT_TRIES = 5
 
 async function listenTracker(tracker: UdpTracker, at: Endpoint, isBoth: boolean): Promise<UdpSocket> {
-  let isClosed = false
-  const received = (
+  const received = async (
     packet: Buffer,
     { address, port }: { readonly address: string; readonly port: number }
   ) => {
     // An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`, and needs that form to answer. Everything else uses the IPv4 address.
-    const to = { ip: address, port }
-    const answer = tracker.receive(packet, { ip: canonicalIp(address), port }, steadyMs())
-    if (answer instanceof Promise) void answer.then((bytes) => !isClosed && socket.send(bytes, to))
-    else if (answer !== undefined) socket.send(answer, to)
+    const answer = await tracker.receive(packet, { ip: canonicalIp(address), port }, steadyMs())
+    if (answer !== undefined) socket.send(answer, { ip: address, port })
   }
-  const socket = await listenUdp(at, received, isBoth)
-  return {
-    ...socket,
-    close: () => {
-      isClosed = true
-      return socket.close()
-    }
-  }
+  const socket = await listenUdp(at, received, tracker.counts.fault, isBoth)
+  return socket
 }
 
 function listenHttp(server: Server, { ip, port }: Endpoint, isBoth: boolean): Promise<number> {

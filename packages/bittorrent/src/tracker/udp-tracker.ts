@@ -1,6 +1,7 @@
 // The UDP tracker (BEP 15): it takes a packet, and returns at most one packet as the answer. Without a valid connection id, no answer is
 // longer than its request. So an attacker gains nothing by forging the address of a victim.
 import { type Endpoint, familyOf, writeCompact } from '../addresses.ts'
+import type { BittorrentCounts } from '../counts.ts'
 import { CONNECTION_ID_BYTES, type ConnectionIds } from './connection-ids.ts'
 import type { Asked, Told, TrackerCore } from './core.ts'
 import { INTERVAL_SECONDS, ROUND_TRIP_MS, SCRAPES_MOST } from './limits.ts'
@@ -27,10 +28,14 @@ export class UdpTracker {
     this.#ids = ids
   }
 
+  get counts(): BittorrentCounts {
+    return this.#core.counts
+  }
+
   /** @returns the answer, or a promise of it; undefined if the packet is no valid request */
   receive(packet: Buffer, from: Endpoint, now: number): Buffer | Promise<Buffer> | undefined {
     const answer = this.#answer(packet, from, now)
-    if (answer === undefined) this.#core.counts.add('trackerDropped')
+    if (answer === undefined) this.counts.add('trackerDropped')
     return answer
   }
 
@@ -46,7 +51,7 @@ export class UdpTracker {
     if (packet.length < (action === ANNOUNCE ? ANNOUNCE_BYTES : HEAD_BYTES + HASH_BYTES)) return undefined
     const age = this.#ids.age(packet.subarray(0, CONNECTION_ID_BYTES), from, now)
     if (age === undefined) {
-      this.#core.counts.add('trackerStrangers')
+      this.counts.add('trackerStrangers')
       return failed(transaction, BAD_ID)
     }
     const answer =
@@ -82,9 +87,9 @@ export class UdpTracker {
     const all = await this.#core.scrape(ip, hashes)
     const body = Buffer.alloc(12 * count)
     for (const [at, { seeds, completed, leechers }] of all.entries()) {
-      body.writeUInt32BE(seeds, 12 * at)
-      body.writeUInt32BE(completed, 12 * at + 4)
-      body.writeUInt32BE(leechers, 12 * at + 8)
+      body.writeUInt32BE(capped(seeds), 12 * at)
+      body.writeUInt32BE(capped(completed), 12 * at + 4)
+      body.writeUInt32BE(capped(leechers), 12 * at + 8)
     }
     return Buffer.concat([headOf(SCRAPE, transaction), body])
   }
@@ -95,11 +100,16 @@ function announced({ peers, counts }: Told, width: number, transaction: Uint8Arr
   packet.writeUInt32BE(ANNOUNCE)
   packet.set(transaction, 4)
   packet.writeUInt32BE(INTERVAL_SECONDS, 8)
-  packet.writeUInt32BE(counts.leechers, 12)
-  packet.writeUInt32BE(counts.seeds, 16)
+  packet.writeUInt32BE(capped(counts.leechers), 12)
+  packet.writeUInt32BE(capped(counts.seeds), 16)
   let at = 20
   for (const peer of peers) at = writeCompact(peer, packet, at)
   return packet
+}
+
+/** The object of a swarm can claim any count, and BEP 15 has signed 32 bits for it. */
+function capped(count: number): number {
+  return Math.min(count, 2 ** 31 - 1)
 }
 
 function headOf(action: number, transaction: Uint8Array): Buffer {
