@@ -21,6 +21,16 @@ const READY: RouteDescription = {
   example: 'http://127.0.0.1:7070/readyz'
 }
 
+const HELLO: RouteDescription = {
+  does: 'Tells a client what it has to know before it signs or retries a request. A node without this route ignores `Idempotency-Key`.',
+  right: 'read',
+  statuses: { 200: 'always' },
+  answer: {
+    audience: 'the claim `aud` for the proofs of [users](client.md#users); absent while the cluster has no id'
+  },
+  example: 'http://127.0.0.1:7070/v1/hello'
+}
+
 const COPIES: RouteDescription = {
   does: 'Counts the copies of all objects, together with the other nodes, and says whether another node may be stopped. With more than 64 nodes, only the objects of which this node has a copy are counted.',
   right: 'monitor',
@@ -45,6 +55,11 @@ export function serveHealth(app: FastifyInstance, node: HalleyNode): void {
   app.get('/readyz', { config: { about: READY } }, async (_, reply) => {
     const readiness = node.readiness()
     return reply.code(readiness.ready ? 200 : 503).send(readiness)
+  })
+
+  app.get('/v1/hello', { config: { about: HELLO } }, async (request) => {
+    readQuery(request)
+    return { audience: node.status().audience }
   })
 
   app.get('/v1/health', { config: { about: COPIES } }, async (request) => {

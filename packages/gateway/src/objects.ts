@@ -51,6 +51,12 @@ const CONDITION_HEADERS = {
   'If-None-Match':
     '`*`: write only if there is no object. An `ETag`: write only if the object has changed since that answer'
 }
+const RETRY_HEADERS = {
+  'Idempotency-Key':
+    'a random id, such as a UUID: a [retry](client.md#retries) with the same id gets the first answer',
+  'Halley-Elapsed':
+    'with that id: milliseconds since the first attempt, `0` for that one. A retry that says so is not carried out if an earlier attempt may have been'
+}
 const ANSWER_HEADERS = {
   'Halley-Context':
     'names the versions in this answer: send it with the PUT or DELETE that is to supersede them'
@@ -88,13 +94,14 @@ const PUT: RouteDescription = {
     'Halley-Context': CONTEXT,
     'Halley-Pin': PIN,
     'Halley-Proof': PROOF,
+    ...RETRY_HEADERS,
     'Halley-Update': UPDATE
   },
   body: {
     value: `what to store, at most 1 MiB (${PLAIN_VALUE_BYTES} bytes encoded); with \`code\`, properties that replace those of the module’s state, which has at most ${VALUE_BYTES} bytes`,
     code: CODE,
     signature: SIGNATURE,
-    ttl: 'lifetime: milliseconds, or a string such as `"8h"`. Default: unlimited',
+    ttl: 'lifetime: milliseconds, or a string such as `"8h"`. Default: unlimited. With `set`, `"keep"` leaves it as it is',
     n: `copies of the object, 1 to ${REPLICAS}. Default of \`n\`, \`r\` and \`w\`: those of the node`,
     r: 'copies that a read waits for, 1 to `n`',
     w: 'copies that a write waits for, 1 to `n`'
@@ -126,7 +133,13 @@ const DEPLOY: RouteDescription = {
     dryRun: '`true`: write nothing, and answer with the state that the object would have as `value`',
     ...CONDITIONS
   },
-  headers: { ...CONDITION_HEADERS, 'Halley-Pin': PIN, 'Halley-Proof': PROOF, 'Halley-Update': UPDATE },
+  headers: {
+    ...CONDITION_HEADERS,
+    'Halley-Pin': PIN,
+    'Halley-Proof': PROOF,
+    ...RETRY_HEADERS,
+    'Halley-Update': UPDATE
+  },
   body: { code: CODE, signature: SIGNATURE },
   statuses: { 200: 'the object has the new code, durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
@@ -158,6 +171,7 @@ const GET: RouteDescription = {
   headers: {
     'Halley-Pin': PIN,
     'Halley-Proof': PROOF,
+    ...RETRY_HEADERS,
     'If-None-Match':
       'the `ETag` of an earlier answer: the status is 304 if the value is unchanged and no handler ran'
   },
@@ -235,7 +249,7 @@ const DELETE: RouteDescription = {
   does: 'Deletes an object; its `onDelete` may refuse.',
   right: 'write',
   query: { payload: PAYLOAD, ...CONDITIONS },
-  headers: { ...CONDITION_HEADERS, 'Halley-Context': CONTEXT, 'Halley-Proof': PROOF },
+  headers: { ...CONDITION_HEADERS, 'Halley-Context': CONTEXT, 'Halley-Proof': PROOF, ...RETRY_HEADERS },
   statuses: { 200: 'the deletion is durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
   answer: WRITTEN,

@@ -22,6 +22,7 @@ import type { Body } from './bodies.ts'
 import { GatewayError } from './errors.ts'
 import { normalizeHost } from './foreign-pages.ts'
 import { requestNameOf } from './request-ids.ts'
+import { retryOptions } from './retries.ts'
 import { contextOf, parseTags, type Tag } from './tags.ts'
 
 export const CONTEXT_HEADER = 'halley-context'
@@ -46,6 +47,7 @@ export function readGet(request: FastifyRequest): GetOptions {
     ...addressOption(request),
     ...proofOption(request),
     ...requestNameOf(request),
+    ...retryOptions(request),
     ...pinOption(request),
     ...payloadOption(query),
     ...(query.wait === undefined ? {} : { wait: query.wait })
@@ -77,6 +79,7 @@ export function readDelete(request: FastifyRequest): DeleteOptions {
     ...addressOption(request),
     ...proofOption(request),
     ...requestNameOf(request),
+    ...retryOptions(request),
     ...contextOption(request),
     ...payloadOption(query),
     ...conditionOptions(request, query)
@@ -94,6 +97,7 @@ export function readPut(request: FastifyRequest): PutOptions {
     ...addressOption(request),
     ...proofOption(request),
     ...requestNameOf(request),
+    ...retryOptions(request),
     ...contextOption(request),
     ...pinOption(request),
     ...updateOption(request),
@@ -125,6 +129,7 @@ export function readDeploy(request: FastifyRequest): DeployOptions {
     ...addressOption(request),
     ...proofOption(request),
     ...requestNameOf(request),
+    ...retryOptions(request),
     ...pinOption(request),
     ...updateOption(request),
     ...conditionOptions(request, query)

@@ -63,6 +63,8 @@ export const STATUSES = {
   STEPS_EXCEEDED: 422,
   MEMORY_EXCEEDED: 422,
   STACK_EXCEEDED: 422,
+  // The status that the draft for the header Idempotency-Key names.
+  IDEMPOTENCY_KEY_REUSED: 422,
   // The node is overloaded, or the object has used up its budget for this minute. The same request is served later.
   BUSY: 429,
   BUDGET_EXCEEDED: 429,

@@ -170,6 +170,18 @@ interface Asked {
   readonly requestId?: string
   /** Somebody will look for the request in the logs, so that each node logs it, unless there are very many. Default: false. */
   readonly traced?: boolean
+  /**
+   * Names the request for [retries](client.md#retries), with up to 255 printable ASCII characters: a retry with the same key gets the first
+   * answer. Default: none.
+   */
+  readonly idempotencyKey?: string
+  /** Whose key it is, if the program serves several clients. Equal keys in different scopes name different requests. Default: none. */
+  readonly idempotencyScope?: string
+  /**
+   * With a key: milliseconds since the first attempt, 0 for that one. A retry that says so fails with TIMEOUT if nobody knows whether an
+   * earlier attempt took effect. Default: such a retry is carried out.
+   */
+  readonly elapsedMs?: number
 }
 
 /**
@@ -203,7 +215,7 @@ export interface PutOptions<T = Value> extends Conditional {
   readonly r?: number
   /** Copies that a write waits for, at most `n`. Default: as the node has it, or `n` if that is less. */
   readonly w?: number
-  /** Lifetime: milliseconds, or text such as `8h`, at most ten years. Default: for ever. */
+  /** Lifetime: milliseconds, or text such as `8h`, at most ten years. Default: for ever. For `set`, `keep` leaves it as it is. */
   readonly ttl?: number | string
   /** As for a get: over other code the put is not made. It needs an object that is there. */
   readonly pin?: string
@@ -343,6 +355,8 @@ export interface Status {
   readonly placement: 'xor' | 'ring'
   /** The cluster of the node, and whether the node fits into it. */
   readonly cluster?: ClusterView
+  /** The names of the cluster that [users](client.md#users) sign requests for. Absent: it has no id yet. */
+  readonly audience?: readonly string[]
   /** Whether other nodes can dial this one, and what it relays for nodes that cannot be dialled. */
   readonly reach?: ReachView
   readonly quorum: Quorum

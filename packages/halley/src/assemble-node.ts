@@ -23,6 +23,7 @@ import { OperatorRequests } from './adapters/operator-requests.ts'
 import { acquainted, checkStanding, portsInRing, ringStart } from './adapters/ring.ts'
 import { SandboxOnDemand } from './adapters/sandbox-on-demand.ts'
 import type { HalleyNode } from './api.ts'
+import { Audience } from './audience.ts'
 import { GetCache } from './caches/get-cache.ts'
 import { Client } from './client.ts'
 import { Counters } from './counters.ts'
@@ -54,7 +55,7 @@ export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNo
 async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
   const chosen = nodeOptions(options)
   // A wrong setting is refused before anything is opened.
-  clusterSettings(options)
+  const audience = new Audience(clusterSettings(options))
   if (options.data !== undefined) prepareDataFolder(options.data)
   const identity = await identityOf(options)
   const counters = new Counters()
@@ -95,6 +96,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     operators,
     logs,
     getCache,
+    audience,
     quorum: chosen.quorum,
     refusals: health.refusals,
     say: health.say
@@ -110,6 +112,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     storage,
     book,
     known,
+    onKept: (kept) => {
+      audience.kept = kept
+    },
     onFailure: () => counters.add('addressBookFailures')
   })
   const network = await joinNetwork(options, cluster, book, lastPorts, identity, driver)
@@ -131,6 +136,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const client = new Client(driver, identity.id, chosen.quorum, counters)
   return new RunningNode({
     client,
+    audience,
     network,
     node,
     storage,

@@ -1,6 +1,7 @@
 // The client part of the library: checks and encodes requests, hands them to the node, and decodes the responses.
 import { randomBytes } from 'node:crypto'
 import {
+  type Attempt,
   type Caller,
   type ClientRequest,
   type ClientResponse,
@@ -9,15 +10,16 @@ import {
   CONDITIONAL_PIN,
   type Conditions,
   capabilityOf,
-  checkDuration,
   decodeContext,
   decodeValue,
+  durationMs,
   type EncodedValue,
   encodeContext,
   encodeValue,
   type FailedResponse,
   type Failure,
   type GetRequest,
+  IDEMPOTENCY_KEY_CHARACTERS,
   isPlainObject,
   type Key,
   type Millis,
@@ -26,7 +28,6 @@ import {
   PLAIN_VALUE_BYTES,
   PROOF_CHARACTERS,
   type PutRequest,
-  parseDuration,
   parseKey,
   parsePin,
   parseQuorum,
@@ -111,8 +112,15 @@ export class Client {
   async set(key: string, value: Value, options: SetOptions = {}): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() => {
-      const put = putRequest(parseKey(key), { ...options, value }, this.#quorum, () => this.#asked.now())
-      return { conditions: {}, ...put, over: 'set' as const }
+      const { ttl, ...others } = options
+      const terms = ttl === 'keep' ? others : options
+      const put = putRequest(parseKey(key), { ...terms, value }, this.#quorum, () => this.#asked.now())
+      return {
+        conditions: {},
+        ...put,
+        ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
+        over: 'set' as const
+      }
     })
     return written(key, await this.#ask(request, options))
   }
@@ -244,17 +252,13 @@ export class Client {
 
   async #ask(
     request: ClientRequest,
-    {
-      address,
-      proof,
-      requestId,
-      traced = false,
-      signal
-    }: Pick<PutOptions, 'address' | 'proof' | 'requestId' | 'traced' | 'signal'> = {},
+    options: PutOptions = {},
     waitMs?: number
   ): Promise<Exclude<ClientResponse, FailedResponse>> {
+    const { address, proof, requestId, traced = false, signal, idempotencyKey } = options
     const caller: Caller = {
       id: this.#self,
+      ...(idempotencyKey === undefined ? {} : { attempt: attemptOf(idempotencyKey, options) }),
       ...(address === undefined ? {} : { address }),
       ...(proof === undefined ? {} : { proof: checkedProof(proof) }),
       ...(waitMs === undefined ? {} : { capability: this.#capability(waitMs) })
@@ -277,6 +281,28 @@ function checkedProof(proof: string): string {
 }
 const ABSENT = { found: false, usage: NO_USAGE }
 
+function attemptOf(id: string, { idempotencyScope: scope = '', elapsedMs, ttl }: PutOptions): Attempt {
+  if (id === '' || !isAscii(id) || !isAscii(scope)) {
+    const message = `an idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS} printable ASCII characters, and its scope no more`
+    throw new HalleyError('REQUEST_INVALID', message)
+  }
+  if (elapsedMs !== undefined && !(Number.isSafeInteger(elapsedMs) && elapsedMs >= 0))
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'the time since the first attempt is a whole number of milliseconds'
+    )
+  return {
+    id,
+    scope,
+    ...(elapsedMs === undefined ? {} : { elapsedMs }),
+    ...(ttl === undefined || ttl === 'keep' ? {} : { ttlMs: checked(() => durationMs(ttl)) })
+  }
+}
+
+function isAscii(text: unknown): boolean {
+  return typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && /^[ -~]*$/.test(text)
+}
+
 function checkedId(id: string): string {
   if (/^[!-~]+$/.test(id) && id.length <= REQUEST_ID_CHARACTERS) return id
   const message = `a requestId has 1 to ${REQUEST_ID_CHARACTERS} printable ASCII characters, without spaces`
@@ -295,7 +321,7 @@ const OUTDATED: Failure = {
 }
 
 function waitOf(wait: string | number): number {
-  const ms = typeof wait === 'string' ? parseDuration(wait) : checkDuration(wait)
+  const ms = durationMs(wait)
   if (ms <= WAIT_MS) return ms
   throw new HalleyError('DURATION_INVALID', `a wait of ${ms} ms; at most ${WAIT_MS} are allowed`)
 }
@@ -321,8 +347,7 @@ function putRequest(
       'the value of an active object sets properties of its state: give an object with named properties'
     )
   }
-  const lifetime =
-    ttl === undefined ? undefined : typeof ttl === 'string' ? parseDuration(ttl) : checkDuration(ttl)
+  const lifetime = ttl === undefined ? undefined : durationMs(ttl)
   const chosen = n !== undefined || r !== undefined || w !== undefined
   return {
     op: 'put',

@@ -25,7 +25,7 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
-import type { Effect, Input, Seen } from '@halley/node'
+import { type Effect, forOlderPeer, type Input, type Seen } from '@halley/node'
 import type { Storage } from '@halley/storage'
 import { Alarm, Standstill, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { owe } from './adapters/debts.ts'
@@ -35,12 +35,13 @@ import { type Running, run } from './adapters/evaluate.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { faultLog } from './adapters/peer-faults.ts'
+import type { Audience } from './audience.ts'
 import { STOPPING } from './errors.ts'
 import { Followed, isWaitedFor, type RequestName } from './health/followed.ts'
 import type { Refusals } from './health/refusals.ts'
 import type { Said } from './health/watch.ts'
 import { LargeWrites } from './large-writes.ts'
-import { SignedWrites, Users } from './users.ts'
+import { Users } from './users.ts'
 
 export interface DriverInit extends Running {
   readonly storage: Storage
@@ -48,6 +49,8 @@ export interface DriverInit extends Running {
   readonly requests: OperatorRequests
   /** N, R and W of the nodes. Absent: the usual ones. */
   readonly quorum?: Quorum
+  /** The cluster that users sign for. Absent: proofs that name a cluster are refused. */
+  readonly audience?: Pick<Audience, 'includes'>
   /** Gets lines for the log. Absent: there is none. */
   readonly say?: (event: Said) => void
   /** Tracks which nodes refuse writes. */
@@ -75,7 +78,6 @@ export class Driver {
   readonly #unwatch: () => void
   readonly #followed: Followed
   readonly #users: Users
-  readonly #writes = new SignedWrites()
   readonly #largeWrites = new LargeWrites()
   /** When the node was last told that a large message is on its way between it and a peer. */
   readonly #progressAt = new LruMap<NodeId, number>(PEERS)
@@ -84,7 +86,7 @@ export class Driver {
 
   constructor(init: DriverInit) {
     this.#init = init
-    this.#users = new Users(init.quorum ?? DEFAULT_QUORUM)
+    this.#users = new Users(init.quorum ?? DEFAULT_QUORUM, (name) => init.audience?.includes(name) === true)
     this.#followed = new Followed(init.say ?? (() => {}))
     this.#alarm = new Alarm(init.node, () => this.feed({ type: 'time.reached' }))
     this.#unwatch = watchWallClock(() => this.feed({ type: 'time.reached' }))
@@ -141,22 +143,18 @@ export class Driver {
     if (this.#stopped) return Promise.resolve(STOPPING)
     const proven = this.#users.prove(request, caller, wallMs())
     if ('code' in proven) return Promise.resolve({ ok: false, failure: proven })
-    const earlier = proven.write && this.#writes.earlier(proven.write)
-    if (earlier) return earlier
     const since = steadyNow()
     const isFollowed = name !== undefined && this.#followed.begins(name)
     return new Promise((resolve) => {
       const id = this.#nextClient++
-      if (proven.write !== undefined) this.#writes.begun(proven.write, request, 'client', id)
       const gone = (): void => this.#urge({ type: 'client.gone', id })
       signal?.addEventListener('abort', gone)
       this.#clients.set(id, (response) => {
         signal?.removeEventListener('abort', gone)
-        if (proven.write !== undefined) this.#writes.answered('client', id, response)
         if (name !== undefined) this.#followed.ended(name, isFollowed, request, response, since)
         resolve(response)
       })
-      const input: Input = { type: 'client.request', id, request, caller: proven.caller, waitMs }
+      const input: Input = { type: 'client.request', id, request, caller: proven, waitMs }
       this.feed(input, isFollowed ? name.id : undefined)
     })
   }
@@ -185,7 +183,7 @@ export class Driver {
         signal?.removeEventListener('abort', gone)
         resolve(next)
       })
-      this.feed({ type: 'client.watch', id, request, caller: proven.caller, seen })
+      this.feed({ type: 'client.watch', id, request, caller: proven, seen })
     })
   }
 
@@ -223,26 +221,15 @@ export class Driver {
     if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }
 
-  /** A signed request of another node's client, with its user. Undefined if it is answered already: the proof is bad, or it is a repetition. */
+  /** A signed request of another node's client, with its user. Undefined if the proof is bad: the request is answered already. */
   #proven(from: NodeId, message: Asking): Message | undefined {
-    const { id, request } = message
-    const answer = (response: ClientResponse): void => {
-      if (this.#network !== undefined)
-        this.#send(from, { type: 'response', id, response }, this.#network, undefined)
-    }
-    const proven = this.#users.prove(request, message.caller, wallMs())
-    if ('code' in proven) {
-      answer({ ok: false, failure: proven })
-      return undefined
-    }
-    const { caller, write } = proven
-    const earlier = write && this.#writes.earlier(write)
-    if (earlier) {
-      void earlier.then(answer)
-      return undefined
-    }
-    if (write !== undefined) this.#writes.begun(write, request, from, id)
-    return { ...message, caller }
+    const { id, request, caller } = message
+    const proven = this.#users.prove(request, caller, wallMs())
+    if (!('code' in proven)) return { ...message, caller: proven }
+    const response = { ok: false, failure: proven } as const
+    if (this.#network !== undefined)
+      this.#send(from, { type: 'response', id, response }, this.#network, undefined)
+    return undefined
   }
 
   #answered({ id }: Message): void {
@@ -398,15 +385,10 @@ export class Driver {
   #send(to: NodeId, message: Message, network: Network, request: string | undefined): void {
     if (isWaitedFor(message)) this.#asked.set(message.id, { type: message.type, at: steadyMs() })
     const { programs } = this.#init.node.peers
-    if (message.type === 'response') this.#writes.answered(to, message.id, message.response)
-    if (
-      message.type === 'request' &&
-      message.caller.proof !== undefined &&
-      programs.formsOf([to]) < FORMS.proof
-    ) {
-      // A node that does not read proofs would drop the request. Its handlers see no user.
-      const { proof: _, ...caller } = message.caller
-      message = { ...message, caller }
+    if (message.type === 'request') {
+      const readable = forOlderPeer(message, (form) => programs.lacks(to, form))
+      if ('code' in readable) return this.#refuse(to, message, readable, network)
+      message = readable
     }
     const before = this.#followed.sent(to, message, request, () => programs.formsOf([to]))
     this.#init.counters.add('messagesSent', before === undefined ? 1 : 2)

@@ -29,6 +29,7 @@ import type {
   WatchOptions,
   WriteResult
 } from './api.ts'
+import type { Audience } from './audience.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { HalleyError, publicError } from './errors.ts'
@@ -41,6 +42,7 @@ import { programsView, versionOf } from './programs.ts'
 
 export interface Parts {
   readonly client: Client
+  readonly audience: Audience
   readonly network: Network
   readonly node: Node
   readonly storage: Storage
@@ -150,6 +152,7 @@ export class RunningNode implements HalleyNode {
     const coordinates = this.coordinates()
     const disk = health.disk.space
     const cluster = network.cluster?.()
+    const audience = this.#parts.audience.names
     const reach = network.reach?.()
     const clockAheadMs = -node.clockAhead(steadyNow(), wallMs())
     return {
@@ -157,6 +160,7 @@ export class RunningNode implements HalleyNode {
       addresses: network.addresses(),
       placement: node.membership === undefined ? 'xor' : 'ring',
       ...(cluster === undefined ? {} : { cluster }),
+      ...(audience.length === 0 ? {} : { audience }),
       ...(reach === undefined ? {} : { reach }),
       quorum,
       programs: programsView(node, network),

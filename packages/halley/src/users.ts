@@ -2,28 +2,29 @@
 // send it for another object. The node that the client asked checks the proof, and so does the coordinator.
 //
 //   proof       a JWT: header, claims and signature in base64url, with dots between them
-//   header      {"alg":"EdDSA"}
+//   header      {"alg":"EdDSA"}, perhaps with "typ":"JWT"
 //   claims      sub      public key of the user, in base64url
 //               iat      when it was signed, in seconds since 1970
-//               jti      id of the request, which a repetition has as well
+//               jti      id of the request, the same for its retries (packages/node/src/repeats.ts)
+//               aud      names of the cluster that it is for, as GET /v1/hello gives them (audience.ts). Absent: any cluster
+//               nbf, exp optional: they shorten the time for which the proof is good
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
 import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import {
   type Caller,
   type ClientRequest,
-  type ClientResponse,
   type Conditions,
-  checkDuration,
   decodeValue,
+  durationMs,
   type EncodedValue,
   encodeContext,
   type Failure,
   type GetRequest,
+  IDEMPOTENCY_KEY_CHARACTERS,
   LruMap,
   PLAIN_VALUE_BYTES,
   type PutRequest,
-  parseDuration,
   parseQuorum,
   type Quorum,
   sha256,
@@ -37,65 +38,59 @@ const PROOF_MS = 5 * 60_000
 /** Users whose keys are kept ready. */
 const KEYS = 1_024
 
-/** Writes whose results are remembered. */
-const WRITES = 20_000
-
-const HEADER = Buffer.from('{"alg":"EdDSA"}').toString('base64url')
+/** `Ed25519` is the newer name of the algorithm. */
+const ALGORITHMS: readonly unknown[] = ['EdDSA', 'Ed25519']
 
 interface Claims {
   readonly sub: string
   readonly iat: number
   readonly jti: string
   readonly req: string
+  readonly aud?: string | readonly string[]
+  readonly nbf?: number
+  readonly exp?: number
   readonly ttl?: number | string
   readonly n?: number
   readonly r?: number
   readonly w?: number
 }
 
-/** A request whose user is proven, if it has one. */
-interface Proven {
-  readonly caller: Caller
-  /** Names a write, so that a repetition of it is known. Absent for reads, and without a user. */
-  readonly write?: string
-}
-
 export class Users {
   readonly #keys = new LruMap<string, KeyObject>(KEYS)
   readonly #quorum: Quorum
+  readonly #isOwnCluster: (name: string) => boolean
 
   /** @param quorum N, R and W of the nodes, which a user means who names only some of them */
-  constructor(quorum: Quorum) {
+  constructor(quorum: Quorum, isOwnCluster: (name: string) => boolean) {
     this.#quorum = quorum
+    this.#isOwnCluster = isOwnCluster
   }
 
   /**
-   * Checks the proof of a request, if it has one.
+   * Checks the proof of a request, if it has one. Returns the caller with its user.
    * @param nowMs by the wall clock
    */
-  prove(request: ClientRequest, caller: Caller, nowMs: number): Proven | Failure {
-    if (caller.proof === undefined) return { caller }
+  prove(request: ClientRequest, caller: Caller, nowMs: number): Caller | Failure {
+    if (caller.proof === undefined) return caller
     const claims = this.#claimsOf(request, caller.proof)
     if (claims === undefined)
       return { code: 'PROOF_INVALID', message: 'the user has not signed this request as it is' }
-    const { sub: user, iat, jti } = claims
-    const seconds = Math.round(iat - nowMs / 1_000)
-    if (Math.abs(seconds) * 1_000 > PROOF_MS) {
-      const when = seconds < 0 ? `${-seconds} s ago` : `${seconds} s in the future`
-      const message = `the request was signed ${when}; check the clock of the client`
-      return { code: 'PROOF_EXPIRED', message, details: { seconds, allowed: PROOF_MS / 1_000 } }
-    }
-    const isWrite = request.op === 'put' || request.op === 'delete'
-    if (!isWrite) return { caller: { ...caller, user } }
-    return { caller: { ...caller, user, request: jti }, write: `${user} ${jti}` }
+    const { sub: user, jti, aud, ttl } = claims
+    if (aud !== undefined && ![aud].flat().some((name) => this.#isOwnCluster(String(name)))) return FOREIGN
+    const expired = expiry(claims, nowMs)
+    if (expired !== undefined) return expired
+    if (request.op !== 'put' && request.op !== 'delete') return { ...caller, user }
+    const lifetime =
+      request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
+    return { ...caller, user, request: jti, attempt: { id: jti, scope: '', ...caller.attempt, ...lifetime } }
   }
 
   /** Undefined unless the user has signed just this request. */
   #claimsOf(request: ClientRequest, proof: string): Claims | undefined {
-    const [header, text = '', signature = ''] = proof.split('.')
+    const [header = '', text = '', signature = '', ...more] = proof.split('.')
     try {
-      const claims = JSON.parse(Buffer.from(text, 'base64url').toString()) as Claims
-      const isWhole = header === HEADER && Number.isFinite(claims.iat) && typeof claims.jti === 'string'
+      const claims = parsed(text) as Claims
+      const isWhole = more.length === 0 && isHeader(header) && Number.isFinite(claims.iat) && isId(claims.jti)
       const isSame =
         isWhole && claims.req === sha256(signedPart(request)) && hasTerms(request, claims, this.#quorum)
       const signed = Buffer.from(`${header}.${text}`)
@@ -119,52 +114,41 @@ export class Users {
   }
 }
 
-/** Failures before anything was written. */
-const UNWRITTEN = new Set([
-  'BUSY',
-  'STOPPING',
-  'NO_REPLICA',
-  'READ_QUORUM_UNMET',
-  'STORAGE_FAILED',
-  'CLOCK_OFF',
-  'CLUSTER_MISMATCH'
-])
+const FOREIGN: Failure = {
+  code: 'PROOF_INVALID',
+  message: 'the user has signed this request for another cluster',
+  details: { claim: 'aud' }
+}
 
-/**
- * The results of signed writes. A client that lost an answer sends the request again, and gets the result of the first attempt.
- *
- * A failure is only kept if another attempt could make the write twice: if it is not known whether the first one made it, and the write has
- * neither a condition nor a context.
- */
-export class SignedWrites {
-  readonly #results = new LruMap<string, Promise<ClientResponse>>(WRITES)
-  /** Those under way, by who asked, and with which message. */
-  readonly #asked = new Map<string, (response: ClientResponse) => void>()
+function parsed(part: string): unknown {
+  return JSON.parse(Buffer.from(part, 'base64url').toString())
+}
 
-  /** The result of an earlier attempt; undefined if this is the first. */
-  earlier(write: string): Promise<ClientResponse> | undefined {
-    return this.#results.get(write)
+/** Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
+function isHeader(header: string): boolean {
+  const { alg, typ = 'JWT', crit } = parsed(header) as Record<string, unknown>
+  return ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
+}
+
+function isId(jti: unknown): boolean {
+  return typeof jti === 'string' && jti.isWellFormed() && Buffer.byteLength(jti) <= IDEMPOTENCY_KEY_CHARACTERS
+}
+
+/** Why the proof is not good at this time, if so. */
+function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
+  const now = nowMs / 1_000
+  const seconds = Math.round(iat - now)
+  const details = { seconds, allowed: PROOF_MS / 1_000 }
+  if (Math.abs(seconds) > details.allowed) {
+    const when = seconds < 0 ? `${-seconds} s ago` : `${seconds} s in the future`
+    return {
+      code: 'PROOF_EXPIRED',
+      message: `the request was signed ${when}; check the clock of the client`,
+      details
+    }
   }
-
-  /** @param from the node that asked, or `client` */
-  begun(write: string, request: ClientRequest, from: string, id: number): void {
-    const { promise, resolve } = Promise.withResolvers<ClientResponse>()
-    this.#results.set(write, promise)
-    const { conditions, context } = request as Partial<PutRequest>
-    const isBound = (conditions?.match ?? conditions?.noneMatch ?? context) !== undefined
-    this.#asked.set(`${from} ${id}`, (response) => {
-      if (!response.ok && (isBound || UNWRITTEN.has(response.failure.code))) this.#results.delete(write)
-      resolve(response)
-    })
-  }
-
-  /** Any request was answered. */
-  answered(from: string, id: number, response: ClientResponse): void {
-    if (this.#asked.size === 0) return
-    const question = `${from} ${id}`
-    this.#asked.get(question)?.(response)
-    this.#asked.delete(question)
-  }
+  if (nbf <= now && now < exp) return undefined
+  return { code: 'PROOF_EXPIRED', message: 'the time is not between "nbf" and "exp" of the proof', details }
 }
 
 /**
@@ -174,9 +158,16 @@ export class SignedWrites {
  */
 function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
-    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching'>>
-  // Gateways add these. `hasTerms` checks the first two, and the last one only lets a get change less.
-  const { quorum: _, expiresAt: __, watching: ___, ...others } = rest
+    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'seconded'>>
+  // Nodes add these. `hasTerms` checks the first three. The others say how a get travels, and never let it change more.
+  const {
+    quorum: _quorum,
+    expiresAt: _end,
+    keeps: _keeps,
+    watching: _watching,
+    seconded: _seconded,
+    ...others
+  } = rest
   if (Object.keys(others).length > 0) throw new Error(`${Object.keys(others)} cannot be signed`)
   const jsonOf = (encoded: EncodedValue | undefined) =>
     encoded && [toJson(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))]
@@ -191,11 +182,12 @@ function signedPart(request: ClientRequest): string {
 /** Whether the request has the lifetime and the numbers of copies that the user wants. @param base those of nodes, for missing ones */
 function hasTerms(request: ClientRequest, { iat, ttl, n, r, w }: Claims, base: Quorum): boolean {
   if (request.op !== 'put') return true
-  const { quorum, expiresAt } = request
+  const { quorum, expiresAt, keeps } = request
   const wanted = (n ?? r ?? w) === undefined ? undefined : parseQuorum({ n, r, w }, base)
   if (wanted?.n !== quorum?.n || wanted?.r !== quorum?.r || wanted?.w !== quorum?.w) return false
+  if (ttl === 'keep' || keeps !== undefined)
+    return ttl === 'keep' && keeps !== undefined && expiresAt === undefined
   if (ttl === undefined || expiresAt === undefined) return ttl === expiresAt
-  const ttlMs = typeof ttl === 'string' ? parseDuration(ttl) : checkDuration(ttl)
   // The gateway counts the lifetime from when it gets the request.
-  return Math.abs(expiresAt - iat * 1_000 - ttlMs) <= 2 * PROOF_MS
+  return Math.abs(expiresAt - iat * 1_000 - durationMs(ttl)) <= 2 * PROOF_MS
 }

@@ -24,7 +24,7 @@ export const FAILURES = {
   },
   TIMEOUT: {
     means:
-      'no coordinator answered in time; a write may or may not have been made; details: allowed (milliseconds), tried',
+      'no coordinator answered in time; a write may or may not have been made; details: allowed (milliseconds), tried. With the detail `outcome`: a retry was not carried out, because an earlier attempt may have been',
     advice:
       'Get the object before you repeat a write that must not happen twice. If it happens often, look for the slow node.',
     retry: true
@@ -155,8 +155,14 @@ export const FAILURES = {
     advice: 'The message names the part: correct it.',
     retry: false
   },
+  IDEMPOTENCY_KEY_REUSED: {
+    means: 'another request has used the same `Idempotency-Key`; nothing was done',
+    advice: 'Give each request a key of its own, and send a retry exactly as the first attempt.',
+    retry: false
+  },
   PROOF_INVALID: {
-    means: 'the request names a user who did not sign it as it is',
+    means:
+      'the request names a user who did not sign it as it is, or signed it for another cluster, or used its id for another request',
     advice: 'Sign each request anew, and change nothing afterwards. The [client](client.md#users) does that.',
     retry: false
   },
@@ -194,6 +200,14 @@ export type FailureCode = keyof typeof FAILURES
  * object. Two coordinators that run handlers at the same time would not see each other's changes. Clients never get this code.
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
+
+/** The answer to a retry that is not carried out. Further retries would get the same. */
+export const OUTCOME_UNKNOWN: Failure = {
+  code: 'TIMEOUT',
+  message:
+    'an earlier attempt at this request may or may not have taken effect, so it was not carried out again; get the object before you repeat it',
+  details: { outcome: 'unknown' }
+}
 
 export interface Failure {
   /** A FailureCode, or a code of the sandbox if a handler failed. */

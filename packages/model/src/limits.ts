@@ -90,6 +90,9 @@ export const CAPABILITY_CHARACTERS = NODE_ID_CHARACTERS + 32
 /** Longest id of a client's request in the logs, in characters. */
 export const REQUEST_ID_CHARACTERS = 64
 
+/** Longest id of a request for retries, and longest scope of such an id, in characters. A UUID has 36. */
+export const IDEMPOTENCY_KEY_CHARACTERS = 255
+
 /** Longest proof of a user, in characters. Usual ones have 350. */
 export const PROOF_CHARACTERS = 1_024
 

@@ -36,7 +36,9 @@ export const FORMS = {
   /** With a request: what the node that sends it knows of the object. */
   handover: 10,
   /** The flag `seconded` of a get, and the answer `alone`. */
-  seconded: 11
+  seconded: 11,
+  /** With a request: its `attempt`, or `seconded` together with a proof. A `set` that keeps the lifetime. */
+  attempt: 12
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -34,8 +34,30 @@ export interface Caller {
   readonly user?: string
   /** For a write of a user: the id in the proof. */
   readonly request?: string
+  /** Names the request, so that its coordinator recognizes a retry (packages/node/src/repeats.ts). Handlers do not see it. */
+  readonly attempt?: Attempt
   /** For a handler that runs for a watcher: what it changes is discarded. Requests have this as GetRequest.watching. */
   readonly watching?: true
+}
+
+/** One attempt at a request that has an id. */
+export interface Attempt {
+  /** Chosen by the client, and the same for all attempts. */
+  readonly id: string
+  /** Who may use the id, such as a digest of the client's token. Equal ids in different scopes name different requests. */
+  readonly scope: string
+  /** How long ago the client sent the first attempt: 0 if this is the first. Absent: the client does not say. */
+  readonly elapsedMs?: Millis
+  /** The lifetime that a put asks for. Its `expiresAt` differs from attempt to attempt. */
+  readonly ttlMs?: Millis
+}
+
+/**
+ * Whether only the coordinator may answer a request, because it remembers the answers for retries. The first attempt at a get may take any
+ * way: if it changes something, it ends up at the coordinator anyway.
+ */
+export function isForCoordinator({ op }: ClientRequest, { attempt }: Caller): boolean {
+  return attempt !== undefined && (op !== 'get' || attempt.elapsedMs !== 0)
 }
 
 /**
@@ -61,6 +83,8 @@ export interface PutRequest {
   readonly context?: VersionVector
   readonly quorum?: Quorum
   readonly expiresAt?: Millis
+  /** With `over: 'set'`, instead of `expiresAt`: the value ends when the last of the versions that it replaces would have. */
+  readonly keeps?: 'lifetime'
   /** The hash of the code that the object is expected to have. If it has other code, the put fails. */
   readonly pin?: string
   /** Only change an existing object; do not create one. */

@@ -80,6 +80,11 @@ export function checkDuration(ms: number): number {
   throw invalid(`a duration of ${ms} ms; a whole number from 1 to ${TTL_MS} is allowed`)
 }
 
+/** A duration that is given as text or in milliseconds. @throws ModelError DURATION_INVALID */
+export function durationMs(duration: string | number): number {
+  return typeof duration === 'string' ? parseDuration(duration) : checkDuration(duration)
+}
+
 /** `2 s`, `3 min`, `5 h` or `4 days`, rounded. */
 export function showDuration(ms: number): string {
   if (ms < 120_000) return `${Math.round(ms / 1_000)} s`

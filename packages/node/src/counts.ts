@@ -22,6 +22,14 @@ export const REPLY_COUNTS = {
     'replies refused because another object used the capability, or a node that is not responsible. Somebody may be trying out capabilities'
 } as const
 
+export const REPEAT_COUNTS = {
+  repeatsAnswered: 'retries of requests with an id that got the answer to their first attempt',
+  repeatsInDoubt:
+    'retries that failed with TIMEOUT because this node could not tell whether an earlier attempt had taken effect',
+  answersEvicted:
+    'answers kept for retries that were dropped before their ten minutes were over, because their memory was full. Normal under a high rate of writes'
+} as const
+
 export const WATCHER_COUNTS = {
   changesShown: 'states of objects that clients which watch them were given',
   watcherGets:
@@ -32,6 +40,7 @@ export const WATCHER_COUNTS = {
 export const NODE_COUNTS = {
   ...ADMISSION_COUNTS,
   ...REPLY_COUNTS,
+  ...REPEAT_COUNTS,
   ...WATCHER_COUNTS,
   ...REPLICATION_COUNTS,
   ...OBJECTS_COUNTS,

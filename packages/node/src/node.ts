@@ -72,6 +72,7 @@ export class Node {
   /** Why this node does not fit into its cluster. */
   #misfit: string | undefined
   #effects: Effect[] = []
+  #startedAt: Millis | undefined
   #now: Millis = 0
   #wall: Millis = 0
 
@@ -117,6 +118,7 @@ export class Node {
       objects: this.#objects,
       replication: this.#replication,
       declines: () => (this.membership?.leaving === undefined ? misfitOf(this.#misfit) : LEAVING),
+      wall,
       isDown: (node) => this.isDown(node),
       reads,
       coordinates,
@@ -146,6 +148,10 @@ export class Node {
    * @param wall the wall clock, which versions, lifetimes and timers of objects go by
    */
   step(input: Input, now: Millis, wall = now): Effect[] {
+    if (this.#startedAt === undefined) {
+      this.#startedAt = now
+      this.#turns.repeats.missedUntil(now)
+    }
     this.#now = now
     this.#wall = wall
     this.#effects = []
@@ -204,7 +210,7 @@ export class Node {
   get counts(): Readonly<Record<NodeCount, number>> {
     const { liveness, coordinates } = this.peers
     return countsOf(
-      ...[this.#turns, this.#watchers, this.#replication, this.#objects],
+      ...[this.#turns, this.#turns.repeats, this.#watchers, this.#replication, this.#objects],
       ...[liveness, coordinates, this.membership]
     )
   }
@@ -226,6 +232,7 @@ export class Node {
         this.membership?.connected(input.peer, now)
         return replication.up(input.peer, now)
       case 'peer.lost':
+        if (!this.isDown(input.peer)) this.#turns.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
         this.membership?.lost(input.peer)
         return replication.lost(input.peer, now)
@@ -298,7 +305,7 @@ export class Node {
       case 'timer':
         return this.#turns.runInBackground(effect, this.#now)
       case 'reconciled':
-        return this.#objects.reconciled(effect.turn, effect.reconciled, this.#now)
+        return this.#turns.reconciled(effect.turn, effect.reconciled, this.#now)
       case 'refreshed':
         return this.#objects.refreshed(effect.turn, effect.copy, this.#now)
       case 'permitted':
@@ -306,6 +313,7 @@ export class Node {
       case 'unread':
         return this.#objects.unread(effect.turn, effect.failure)
       case 'committed':
+        this.#turns.repeats.wrote(effect.dots)
         return this.#objects.committed(effect.turn, effect.record, effect.dots)
       case 'uncommitted':
         return this.#objects.uncommitted(effect.turn, effect.failure, effect.told)
@@ -333,6 +341,7 @@ export class Node {
       case 'refresh':
         return this.#replication.refresh(effect.turn, effect.key)
       case 'call':
+        if (effect.call.type !== 'lookup') this.#turns.repeats.acts(effect.turn, 'call')
         return this.#calls.make(effect, this.#now)
       case 'spread':
       case 'place':
@@ -342,8 +351,9 @@ export class Node {
       case 'reply':
         return this.#turns.replies.send(effect, this.#now)
       case 'permit':
-        return this.#turns.permissions.needed(effect.turn, this.#now)
+        return this.#turns.permit(effect.turn, this.#now)
       case 'commit':
+        this.#turns.repeats.acts(effect.turn, 'write')
         return this.#replication.write(effect.turn, effect.commit, this.#now)
       case 'ended':
         return this.#turns.backgroundEnded(effect.turn, effect.done, this.#now)

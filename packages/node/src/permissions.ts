@@ -47,6 +47,12 @@ export class Permissions {
     this.#ask(turn, open, now)
   }
 
+  /** Asks now, so that the client's node asks no other coordinator while the turn waits. */
+  askEarly(turn: number, now: Millis): void {
+    const open = this.#open.get(turn)
+    if (open !== undefined && open.askedAfter === undefined) this.#ask(turn, open, now)
+  }
+
   /** The objects core needs permission. */
   needed(turn: number, now: Millis): void {
     const open = this.#open.get(turn)

@@ -178,7 +178,7 @@ export class Replies {
 }
 
 /** Whether the object's handler returned nothing, to a client that can be answered later. */
-function isSilent(response: ClientResponse): boolean {
+export function isSilent(response: ClientResponse): boolean {
   return (
     response.ok &&
     response.op === 'get' &&

@@ -8,7 +8,7 @@
 //   an object that chooses who holds its copies      —
 //
 // The node limits how many requests it takes (admission.ts). A client's request is counted before its coordinator is looked for, a peer's
-// request before it gets a turn.
+// request before it gets a turn. A request with an id may be answered without its object (repeats.ts).
 import {
   type Caller,
   type ClientRequest,
@@ -24,6 +24,7 @@ import {
   type Millis,
   type NodeId,
   REPLICAS,
+  type ReadObject,
   shortened,
   sourceOf,
   TransitMap
@@ -33,6 +34,7 @@ import type { Origin, Replication, ReplicationEffect } from '@halley/replication
 import { Admission, type AdmissionOptions } from './admission.ts'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from './counts.ts'
 import { Permissions } from './permissions.ts'
+import { Repeats } from './repeats.ts'
 import { Replies, type RepliesOptions } from './replies.ts'
 
 export interface TurnsInit {
@@ -42,6 +44,7 @@ export interface TurnsInit {
   readonly replication: Replication
   /** Why this node coordinates nothing at present, if so: another node has to. */
   readonly declines: () => Failure | undefined
+  readonly wall: () => Millis
   readonly isDown: (node: NodeId) => boolean
   /** Whether the node's program reads a form (see model/program.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
@@ -74,6 +77,7 @@ export class Turns {
   /** Clients that wait for a later reply. */
   readonly replies: Replies
   readonly permissions: Permissions
+  readonly repeats: Repeats
   readonly #init: TurnsInit
   /** For whom each turn of a request was begun. */
   readonly #origins = new TransitMap<number, Origin>()
@@ -95,6 +99,13 @@ export class Turns {
       ask: (turn, now) => this.#askPermission(turn, now),
       tell: (turn, granted) => init.objects.permitted(turn, granted),
       isIdle: (key) => init.objects.isIdle(key)
+    })
+    this.repeats = new Repeats({
+      self: init.self,
+      wall: init.wall,
+      run: (turn, request, caller, now) => this.#run(turn, request, caller, now),
+      answer: (turn, response, now) => this.respond(turn, response, now),
+      hold: (turn, now) => this.permissions.askEarly(turn, now)
     })
   }
 
@@ -175,6 +186,19 @@ export class Turns {
     this.#init.replication.read(turn, key, scope, now, told)
   }
 
+  /** A quorum has answered the turn's read. */
+  reconciled(turn: number, object: ReadObject, now: Millis): void {
+    const failure = this.repeats.read(turn, object, now)
+    if (failure === undefined) this.#init.objects.reconciled(turn, object, now)
+    else this.#init.objects.unread(turn, failure)
+  }
+
+  /** The turn needs permission to write, or to call other nodes. */
+  permit(turn: number, now: Millis): void {
+    if (this.repeats.mayAct(turn)) this.permissions.needed(turn, now)
+    else this.#init.objects.permitted(turn, false)
+  }
+
   #askPermission(turn: number, now: Millis): void {
     const origin = this.#origins.get(turn)
     if (origin === undefined) throw new Error(`turn ${turn} has no origin`)
@@ -191,6 +215,7 @@ export class Turns {
       return this.#begin(turn, origin, seconded.request, seconded.caller, now)
     if (seconded !== undefined && response.ok && response.op === 'get')
       response = { ...response, alone: true }
+    response = this.repeats.ended(turn, response, now)
     this.#origins.delete(turn)
     this.permissions.ended(turn)
     this.#peers.ended(turn, now, isBusy(response))
@@ -212,11 +237,15 @@ export class Turns {
     send(to, { type: 'response', id, response: known })
   }
 
-  // A request with conditions is only coordinated by the first node of the list that is up. Two coordinators could both find that there is
-  // no object, and both make one.
   #begin(turn: number, origin: Origin, request: ClientRequest, caller: Caller, now: Millis): void {
     this.#origins.set(turn, origin)
     if ('peer' in origin && !this.#seconded.has(turn)) this.permissions.begun(turn, request, now)
+    this.repeats.arrive(turn, request, caller, now)
+  }
+
+  // A request with conditions is only coordinated by the first node of the list that is up. Two coordinators could both find that there is
+  // no object, and both make one.
+  #run(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
     const { objects, replication } = this.#init
     if (!('conditions' in request)) return objects.arrive(turn, request, caller, now)
     replication.nodesOf(request.key, now, (list) => {

@@ -38,13 +38,13 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
 /**
  * Whether the edits must not be made twice or late, so that the client's permission is needed.
  *
- * That is so if they supersede values that the client's context does not cover, and if the request has conditions: a second coordinator
- * would find what the first one wrote, and tell the client that a condition failed. Events without a client may be repeated, because their
- * edits supersede exactly what they were made from.
+ * That is so if they supersede values that the client's context does not cover. It is also so if a handler has run or the request has
+ * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
+ * failed. Events without a client may be repeated, because their edits supersede exactly what they were made from.
  */
-export function isBlind(request: TurnRequest, record: ObjectRecord, edits: readonly Edit[]): boolean {
+export function isBlind({ request, record, outcomes }: Scene, edits: readonly Edit[]): boolean {
   if (isUnasked(request)) return false
-  if (conditionsOf(request) !== undefined) return edits.length > 0
+  if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
   const values = record.siblings.filter(({ kind }) => kind === 'value')
   const unnamed = values.filter(({ dot }) => !covers(context, dot))

@@ -392,7 +392,7 @@ export class Objects {
     }
     const isOld =
       edits.length > 0 && !isUnasked(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
-    if (turn.permitted !== true && (isOld || isBlind(turn.request, record, edits))) {
+    if (turn.permitted !== true && (isOld || isBlind(turn.scene as Scene, edits))) {
       turn.phase = 'permitting'
       this.#emit({ type: 'permit', turn: turn.id })
     } else this.#write(turn, turn.commit)

@@ -41,6 +41,8 @@ describe('a handler that waits', () => {
       > called 1 #1 one
         resume 1 #1=one
       > finished 1 accept y
+        permit 1
+      > permitted 1 yes
         commit 1 [y over a1] as 3.2.2
       > committed 1 {a2} a2=y as a2
         respond 1 ok {a2} wrote a2
@@ -448,6 +450,8 @@ describe('replies to earlier callers', () => {
       > reconciled 1 {a1} a1=x!update
         invoke 1 update x, incoming y
       > finished 1 keep z later:c=one later:d=two
+        permit 1
+      > permitted 1 yes
         commit 1 [z!update over a1] as 3.2.2
       > committed 1 {a2} a2=z!update as a2
         reply 1 c=one d=two

@@ -76,7 +76,7 @@ describe('delete: the object may veto', () => {
       does: 'delete over a1',
       meets: '{a1} a1=x!delete',
       asks: ['delete x → accept'],
-      ends: 'commit 1 [† over a1] as 3.2.2'
+      ends: 'permit → commit 1 [† over a1] as 3.2.2'
     },
     {
       it: 'and does: nothing changes',
@@ -104,7 +104,7 @@ describe('delete: the object may veto', () => {
       does: 'delete over a1',
       meets: '{a1 b1} a1=x!delete b1=y!delete',
       asks: ['delete x → accept'],
-      ends: 'commit 1 [† over a1] as 3.2.2'
+      ends: 'permit → commit 1 [† over a1] as 3.2.2'
     },
     {
       it: 'equal ones are asked once',

@@ -114,7 +114,7 @@ describe('what this replica keeps for a life', () => {
       does: 'put x!put',
       meets: '{a1} a1=†#1 local=6#1',
       asks: ['put x → accept x local=7'],
-      ends: 'commit 1 [x!put#new over a1] as 3.2.2 local=7#new'
+      ends: 'permit → commit 1 [x!put#new over a1] as 3.2.2 local=7#new'
     },
     {
       it: 'is handed on to what the object accepts',
@@ -142,6 +142,8 @@ describe('what this replica keeps for a life', () => {
         invoke 1 put x
       > reconciled 2 {}
       > finished 1 accept x local=1
+        permit 1
+      > permitted 1 yes
         commit 1 [x!get.update#new] as 3.2.2 local=1#new
       > committed 1 {a1} a1=x!get.update#7 as a1
         respond 1 ok {a1} wrote a1

@@ -122,14 +122,14 @@ describe('merge: a put', () => {
       does: 'put n over a1 b1',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
       asks: ['merge a1=x b1=y → accept z', 'update z, incoming n → keep w'],
-      ends: 'commit 1 [w!merge.update over a1 b1] as 3.2.2'
+      ends: 'permit → commit 1 [w!merge.update over a1 b1] as 3.2.2'
     },
     {
       it: 'that the merged object keeps itself against still keeps the merge',
       does: 'put n over a1 b1',
       meets: '{a1 b1} a1=x!merge.update b1=y!merge.update',
       asks: ['merge a1=x b1=y → accept z', 'update z, incoming n → keep'],
-      ends: 'commit 1 [z!merge.update over a1 b1] as 3.2.2'
+      ends: 'permit → commit 1 [z!merge.update over a1 b1] as 3.2.2'
     },
     {
       it: 'that the merged object accepts supersedes all that was merged',

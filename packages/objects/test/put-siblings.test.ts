@@ -29,7 +29,7 @@ describe('put over siblings: each decides for itself', () => {
       does: 'put z over a1 b1',
       meets: '{a1 b1} a1=x!update b1=y!update',
       asks: ['update x, incoming z → accept z', 'update y, incoming z, local {} → keep'],
-      ends: 'commit 1 [z over a1] as 3.2.2'
+      ends: 'permit → commit 1 [z over a1] as 3.2.2'
     },
     {
       it: 'all keep: nothing is written, also beside a passive sibling',

@@ -16,7 +16,7 @@ describe('put over nothing', () => {
       does: 'put x!put',
       meets: '{}',
       asks: ['put x → accept y'],
-      ends: 'commit 1 [y!put#new] as 3.2.2'
+      ends: 'permit → commit 1 [y!put#new] as 3.2.2'
     },
     {
       it: 'stores nothing where onPut refused',
@@ -44,7 +44,7 @@ describe('put over nothing', () => {
       does: 'put x!put',
       meets: '{}',
       asks: ['put x → accept x local=7'],
-      ends: 'commit 1 [x!put#new] as 3.2.2 local=7#new'
+      ends: 'permit → commit 1 [x!put#new] as 3.2.2 local=7#new'
     }
   ])
 })
@@ -122,7 +122,7 @@ describe('put over what is no longer there', () => {
       does: 'put x!put',
       meets: '{a1} a1=†',
       asks: ['put x → accept x'],
-      ends: 'commit 1 [x!put#new over a1] as 3.2.2 local=none'
+      ends: 'permit → commit 1 [x!put#new over a1] as 3.2.2 local=none'
     }
   ])
 })
@@ -158,7 +158,7 @@ describe('put over a passive object', () => {
       does: 'put y!put over a1',
       meets: '{a1} a1=x',
       asks: ['load y → accept y'],
-      ends: 'commit 1 [y!put over a1] as 3.2.2'
+      ends: 'permit → commit 1 [y!put over a1] as 3.2.2'
     },
     {
       it: 'without a context leaves alone equal versions too: it has seen neither',
@@ -254,7 +254,7 @@ describe('put: how many handlers its code may define', () => {
       does: `put x!${most}`,
       meets: '{}',
       asks: ['put x → accept x'],
-      ends: `commit 1 [x!${most}#new] as 3.2.2`
+      ends: `permit → commit 1 [x!${most}#new] as 3.2.2`
     },
     {
       it: 'one more is refused, whatever onPut decided',

@@ -228,7 +228,8 @@ describe('the budget of an owner', () => {
     const played = new Played({ ownerCpuMs: 20 })
     for (const key of ['k', 'l', 'm']) played.event({ op: 'get', key }, ACTIVE, DEAR)
     const put = { op: 'put', key: 'o', code: 'export default {}' } as const
-    assert.equal(played.event(put, '{}', {}, { decision: 'accept' }), 'commit')
+    assert.equal(played.event(put, '{}', {}, { decision: 'accept' }), 'permit')
+    played.core.permitted(4, true)
     const commit = played.effects.at(-1)
     assert.ok(commit?.type === 'commit')
     assert.equal(commit.commit.edits[0]?.content?.owner, 'client')

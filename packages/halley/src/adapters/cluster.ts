@@ -17,6 +17,8 @@ export interface ClusterInit {
   readonly book: AddressBook
   /** The ring, as the disk remembers it. */
   readonly known: Membership | undefined
+  /** Called with what the node knows of its cluster, at the start and after each change. */
+  readonly onKept: (kept: Kept) => void
   /** Called if the disk refuses what the node has to remember. It runs on without that. */
   readonly onFailure: () => void
 }
@@ -32,12 +34,14 @@ export async function clusterOptions({
   storage,
   book,
   known,
+  onKept,
   onFailure
 }: ClusterInit) {
   const { n, r, w } = chosen.quorum
   const members = (known?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
   const others = new Set([...book.nodes.keys(), ...members])
   const keep = async (kept: Kept): Promise<void> => {
+    onKept(kept)
     try {
       const value = new TextEncoder().encode(JSON.stringify(kept))
       await storage.write([{ space: 'meta', key: KEY, value }])

@@ -198,7 +198,7 @@ function eventOf(
   { event, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
   { whereabouts }: NodeFacts
 ): SandboxEvent {
-  const { depth: _, proof: __, ...known } = caller
+  const { depth: _, proof: __, attempt: ___, ...known } = caller
   return {
     type: event,
     caller: {

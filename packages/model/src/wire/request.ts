@@ -6,6 +6,7 @@ import {
   CAPABILITY_CHARACTERS,
   CODE_BYTES,
   CONDITION_CONTEXTS,
+  IDEMPOTENCY_KEY_CHARACTERS,
   LARGE_RECORD_BYTES,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
@@ -13,7 +14,15 @@ import {
   VALUE_BYTES
 } from '../limits.ts'
 import { type ObjectRecord, ownQuorum } from '../record/record.ts'
-import type { Caller, ClientRequest, Conditions, DeleteRequest, GetRequest, PutRequest } from '../request.ts'
+import type {
+  Attempt,
+  Caller,
+  ClientRequest,
+  Conditions,
+  DeleteRequest,
+  GetRequest,
+  PutRequest
+} from '../request.ts'
 import { readSignature } from './code.ts'
 import {
   type Draft,
@@ -75,13 +84,17 @@ export const CONDITIONAL_PIN = '6966'.repeat(16)
 
 const wrapped = new Writer()
 
-/** The operations that a wrapped request can have. `restore` is a put with versions from an export, and the last three are of `put.over`. */
-const WRAPPED = [...OPERATIONS, 'restore', 'set', 'deploy', 'rehearse'] as const
+/**
+ * The operations that a wrapped request can have. `restore` is a put with versions from an export, the next three are of `put.over`, and
+ * `keep` is a `set` that keeps the lifetime.
+ */
+const WRAPPED = [...OPERATIONS, 'restore', 'set', 'deploy', 'rehearse', 'keep'] as const
 
 /** The value of that put: operation (1 byte) · conditions · the parts of this operation, or the record to restore */
 function writeConditional(to: Writer, request: PutRequest | DeleteRequest, conditions: Conditions): void {
-  const { restored, over } = request.op === 'put' ? request : {}
-  wrapped.begin().byte(WRAPPED.indexOf(restored === undefined ? (over ?? request.op) : 'restore'))
+  const { restored, over, keeps } = request.op === 'put' ? request : {}
+  const op = restored !== undefined ? 'restore' : keeps !== undefined ? 'keep' : (over ?? request.op)
+  wrapped.begin().byte(WRAPPED.indexOf(op))
   writeConditions(wrapped, conditions)
   if (restored !== undefined) writeRecord(wrapped, restored)
   else if (request.op === 'put') writePut(wrapped, request)
@@ -89,6 +102,8 @@ function writeConditional(to: Writer, request: PutRequest | DeleteRequest, condi
   const { key } = request
   writeRequest(to, { op: 'put', key, value: wrapped.copied(), pin: CONDITIONAL_PIN })
 }
+
+const KEEPING = { over: 'set', keeps: 'lifetime' } as const
 
 function readConditional({ key, value = new Uint8Array(0) }: PutRequest): PutRequest | DeleteRequest {
   const from = new Reader(value)
@@ -100,7 +115,7 @@ function readConditional({ key, value = new Uint8Array(0) }: PutRequest): PutReq
       ? restoreRequest(key, readRecord(from))
       : op === 'delete'
         ? readDelete(from, { op, key })
-        : readPut(from, { op: 'put', key, ...(op === 'put' ? {} : { over: op }) })
+        : readPut(from, { op: 'put', key, ...(op === 'put' ? {} : op === 'keep' ? KEEPING : { over: op }) })
   from.end()
   return { ...request, conditions }
 }
@@ -235,15 +250,25 @@ function readDelete(from: Reader, request: Draft<DeleteRequest>): DeleteRequest 
   return request
 }
 
-const CALLER = { address: 1, coordinates: 2, object: 4, depth: 8, capability: 16, proof: 32, more: 64 }
+const CALLER = {
+  address: 1,
+  coordinates: 2,
+  object: 4,
+  depth: 8,
+  capability: 16,
+  proof: 32,
+  more: 64,
+  attempt: 128
+}
 
 /**
- * flags (address, coordinates, object, depth, capability, proof, more) · id · address · coordinates · object · depth · capability · proof
+ * flags (address, coordinates, object, depth, capability, proof, more, attempt) · id · address · coordinates · object · depth · capability
+ * · proof · attempt
  *
  * @param hasMore whether the message goes on after the caller
  */
 export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void {
-  const { id, address, coordinates, object, depth, capability, proof } = caller
+  const { id, address, coordinates, object, depth, capability, proof, attempt } = caller
   to.byte(
     (address === undefined ? 0 : CALLER.address) |
       (coordinates === undefined ? 0 : CALLER.coordinates) |
@@ -251,7 +276,8 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
       (depth === undefined ? 0 : CALLER.depth) |
       (capability === undefined ? 0 : CALLER.capability) |
       (proof === undefined ? 0 : CALLER.proof) |
-      (hasMore ? CALLER.more : 0)
+      (hasMore ? CALLER.more : 0) |
+      (attempt === undefined ? 0 : CALLER.attempt)
   )
   to.text(id)
   if (address !== undefined) to.text(address)
@@ -260,10 +286,11 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
   if (depth !== undefined) to.whole(depth)
   if (capability !== undefined) to.text(capability)
   if (proof !== undefined) to.text(proof)
+  if (attempt !== undefined) writeAttempt(to, attempt)
 }
 
 export function readCaller(from: Reader): { readonly caller: Caller; readonly hasMore: boolean } {
-  const flags = from.flags('the caller', 127)
+  const flags = from.byte()
   const caller: Draft<Caller> = { id: readNode(from) }
   if (flags & CALLER.address) caller.address = from.text('the address', 64)
   if (flags & CALLER.coordinates) caller.coordinates = readCoordinate(from)
@@ -271,7 +298,30 @@ export function readCaller(from: Reader): { readonly caller: Caller; readonly ha
   if (flags & CALLER.depth) caller.depth = from.whole('depth')
   if (flags & CALLER.capability) caller.capability = readCapability(from)
   if (flags & CALLER.proof) caller.proof = from.text('the proof', PROOF_CHARACTERS)
+  if (flags & CALLER.attempt) caller.attempt = readAttempt(from)
   return { caller, hasMore: (flags & CALLER.more) !== 0 }
+}
+
+const ATTEMPT = { elapsedMs: 1, ttlMs: 2 }
+
+/** flags (elapsedMs, ttlMs) · id · scope · elapsedMs · ttlMs */
+function writeAttempt(to: Writer, { id, scope, elapsedMs, ttlMs }: Attempt): void {
+  to.byte((elapsedMs === undefined ? 0 : ATTEMPT.elapsedMs) | (ttlMs === undefined ? 0 : ATTEMPT.ttlMs))
+  to.text(id)
+  to.text(scope)
+  if (elapsedMs !== undefined) to.whole(elapsedMs)
+  if (ttlMs !== undefined) to.whole(ttlMs)
+}
+
+function readAttempt(from: Reader): Attempt {
+  const flags = from.flags('the attempt', 3)
+  const attempt: Draft<Attempt> = {
+    id: from.utf8('the id', IDEMPOTENCY_KEY_CHARACTERS),
+    scope: from.text('the scope', IDEMPOTENCY_KEY_CHARACTERS)
+  }
+  if (flags & ATTEMPT.elapsedMs) attempt.elapsedMs = from.whole('elapsedMs')
+  if (flags & ATTEMPT.ttlMs) attempt.ttlMs = from.whole('ttlMs')
+  return attempt
 }
 
 export function readCapability(from: Reader): string {

@@ -167,7 +167,7 @@ function isPlaced({ request }: Scene<PutRequest>, { code }: Content): boolean {
 
 function contentOf(scene: Scene<PutRequest>, state: EncodedValue, code?: Yielded): Content {
   const { request, now, live } = scene
-  const { expiresAt } = request
+  const expiresAt = request.keeps === 'lifetime' ? lastEnd(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
   const quorum = request.quorum ?? (live.at(-1) ?? scene.record.siblings.at(-1))?.quorum
   return {
@@ -185,6 +185,12 @@ function contentOf(scene: Scene<PutRequest>, state: EncodedValue, code?: Yielded
     writtenAt: now,
     ...(expiresAt === undefined ? {} : { expiresAt })
   }
+}
+
+/** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
+function lastEnd(versions: readonly Sibling[]): number | undefined {
+  const end = Math.max(...versions.map(({ expiresAt }) => expiresAt ?? Number.POSITIVE_INFINITY))
+  return Number.isFinite(end) ? end : undefined
 }
 
 /** What the handlers gave to comet.answer; of several the last one. */

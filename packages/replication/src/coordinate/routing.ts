@@ -21,6 +21,7 @@
 //    which readers see as one. That is the price of staying writable. Other writes would do harm if they were made twice or late:
 //      - those that supersede versions which the client has not seen: a delete without a context, an update that the object
 //        accepted, a get that changes the object;
+//      - those that a handler has decided: the next coordinator would run it again, on what the first run has left;
 //      - those with conditions;
 //      - those of a coordinator that stood still meanwhile.
 //    For these the coordinator asks the client's node for permission before it writes (packages/node/src/permissions.ts says when).
@@ -37,6 +38,7 @@ import {
   FORMS,
   type GotResponse,
   HEDGE_DECLINED,
+  isForCoordinator,
   type Key,
   type Knowledge,
   LruMap,
@@ -462,7 +464,7 @@ class DirectAnswers {
    * handler that sends it runs there. The other is the object itself, whose handler would wait here for its own end.
    */
   mayAnswer(request: ClientRequest, caller: Caller, list: PreferenceList): boolean {
-    if (!this.#isSuitable(request, list)) return false
+    if (!this.#isSuitable(request, list) || isForCoordinator(request, caller)) return false
     if (caller.capability !== undefined || caller.object === request.key) return false
     return coordinatorOf(list, this.#isDown) !== this.#self && !this.#declinedFor(request)?.get(request.key)
   }

@@ -12,6 +12,7 @@ import {
   FORMS,
   type GotResponse,
   includes,
+  isForCoordinator,
   type Key,
   LruMap,
   type Millis,
@@ -80,7 +81,7 @@ export class Seconds {
   ): Second | undefined {
     const { self, options, isDown, reads } = this.#init
     const { n, r, w } = options.quorum
-    if (request.op !== 'get' || r !== 2 || r + w <= n) return undefined
+    if (request.op !== 'get' || r !== 2 || r + w <= n || isForCoordinator(request, caller)) return undefined
     const isOfAnswer = request.alone !== true && request.source !== true && request.watching !== true
     if (!isOfAnswer || caller.capability !== undefined || caller.object === request.key) return undefined
     const homes = list.slice(0, n)

@@ -1,0 +1,40 @@
+// Reads the headers by which a client names a request for retries (packages/node/src/repeats.ts).
+import { LruMap, ModelError, sha256 } from '@halley/model'
+import type { FastifyRequest } from 'fastify'
+import type { GetOptions } from 'halley'
+
+/** The scope for each value of the header Authorization. A hash would take a tenth of the time of a get. */
+const scopes = new LruMap<string, string>(256)
+
+/** Longer values are not cached. */
+const CACHED_CHARACTERS = 1_024
+
+/** @throws ModelError REQUEST_INVALID */
+export function retryOptions({
+  headers
+}: FastifyRequest): Pick<GetOptions, 'idempotencyKey' | 'idempotencyScope' | 'elapsedMs'> {
+  const { 'idempotency-key': key, 'halley-elapsed': elapsed, authorization } = headers
+  if (typeof key !== 'string') {
+    if (elapsed === undefined) return {}
+    throw new ModelError('REQUEST_INVALID', 'the header Halley-Elapsed needs an Idempotency-Key')
+  }
+  // The draft standard puts the key in quotes, and most clients do not.
+  const idempotencyKey = /^"(.*)"$/.exec(key)?.[1] ?? key
+  const idempotencyScope = authorization === undefined ? '' : scopeOf(authorization)
+  if (elapsed === undefined) return { idempotencyKey, idempotencyScope }
+  if (typeof elapsed === 'string' && /^\d{1,15}$/.test(elapsed))
+    return { idempotencyKey, idempotencyScope, elapsedMs: Number(elapsed) }
+  throw new ModelError(
+    'REQUEST_INVALID',
+    'the header Halley-Elapsed has to be a whole number of milliseconds'
+  )
+}
+
+/** Each token has ids of its own, at all gateways. Only a digest of it travels to other nodes. */
+function scopeOf(authorization: string): string {
+  const known = scopes.get(authorization)
+  if (known !== undefined) return known
+  const scope = sha256(`scope of ${authorization.replace(/^Bearer +/i, '').trim()}`).slice(0, 24)
+  if (authorization.length <= CACHED_CHARACTERS) scopes.set(authorization, scope)
+  return scope
+}

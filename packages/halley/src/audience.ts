@@ -1,0 +1,55 @@
+// The names of a cluster in the proofs of users (the claim `aud`), so that a signed request is good for one cluster.
+//
+//   5f1c0a9be2d47733.9d2f01c4.7be0a1f3        its id · a tag of its name · a tag of its secret
+//
+// The id alone is not enough: all clusters that began with the first release have the id `none`, and a cluster that was started on the
+// backups of another has that one's id. A name or a secret comes to a cluster node by node, so a tag may be empty.
+import { scryptSync } from 'node:crypto'
+import { sha256 } from '@halley/model'
+import type { Kept } from '@halley/network'
+
+interface Settings {
+  readonly name?: string
+  readonly secrets: readonly string[]
+  readonly secretOptional: boolean
+}
+
+export class Audience {
+  /** What the node knows of its cluster's id. */
+  kept: Pick<Kept, 'id' | 'former'> = { former: [] }
+  readonly #name: string
+  readonly #secrets: readonly string[]
+  readonly #isSecretRequired: boolean
+  #secretTags: readonly string[] | undefined
+
+  constructor({ name, secrets, secretOptional }: Settings) {
+    this.#name = name === undefined ? '' : sha256(name).slice(0, 8)
+    this.#secrets = secrets
+    this.#isSecretRequired = secrets.length > 0 && !secretOptional
+  }
+
+  /** What clients are to sign for: every node that this one admits accepts one of these names. None while the cluster has no id. */
+  get names(): string[] {
+    const { id } = this.kept
+    const tags = this.#isSecretRequired ? this.#tags : ['']
+    return id === undefined ? [] : tags.map((tag) => `${id}.${this.#name}.${tag}`)
+  }
+
+  /** Whether the name is one of this cluster. Its id is one, too. */
+  includes(audience: string): boolean {
+    const [id = '', name = '', tag = ''] = audience.split('.')
+    return (
+      (id === this.kept.id || this.kept.former.includes(id)) &&
+      (name === '' || this.#name === '' || name === this.#name) &&
+      (tag === '' || this.#tags.includes(tag))
+    )
+  }
+
+  /** Clients see the tags, so guessing a secret from one has to be slow. Each takes some 50 ms, which a start does not wait for. */
+  get #tags(): readonly string[] {
+    this.#secretTags ??= this.#secrets.map((secret) =>
+      scryptSync(secret, 'audience of a halley cluster', 4).toString('hex')
+    )
+    return this.#secretTags
+  }
+}

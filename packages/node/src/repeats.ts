@@ -1,0 +1,244 @@
+// Gives a request with an id at most one effect. A client that has lost an answer sends its request again, through any node. The
+// coordinator recognizes the id:
+//
+//   the id is                     the request
+//   remembered                    gets the first answer; if it is another request with that id, it is refused
+//   in flight                     waits for the attempt that is in flight
+//   unknown                       is carried out
+//   unknown, but in doubt         is carried out only if that cannot be a second effect; otherwise it fails with OUTCOME_UNKNOWN
+//
+// A retry is in doubt if an earlier attempt may have taken effect without this node remembering it. A retry says how long ago its first
+// attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, has lost a
+// peer or has dropped an answer, or another node has written the object.
+//
+// A get is remembered only if it changed something or called another object, so plain gets take no memory.
+import {
+  type Actor,
+  type Attempt,
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  Counts,
+  type Dot,
+  descends,
+  encodeMessage,
+  FAILURES,
+  type Failure,
+  type FailureCode,
+  isNothing,
+  LruMap,
+  type Millis,
+  type NodeId,
+  type ObjectRecord,
+  OUTCOME_UNKNOWN,
+  type ReadObject,
+  sha256,
+  TransitMap
+} from '@halley/model'
+import { REPEAT_COUNTS } from './counts.ts'
+import { RememberedAnswers } from './remembered-answers.ts'
+import { isSilent } from './replies.ts'
+
+export interface RepeatsInit {
+  readonly self: NodeId
+  readonly wall: () => Millis
+  /** Carries the request out. `ended` has to follow. */
+  readonly run: (turn: number, request: ClientRequest, caller: Caller, now: Millis) => void
+  /** Answers the request without carrying it out. */
+  readonly answer: (turn: number, response: ClientResponse, now: Millis) => void
+  /** The request waits for an earlier attempt. Its client's node must not ask another coordinator meanwhile. */
+  readonly hold: (turn: number, now: Millis) => void
+}
+
+/** An attempt at a request with an id. */
+interface Open {
+  readonly turn: number
+  readonly request: ClientRequest
+  readonly caller: Caller
+  readonly attempt: Attempt
+  readonly names: readonly string[]
+  /** For a retry: when its first attempt was sent. */
+  readonly firstSentAt: Millis | undefined
+  /** Later attempts that wait for this one. */
+  readonly waiting: Open[]
+  effect?: 'write' | 'call'
+  /** For a get in doubt: whether its handler has tried to do more than answer. */
+  doubt?: 'reads' | 'acts'
+}
+
+/** A retry may have been on its way for this long, which its age does not include. */
+const TRANSIT_MS = 10_000
+
+/** Clocks of nodes may differ by this much before the nodes notice it. */
+const SKEW_MS = 60_000
+
+/** Names that this node has written under. It takes a new one whenever it drops a copy. */
+const OWN_ACTORS = 1_024
+
+/** Failures of a write that has stored nothing. */
+const UNSTORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
+
+export class Repeats {
+  readonly counts = new Counts(REPEAT_COUNTS)
+  readonly #init: RepeatsInit
+  readonly #answers: RememberedAnswers
+  readonly #byTurn = new TransitMap<number, Open>()
+  readonly #byName = new TransitMap<string, Open>()
+  readonly #ownActors = new LruMap<Actor, true>(OWN_ACTORS)
+  /** This node knows of all attempts that were first sent after this time. */
+  #completeSince: Millis = Number.NEGATIVE_INFINITY
+
+  /** @param bytes memory for answers */
+  constructor(init: RepeatsInit, bytes?: number) {
+    this.#init = init
+    this.#answers = new RememberedAnswers((answeredAt, why) => {
+      if (why === 'full') this.counts.add('answersEvicted')
+      this.missedUntil(answeredAt + TRANSIT_MS)
+    }, bytes)
+  }
+
+  /** Requests that were first sent before this time may have taken effect without this node knowing. */
+  missedUntil(time: Millis): void {
+    this.#completeSince = Math.max(this.#completeSince, time)
+  }
+
+  /** A request reaches its coordinator. */
+  arrive(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
+    const { attempt } = caller
+    if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller, now)
+    const firstSentAt = attempt.elapsedMs ? now - attempt.elapsedMs : undefined
+    const names = namesOf(caller, attempt)
+    this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
+  }
+
+  #admit(open: Open, now: Millis): void {
+    const { turn, request, caller, names } = open
+    const { run, answer, hold } = this.#init
+    for (const name of names) {
+      const first = this.#answers.find(name, now)
+      if (first !== undefined) {
+        if (first.digest !== digestOf(open)) return answer(turn, reused(caller), now)
+        this.counts.add('repeatsAnswered')
+        return answer(turn, first.response, now)
+      }
+      const inFlight = this.#byName.get(name)
+      if (inFlight !== undefined) {
+        inFlight.waiting.push(open)
+        return hold(turn, now)
+      }
+    }
+    this.#byTurn.set(turn, open)
+    for (const name of names) this.#byName.set(name, open)
+    run(turn, request, caller, now)
+  }
+
+  /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
+  read(turn: number, object: ReadObject, now: Millis): Failure | undefined {
+    const open = this.#byTurn.get(turn)
+    if (open?.firstSentAt === undefined || !this.#isInDoubt(open.firstSentAt, object, now)) return undefined
+    if (open.request.op === 'get') open.doubt = 'reads'
+    else if (!isIdempotent(open.request, object.record)) return this.#unknown()
+    return undefined
+  }
+
+  #isInDoubt(firstSentAt: Millis, { record, list }: ReadObject, now: Millis): boolean {
+    if (firstSentAt < this.#completeSince || list[0] !== this.#init.self) return true
+    const since = this.#init.wall() - (now - firstSentAt) - SKEW_MS
+    return Object.entries(record.times ?? {}).some(
+      ([actor, second]) => second * 1_000 >= since && this.#ownActors.peek(actor) === undefined
+    )
+  }
+
+  /** The turn needs permission to write or to call. Returns false if it must not get it. */
+  mayAct(turn: number): boolean {
+    const open = this.#byTurn.get(turn)
+    if (open?.doubt === undefined) return true
+    open.doubt = 'acts'
+    return false
+  }
+
+  /** The turn begins a write, or its handler calls another node. */
+  acts(turn: number, effect: 'write' | 'call'): void {
+    const open = this.#byTurn.get(turn)
+    if (open !== undefined) open.effect ??= effect
+  }
+
+  /** This node has written these versions. */
+  wrote([dot]: readonly Dot[]): void {
+    if (dot !== undefined) this.#ownActors.set(dot.actor, true)
+  }
+
+  /** A turn is over. Returns the response for its client. */
+  ended(turn: number, response: ClientResponse, now: Millis): ClientResponse {
+    const open = this.#byTurn.get(turn)
+    if (open === undefined) return response
+    const { names, caller, attempt, waiting } = open
+    this.#byTurn.delete(turn)
+    for (const name of names) this.#byName.delete(name)
+    if (isFinal(open, response)) {
+      const answer = { digest: digestOf(open), response: isSilent(response) ? REPLY_LOST : response }
+      this.#answers.add(`${attempt.scope} ${caller.address ?? caller.id}`, names, answer, now)
+    }
+    for (const later of waiting) this.#admit(later, now)
+    return open.doubt === 'acts' ? { ok: false, failure: this.#unknown() } : response
+  }
+
+  #unknown(): Failure {
+    this.counts.add('repeatsInDoubt')
+    return OUTCOME_UNKNOWN
+  }
+}
+
+function mayTakeEffect(request: ClientRequest): boolean {
+  if (request.op === 'get') return !(request.direct || request.watching || request.source)
+  return request.op === 'delete' || (request.op === 'put' && request.over !== 'rehearse')
+}
+
+/** Each user and each scope has ids of its own. A signed write is also known by the id in its proof, whichever token it comes with. */
+function namesOf({ user = '', request }: Caller, { scope, id }: Attempt): string[] {
+  const name = `${user}\n${scope}\n${id}`
+  return request === undefined ? [name] : [`${user}\n${request}`, name]
+}
+
+/** The same for all attempts at a request. Each gateway counts the lifetime from another moment, so its length stands for its end. */
+function digestOf({ request, attempt }: Open): string {
+  const hasEnd = request.op === 'put' && request.expiresAt !== undefined
+  const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : request
+  return sha256(encodeMessage({ type: 'request', id: 0, request: same, caller: { id: '' } }))
+}
+
+/** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
+function isFinal({ request, effect }: Open, response: ClientResponse): boolean {
+  if (effect === 'call') return true
+  if (!response.ok && UNSTORED.has(response.failure.code)) return false
+  if (effect === 'write') return true
+  if (request.op === 'get') return false
+  return response.ok || FAILURES[response.failure.code as FailureCode]?.retry === false
+}
+
+/**
+ * Whether a write may be made although an earlier attempt is in doubt: no handler runs, and the object is still as the client saw it. If
+ * that attempt turns up later, the two versions are equal, and readers see them as one.
+ */
+function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
+  if (request.op !== 'put' && request.op !== 'delete') return true
+  if ('code' in request || record.siblings.some(({ code }) => code !== undefined)) return false
+  const { match = '*' } = request.conditions ?? {}
+  const seen = match === '*' ? [request.context ?? {}] : match
+  return isNothing(record) || seen.some((context) => descends(context, record.context))
+}
+
+// Nodes of earlier versions pass on signed writes, and know no code for a reused id.
+function reused({ request }: Caller): ClientResponse {
+  const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
+  return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }
+}
+
+/** The object keeps the capability of the first attempt, so its reply cannot reach a later one. */
+const REPLY_LOST: ClientResponse = {
+  ok: false,
+  failure: {
+    ...OUTCOME_UNKNOWN,
+    message: 'the object took this get, but the connection that waited for its reply was lost'
+  }
+}
