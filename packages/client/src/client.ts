@@ -3,8 +3,9 @@
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
 import { steadyMs } from '@halley/clock'
-import { Connection, errorOf, pauseOf, type Question, type Reply } from './connection.ts'
-import { HalleyError } from './errors.ts'
+import { Connection, pause, type Question, type Reply, type Terms } from './connection.ts'
+import { errorOf, HalleyError } from './errors.ts'
+import { checkKey, checkText } from './limits.ts'
 import { States } from './states.ts'
 import type {
   Change,
@@ -20,25 +21,31 @@ import type {
   WatchOptions,
   WriteResult
 } from './types.ts'
-import { prove, type Signed, type Terms, type User } from './user.ts'
+import { type Inspected, type Storing, update } from './update.ts'
+import { type Terms as Claims, newId, prove, type Signed, type User } from './user.ts'
 import { fromJson, toJson, type Value } from './values.ts'
 
 export interface ClientOptions {
   /**
-   * Address of a node, such as `https://node1.example:7070`, or a list. If one fails, another is asked. Default: the server that the client
-   * was loaded from, or else `http://127.0.0.1:7070`.
+   * Address of a node, such as `https://node1.example:7070` or `https://example.com/halley`, or a list. If one fails, another is asked.
+   * Default: the address that the client was loaded from, or else `http://127.0.0.1:7070`.
    */
   readonly nodes?: string | readonly string[]
   /** Token of the nodes, if they want one. A page shows it to all its visitors. */
   readonly token?: string
   /** Signs all requests, so that handlers know who asks: see `createUser`. Default: nobody. */
   readonly user?: User
+  /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node names. */
+  readonly cluster?: string
   /** Milliseconds for a request, with all its attempts. Default: 10,000. */
   readonly timeoutMs?: number
 }
 
 /** A watch is signed again after so long, in milliseconds. Signatures are good for five minutes. */
 const SIGNED_MS = 240_000
+
+/** A node that names no cluster is asked again after this many milliseconds: it may have been updated. */
+const UNNAMED_MS = 60_000
 
 /** @throws HalleyError REQUEST_INVALID if a node is no address */
 export function createClient(options: ClientOptions = {}): Client {
@@ -49,8 +56,15 @@ export class Client {
   readonly #connection: Connection
   readonly #timeoutMs: number
   readonly #user: User | undefined
+  readonly #cluster: string | undefined
+  /** The names of the cluster, as a node has given them, and until when they are used. */
+  #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
+  /** The ids of requests are this and a number. */
+  readonly #idPrefix = newId()
+  #calls = 0
 
-  constructor({ nodes = ownServer(), token, user, timeoutMs = 10_000 }: ClientOptions) {
+  constructor({ nodes = ownServer(), token, user, cluster, timeoutMs = 10_000 }: ClientOptions) {
+    this.#cluster = cluster
     this.#user = user
     const addresses = [nodes].flat().map(addressOf)
     if (addresses.length === 0)
@@ -61,16 +75,33 @@ export class Client {
 
   /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
   async get<T = Value, P = Value>(key: string, options: GetOptions<Sent<P>> = {}): Promise<GetResult<T>> {
-    const { pin, wait, signal } = options
+    const { pin, wait, signal, repeatable = false } = options
     const payload = payloadOf(options)
     const path = pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait })
-    const headers = { ...headersOf({ pin }), ...(await this.#sign({ op: 'get', key, payload, pin })) }
-    const question = { method: 'GET', path, headers } as const
+    const question = { method: 'GET', path, headers: headersOf({ pin }) } as const
+    const signed = { op: 'get', key, payload, pin } as const
     // A node says itself when the time for a later reply is over.
-    const timeoutMs = wait === undefined ? this.#timeoutMs : Infinity
-    const reply = await this.#connection.ask(question, { isRepeatable: true, timeoutMs, signal })
+    const endMs = wait === undefined ? steadyMs() + this.#timeoutMs : Infinity
+    const ask = (isRepeatable: boolean) =>
+      this.#ask(question, signed, {
+        isRepeatable,
+        idempotencyKey: isRepeatable ? undefined : this.#nextId(),
+        timeoutMs: endMs - steadyMs(),
+        signal
+      })
+    let reply: Reply
+    try {
+      reply = await ask(repeatable)
+    } catch (error) {
+      // The nodes cannot rule out a second effect, perhaps because they run an earlier version. Without an `onGet` there is none.
+      const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
+      if (!isInDoubt || steadyMs() >= endMs) throw error
+      const { versions } = await this.#inspect(key, signal, endMs - steadyMs())
+      if (versions.some(({ handlers }) => handlers.includes('onGet'))) throw error
+      reply = await ask(true)
+    }
     const context = contextOf(reply)
-    return isMissing(reply) ? { found: false, context } : stateOf<T>(checked(reply).body, context)
+    return reply.status === 404 ? { found: false, context } : stateOf<T>(reply.body, context)
   }
 
   /**
@@ -124,17 +155,17 @@ export class Client {
       states.show(status < 400 ? before : { ...before, error: errorOf(reply) })
     }
     while (!ended.aborted && !this.#connection.isClosed) {
-      const proof = await this.#sign({ op: 'get', key, payload, pin })
-      const headers = { ...headersOf({ pin }), ...last, ...proof }
+      const headers = { ...headersOf({ pin }), ...last }
       // The node ends the watch when the signature is too old.
       const signal =
         this.#user === undefined ? ended : AbortSignal.any([ended, AbortSignal.timeout(SIGNED_MS)])
       const terms = { isRepeatable: false, timeoutMs: Infinity, signal, onPart }
       if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
       try {
-        checked(await this.#connection.ask({ method: 'GET', path, headers }, terms))
+        await this.#ask({ method: 'GET', path, headers }, { op: 'get', key, payload, pin }, terms)
       } catch (error) {
-        const isLost = error instanceof HalleyError && (error.code === 'TIMEOUT' || error.code === 'STOPPING')
+        const isLost =
+          error instanceof HalleyError && /^(TIMEOUT|STOPPING|NODE_UNREACHABLE)$/.test(error.code)
         if (!isLost && !signal.aborted) throw error
       } finally {
         clearTimeout(silence)
@@ -160,43 +191,26 @@ export class Client {
 
   /**
    * Changes a value: `change` gets the present one, or undefined if there is none, and returns the new one. If somebody else writes
-   * meanwhile, `change` runs again with what is there then. Nothing is written if the value stays as it was.
+   * meanwhile, `change` runs again with what is there then. The lifetime and N, R and W stay as they are, unless the options give them.
+   * Nothing is written if nothing changes.
    *
    * For values without code. The handlers of an object make such changes themselves.
    * @param change gets all concurrent versions as its second argument, if there are several, and returns one value for them
-   * @throws HalleyError TIMEOUT if others are always faster, or if it is not known whether the value was written
+   * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if others are always faster, or if it is not
+   * known whether the value was written
    */
-  async update<T = Value>(
+  update<T = Value>(
     key: string,
     change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
     options: UpdateOptions = {}
   ): Promise<Updated<T>> {
-    const endMs = steadyMs() + this.#timeoutMs
-    for (let attempts = 0; ; attempts++) {
-      const { found, value: before, context, siblings = [] } = await this.get<T>(key, options)
-      // `change` may change the value that it is given.
-      const text = found && siblings.length === 0 ? JSON.stringify(toJson(before, 'the value')) : undefined
-      const value = await change(
-        before,
-        siblings.map((one) => one.value)
-      )
-      if (value === undefined)
-        throw new HalleyError(
-          'VALUE_INVALID',
-          'the function returned nothing; it has to return the new value'
-        )
-      if (JSON.stringify(toJson(value, 'the value')) === text) return { value, context }
-      const condition = found ? { ifMatch: context } : { ifAbsent: true }
-      try {
-        const written = await this.put(key, { ...options, ...condition, value: value as Value })
-        return { value, context: written.context }
-      } catch (error) {
-        if (!(error instanceof HalleyError) || error.code !== 'PRECONDITION_FAILED') throw error
-        if (steadyMs() > endMs)
-          throw new HalleyError('TIMEOUT', `others changed the object ${attempts + 1} times meanwhile`)
-        await pause(attempts)
-      }
+    const { signal } = options
+    const object: Storing<T> = {
+      get: () => this.get<T>(key, signal && { signal }),
+      set: (value, terms) => this.#store(key, { ...terms, value }, 'set'),
+      inspect: () => this.#inspect(key, signal, this.#timeoutMs)
     }
+    return update(object, change, options, this.#timeoutMs)
   }
 
   /** Deletes an object; its `onDelete` may refuse. If there is none, `found` is false. */
@@ -207,15 +221,11 @@ export class Client {
     const { context, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)
     const bound = { context, ifMatch, ifNoneMatch }
-    const headers = { ...headersOf(bound), ...(await this.#sign({ op: 'delete', key, payload, ...bound })) }
-    const question = { method: 'DELETE', path: pathOf(key, { payload }), headers } as const
-    try {
-      return { ...(await this.#write(question, options)), found: true }
-    } catch (error) {
-      if (error instanceof HalleyError && error.code === 'NOT_FOUND')
-        return { found: false, versions: [], context: '' }
-      throw error
-    }
+    const question = { method: 'DELETE', path: pathOf(key, { payload }), headers: headersOf(bound) } as const
+    const reply = await this.#ask(question, { op: 'delete', key, payload, ...bound }, this.#termsOf(options))
+    return reply.status === 404
+      ? { found: false, versions: [], context: '' }
+      : { ...resultOf(reply), found: true }
   }
 
   /** Ends the connection. Requests under way fail with STOPPING. */
@@ -223,37 +233,88 @@ export class Client {
     this.#connection.close()
   }
 
-  async #sign(signed: Signed, terms?: Terms): Promise<Record<string, string>> {
-    return this.#user === undefined ? {} : { 'halley-proof': await prove(this.#user, signed, terms) }
-  }
-
   async #store(key: string, options: PutOptions<unknown>, over?: Signed['over']): Promise<WriteResult> {
     const { signal: _, repeatable: __, ifAbsent, context, pin, update, ifMatch, ...rest } = options
-    const { ifNoneMatch, code, signature, value: given, ...terms } = rest
-    const value = given === undefined ? undefined : toJson(given, 'the value')
-    const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
-    const proof = await this.#sign({ op: 'put', key, value, code, signature, over, ...bound }, terms)
-    const headers = { ...headersOf(bound), ...proof }
-    const body = { value, code, signature, ...terms }
+    const { ifNoneMatch, code, signature, value: given, ...claims } = rest
     const [method, path] = {
       put: ['PUT', pathOf(key)],
       set: ['PUT', pathOf(key, { set: 'true' })],
       deploy: ['POST', pathOf(key, {}, '/code')],
       rehearse: ['POST', pathOf(key, { dryRun: 'true' }, '/code')]
     }[over ?? 'put'] as [Question['method'], string]
-    return this.#write({ method, path, headers, body }, options)
+    if (typeof code === 'string') checkText(code, 'code', 'CODE_TOO_LARGE')
+    const value = given === undefined ? undefined : toJson(given, 'the value')
+    const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
+    const question = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
+    const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
+    const signed = { op: 'put', key, value, code, signature, over, ...bound } as const
+    return resultOf(checked(await this.#ask(question, signed, terms, claims)))
   }
 
-  async #write(question: Question, options: PutOptions<unknown>): Promise<WriteResult> {
-    const { signal, repeatable, context, ifAbsent, ifMatch, ifNoneMatch } = options
-    // A second write with the same condition fails, and one with the same context changes nothing for readers.
-    const isRepeatable = repeatable ?? [context, ifAbsent, ifMatch, ifNoneMatch].some(Boolean)
-    const terms = { isRepeatable, isNamed: this.#user !== undefined, timeoutMs: this.#timeoutMs, signal }
-    const reply = checked(await this.#connection.ask(question, terms))
-    const { value, ...written } = reply.body
-    const answered = value === undefined ? {} : { value: fromJson(value) }
-    return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
+  #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): Terms {
+    // A write that names the version which it replaces fails the second time. No other condition, and no context, keeps a handler from
+    // running again.
+    const isRepeatable = repeatable || ifMatch !== '*'
+    const idempotencyKey = repeatable ? undefined : this.#nextId()
+    return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }
   }
+
+  #nextId(): string {
+    return this.#idPrefix + (this.#calls++).toString(36)
+  }
+
+  async #inspect(key: string, signal: AbortSignal | undefined, timeoutMs: number): Promise<Inspected> {
+    const question = { method: 'GET', path: pathOf(key, {}, '/inspect') } as const
+    const reply = foundOrNot(await this.#connection.ask(question, { isRepeatable: true, timeoutMs, signal }))
+    return reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
+  }
+
+  /**
+   * Sends a request, signed if there is a user.
+   * @throws HalleyError unless the answer is a success, or NOT_FOUND
+   */
+  async #ask(question: Question, signed: Signed, terms: Terms, claims?: Claims): Promise<Reply> {
+    const user = this.#user
+    if (user === undefined) return foundOrNot(await this.#connection.ask(question, terms))
+    const endMs = steadyMs() + terms.timeoutMs
+    const ask = async () => {
+      const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
+      const headers = { ...question.headers, 'halley-proof': await prove(user, signed, { ...claims, aud }) }
+      return this.#connection.ask({ ...question, headers }, { ...terms, timeoutMs: endMs - steadyMs() })
+    }
+    const reply = await ask()
+    if (reply.status !== 403 || errorOf(reply).details.claim !== 'aud') return foundOrNot(reply)
+    // The cluster has other names now, for example because its secret was replaced.
+    this.#audience = undefined
+    return foundOrNot(await ask())
+  }
+
+  /** Undefined if the node names none: it runs an earlier version, or has only just started. */
+  #namesOfCluster(): Promise<Claims['aud']> {
+    if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
+    const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
+    const names = this.#connection
+      .ask({ method: 'GET', path: '/v1/hello' }, terms)
+      .then((reply) => (reply.status === 404 ? undefined : (checked(reply).body.audience as Claims['aud'])))
+    const audience = { names, untilMs: Infinity }
+    this.#audience = audience
+    names.then(
+      (found) => {
+        if (found === undefined) audience.untilMs = steadyMs() + UNNAMED_MS
+      },
+      // The requests that wait for the names get the error.
+      () => {
+        audience.untilMs = 0
+      }
+    )
+    return names
+  }
+}
+
+function resultOf(reply: Reply): WriteResult {
+  const { value, ...written } = reply.body
+  const answered = value === undefined ? {} : { value: fromJson(value) }
+  return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
 }
 
 /** A state as an answer has it. */
@@ -267,7 +328,7 @@ function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
 
 /** As JSON. */
 function payloadOf({ payload }: { readonly payload?: unknown }): unknown {
-  return payload === undefined ? undefined : toJson(payload, 'the payload')
+  return payload === undefined ? undefined : toJson(payload, 'the payload', 'payload')
 }
 
 function pathOf(
@@ -275,6 +336,7 @@ function pathOf(
   { payload, ...query }: Readonly<Record<string, unknown>> = {},
   rest = ''
 ): string {
+  checkKey(key)
   const texts = { ...query, ...(payload !== undefined && { payload: JSON.stringify(payload) }) }
   const parameters = Object.entries(texts)
     .filter(([, text]) => text !== undefined)
@@ -320,22 +382,21 @@ function checked(reply: Reply): Reply {
   return reply
 }
 
-function isMissing(reply: Reply): boolean {
-  return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND'
+/** @throws HalleyError if the answer is another error than NOT_FOUND */
+function foundOrNot(reply: Reply): Reply {
+  return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
 }
 
-function pause(attempts: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, pauseOf(attempts)))
-}
-
+/** A node serves this module as client.js, perhaps under the path prefix of a proxy. The path of an application's bundle says nothing. */
 function ownServer(): string {
-  const { protocol, origin } = URL.parse(import.meta.url) ?? {}
-  return origin !== undefined && /^https?:$/.test(protocol ?? '') ? origin : 'http://127.0.0.1:7070'
+  const url = URL.parse(import.meta.url)
+  if (url === null || !/^https?:$/.test(url.protocol)) return 'http://127.0.0.1:7070'
+  return url.origin + (/^(.*)\/client\.js$/.exec(url.pathname)?.[1] ?? '')
 }
 
 function addressOf(text: string): string {
   const url = URL.parse(/^\w+:\/\//.test(text) ? text : `http://${text}`)
-  if (url !== null && /^https?:$/.test(url.protocol) && url.pathname === '/') return url.origin
+  if (url !== null && /^https?:$/.test(url.protocol)) return url.origin + url.pathname.replace(/\/+$/, '')
   throw new HalleyError(
     'REQUEST_INVALID',
     `${JSON.stringify(text)} is no address of a node, such as http://127.0.0.1:7070`

@@ -1,13 +1,17 @@
-// Carries requests to a node over one WebSocket (packages/gateway/src/socket.ts). If the node goes, another one of those that are known is
-// asked.
+// Carries requests to a node over a WebSocket (link.ts), and retries them. If the node fails, the next one that is known is asked.
 //
 //   waiting ──── connection open ───▶ sent ──── answer ───▶ done
 //      ▲                               │
-//      └── not made, or repeatable ────┴── connection lost, or an error that passes
+//      └── not begun, or safe to retry ┴── connection lost, or a transient error
 //
-// A request that may not be made twice ends with TIMEOUT if its connection is lost, because nobody knows whether it was made.
+// A retry is safe if running the request twice does no harm, or if every attempt has carried its id: the nodes then give it at most one
+// effect (packages/node/src/repeats.ts). Any other request whose answer is lost ends with TIMEOUT.
 import { steadyMs } from '@halley/clock'
-import { HalleyError } from './errors.ts'
+import { errorOf, HalleyError } from './errors.ts'
+import { checkText } from './limits.ts'
+import { type Carried, Link, type Reply, TIMES } from './link.ts'
+
+export type { Reply }
 
 export interface Question {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
@@ -16,70 +20,45 @@ export interface Question {
   readonly body?: unknown
 }
 
-export interface Reply {
-  readonly status: number
-  readonly headers?: Readonly<Record<string, string>>
-  readonly body: Readonly<Record<string, unknown>>
-  /** Further answers follow. */
-  readonly more?: true
-}
-
-export interface Terms {
-  /** Making the request twice does no harm. */
+export interface Terms extends Pick<Carried, 'onPart'> {
+  /** Running the request twice does no harm. */
   readonly isRepeatable: boolean
-  /** The request has an id, by which nodes know a repetition. */
-  readonly isNamed?: boolean
+  /** The id by which nodes recognize a retry. */
+  readonly idempotencyKey?: string | undefined
   /** Milliseconds until it fails, all attempts included. Infinity if the node says when. */
   readonly timeoutMs: number
   readonly signal: AbortSignal | undefined
-  /** Called with each answer that others follow. */
-  readonly onPart?: (reply: Reply) => void
 }
 
-interface Request extends Terms {
-  readonly id: number
+interface Request extends Terms, Carried {
   readonly question: Question
-  readonly endMs: number
+  /** The question as JSON, without its headers. */
+  readonly text: string
   readonly done: (outcome: Reply | HalleyError) => void
+  /** Dropped when an attempt has to go without it. */
+  idempotencyKey?: string | undefined
   attempts: number
   /** When it may be sent again. */
   nextMs: number
+  /** When the last attempt was sent; once one may have been carried out, when that one was. */
+  sentMs: number
   /** An earlier attempt may have been carried out. */
   isPerhapsMade: boolean
   /** Why the last attempt failed. */
   error: HalleyError | undefined
 }
 
-/** Errors that another attempt, at another node if there is one, may not meet. */
-const PASSING = new Set([
-  'TIMEOUT',
-  'NO_REPLICA',
-  'READ_QUORUM_UNMET',
-  'WRITE_QUORUM_UNMET',
-  'CLOCK_OFF',
-  'STOPPING'
-])
 /** The request was refused before anything was done. */
 const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL'])
+/** Transient errors before any handler has changed something. */
+const UNREAD = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
+/** Errors that another attempt, at another node if there is one, may not meet. */
+const TRANSIENT = new Set([...UNREAD, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
+/** Refusals of a retry that say nothing about earlier attempts. */
+const UNHEARD = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
 
-/** In milliseconds. */
-const TIMES = {
-  /** Interval at which the others are checked. */
-  tick: 250,
-  /** For a connection to open. */
-  connect: 5_000,
-  /** If a node is silent for so long while requests are under way, it is asked whether it lives. */
-  silent: 2_000,
-  /** The same, if all of them wait for a later reply. */
-  quiet: 20_000,
-  /** For its answer. */
-  sign: 3_000
-}
-
-/** Requests on the way at once, not counting those that wait for a later reply. The others wait here. */
+/** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
 const AT_ONCE = 256
-/** The id of the question whether a node lives. */
-const SIGN = 0
 
 export class Connection {
   readonly #nodes: readonly string[]
@@ -87,9 +66,9 @@ export class Connection {
   readonly #times: typeof TIMES
   readonly #waiting = new Set<Request>()
   /** The connection that new requests take. Earlier ones may still have requests under way. */
-  #link: Link | undefined
-  readonly #links = new Set<Link>()
-  #lastId = SIGN
+  #link: Link<Request> | undefined
+  readonly #links = new Set<Link<Request>>()
+  #lastId = 0
   /** The place of the present node in the list. */
   #at: number
   /** Connections that failed one after the other. */
@@ -115,6 +94,9 @@ export class Connection {
   ask(question: Question, terms: Terms): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs } = terms
+      const { method, path, body } = question
+      const text = JSON.stringify({ method, path, body })
+      checkText(text, 'request', 'VALUE_TOO_LARGE')
       if (this.isClosed) throw new HalleyError('STOPPING', 'this client is closed')
       signal?.throwIfAborted()
       const abort = () => {
@@ -125,9 +107,11 @@ export class Connection {
         ...terms,
         id: ++this.#lastId,
         question,
+        text,
         endMs: steadyMs() + timeoutMs,
         attempts: 0,
         nextMs: 0,
+        sentMs: 0,
         isPerhapsMade: false,
         error: undefined,
         done: (outcome) => {
@@ -139,7 +123,7 @@ export class Connection {
       signal?.addEventListener('abort', abort, { once: true })
       this.#timer ??= setInterval(() => this.#tick(steadyMs()), this.#times.tick)
       if (this.#waiting.size === 0 && this.#link?.isOpen && this.#link.load < AT_ONCE)
-        this.#link.send(request)
+        this.#send(this.#link, request)
       else {
         this.#waiting.add(request)
         this.#sendWaiting(steadyMs())
@@ -171,12 +155,25 @@ export class Connection {
       if (this.#link.load >= AT_ONCE) return
       if (request.nextMs > nowMs) continue
       this.#waiting.delete(request)
-      this.#link.send(request)
+      this.#send(this.#link, request)
     }
   }
 
+  #send(link: Link<Request>, request: Request): void {
+    if (!link.takesIds) request.idempotencyKey = undefined
+    const { id, question, text, idempotencyKey, isPerhapsMade } = request
+    if (isPerhapsMade && !isSafeToRetry(request)) return request.done(unknownFate(question))
+    if (!isPerhapsMade) request.sentMs = steadyMs()
+    const elapsed = isPerhapsMade ? String(Math.floor(steadyMs() - request.sentMs) + 1) : '0'
+    const headers =
+      idempotencyKey === undefined
+        ? question.headers
+        : { ...question.headers, 'idempotency-key': idempotencyKey, 'halley-elapsed': elapsed }
+    link.send(request, `{"id":${id},"headers":${JSON.stringify(headers ?? {})},${text.slice(1)}`)
+  }
+
   #connect(): void {
-    const link: Link = new Link(this.#nodes[this.#at] as string, this.#token, {
+    const link: Link<Request> = new Link(this.#nodes[this.#at] as string, this.#token, {
       opened: () => this.#sendWaiting(steadyMs()),
       answered: (request, reply) => this.#answered(link, request, reply),
       closed: (error, isFinal) => this.#closed(link, error, isFinal)
@@ -185,36 +182,46 @@ export class Connection {
     this.#link = link
   }
 
-  #answered(link: Link, request: Request, reply: Reply): void {
+  #answered(link: Link<Request>, request: Request, reply: Reply): void {
     this.#failures = 0
     if (reply.status < 400) request.done(reply)
     else this.#failed(link, request, reply)
     this.#sendWaiting(steadyMs())
   }
 
-  #failed(link: Link, request: Request, reply: Reply): void {
+  #failed(link: Link<Request>, request: Request, reply: Reply): void {
     const error = errorOf(reply)
     const { code, details } = error
+    if (refusesIds(error)) {
+      link.takesIds = false
+      this.#waiting.add(request)
+      return
+    }
     // A gateway that stops says with `retryAfterMs` that it did not begin.
     const isRefused = REFUSED.has(code) || (code === 'STOPPING' && details.retryAfterMs !== undefined)
-    const isPassing = PASSING.has(code)
-    if (isPassing && this.#nodes.length > 1) this.#leave(link)
-    if (code === 'PRECONDITION_FAILED' && request.isPerhapsMade) request.done(unknownFate(request.question))
-    else if (isRefused || (isPassing && request.isRepeatable)) {
-      if (!isRefused) request.isPerhapsMade = true
+    const hasId = request.idempotencyKey !== undefined
+    // With the id, these two would be the answer to every retry.
+    const isRemembered = hasId && (code === 'WRITE_QUORUM_UNMET' || details.outcome !== undefined)
+    const isTransient = TRANSIENT.has(code) && !isRemembered
+    if (isTransient && this.#nodes.length > 1) this.#leave(link)
+    if (isRefused || (isTransient && isSafeToRetry(request))) {
+      if (!isRefused && !(hasId && UNREAD.has(code))) request.isPerhapsMade = true
       this.#repeat(request, error, Number(details.retryAfterMs ?? 0))
+    } else if (UNHEARD.test(code) || (code === 'PRECONDITION_FAILED' && !hasId)) {
+      // Without the id, the condition may have been broken by an earlier attempt.
+      request.done(request.isPerhapsMade ? lastError(request, error) : reply)
     } else request.done(reply)
   }
 
   #repeat(request: Request, error: HalleyError, leastMs: number): void {
     request.error = error
     request.nextMs = steadyMs() + Math.max(leastMs, pauseOf(request.attempts++))
-    if (request.nextMs > request.endMs) request.done(error)
+    if (request.nextMs > request.endMs) request.done(lastError(request, error))
     else this.#waiting.add(request)
   }
 
   /** New requests go to the next node. */
-  #leave(link: Link): void {
+  #leave(link: Link<Request>): void {
     if (this.#link !== link) return
     this.#link = undefined
     this.#at = (this.#at + 1) % this.#nodes.length
@@ -222,7 +229,7 @@ export class Connection {
   }
 
   /** @param isFinal another attempt would meet the same error */
-  #closed(link: Link, error: HalleyError, isFinal: boolean): void {
+  #closed(link: Link<Request>, error: HalleyError, isFinal: boolean): void {
     this.#links.delete(link)
     this.#lastError = error
     this.#leave(link)
@@ -234,16 +241,16 @@ export class Connection {
       this.#connectMs =
         nowMs + Math.max(pauseOf(rounds - 1), Number(error.details.retryAfterMs ?? 0) * Math.random())
     for (const request of link.sent.values()) {
-      if (isFinal) request.done(error)
-      else if (request.isRepeatable || request.isNamed) {
+      if (isFinal) request.done(lastError(request, error))
+      else if (isSafeToRetry(request)) {
         request.isPerhapsMade = true
-        request.error = error
+        request.error = unknownFate(request.question)
         this.#waiting.add(request)
       } else request.done(unknownFate(request.question))
     }
     link.sent.clear()
     if (isFinal) {
-      for (const request of this.#waiting) request.done(error)
+      for (const request of this.#waiting) request.done(lastError(request, error))
       this.#waiting.clear()
     }
     this.#sendWaiting(nowMs)
@@ -253,7 +260,7 @@ export class Connection {
     for (const request of this.#waiting) {
       if (request.endMs > nowMs) continue
       this.#waiting.delete(request)
-      request.done(request.isPerhapsMade ? unknownFate(request.question) : this.#unreachable(request))
+      request.done(lastError(request, request.error ?? this.#unreachable()))
     }
     for (const link of this.#links) {
       for (const request of link.sent.values()) {
@@ -274,144 +281,40 @@ export class Connection {
     for (const link of this.#links) if (link.sent.has(request.id)) link.cancel(request)
   }
 
-  #unreachable({ error }: Request): HalleyError {
-    if (error !== undefined) return error
+  #unreachable(): HalleyError {
     const nodes = this.#nodes.join(', ')
     const why = this.#lastError === undefined ? '' : `: ${this.#lastError.message}`
     return new HalleyError('NODE_UNREACHABLE', `no node answers at ${nodes}${why}`, { node: nodes })
   }
 }
 
-interface Events {
-  opened(): void
-  answered(request: Request, reply: Reply): void
-  closed(error: HalleyError, isFinal: boolean): void
+/** Whether a node of an earlier version has refused the request because of its id. */
+function refusesIds({ code, message }: HalleyError): boolean {
+  return code === 'REQUEST_INVALID' && message.startsWith('unknown header "idempotency-key"')
 }
 
-/** One WebSocket. */
-class Link {
-  isOpen = false
-  /** Requests without an answer, by their ids. */
-  readonly sent = new Map<number, Request>()
-  /** How many of them do not wait for a later reply. */
-  load = 0
-  readonly #socket: WebSocket
-  readonly #node: string
-  readonly #events: Events
-  #isFinishing = false
-  #isClosed = false
-  #heardMs = steadyMs()
-  #askedMs: number | undefined
-  /** Why the node ended the connection. */
-  #reason: Reply | undefined
-
-  constructor(node: string, token: string | undefined, events: Events) {
-    this.#node = node
-    this.#events = events
-    const socket = new WebSocket(`${node.replace(/^http/, 'ws')}/v1/socket`)
-    this.#socket = socket
-    socket.onopen = () => {
-      this.isOpen = true
-      this.#heardMs = steadyMs()
-      if (token !== undefined) socket.send(JSON.stringify({ token }))
-      events.opened()
-    }
-    socket.onmessage = ({ data }) => this.#take(JSON.parse(data as string))
-    socket.onclose = () => this.#end()
-    // The event for the end follows.
-    socket.onerror = () => {}
-  }
-
-  send(request: Request): void {
-    this.sent.set(request.id, request)
-    if (request.endMs < Infinity) this.load++
-    this.#socket.send(JSON.stringify({ id: request.id, ...request.question }))
-  }
-
-  cancel(request: Request): void {
-    this.#remove(request)
-    this.#socket.send(JSON.stringify({ cancel: request.id }))
-  }
-
-  /** Closes the connection when all requests have their answers. */
-  finish(): void {
-    this.#isFinishing = true
-    if (this.sent.size === 0) this.close()
-  }
-
-  close(): void {
-    this.#socket.close()
-  }
-
-  /** Gives a node up that is silent: it may stand still, or the network may be cut. */
-  check(nowMs: number, { connect, silent, quiet, sign }: typeof TIMES): void {
-    if (!this.isOpen) {
-      if (nowMs - this.#heardMs > connect) this.#giveUp()
-    } else if (this.#askedMs !== undefined) {
-      if (nowMs - this.#askedMs > sign) this.#giveUp()
-    } else if (this.sent.size > 0 && nowMs - this.#heardMs > (this.load > 0 ? silent : quiet)) {
-      this.#askedMs = nowMs
-      this.#socket.send(JSON.stringify({ id: SIGN, path: '/healthz' }))
-    }
-  }
-
-  #take(reply: Reply & { readonly id?: number }): void {
-    this.#heardMs = steadyMs()
-    this.#askedMs = undefined
-    if (reply.id === undefined) this.#reason = reply
-    const request = this.sent.get(reply.id ?? SIGN)
-    if (request === undefined) return
-    if (reply.more) {
-      request.onPart?.(reply)
-      return
-    }
-    this.#remove(request)
-    this.#events.answered(request, reply)
-    if (this.#isFinishing) this.finish()
-  }
-
-  #remove(request: Request): void {
-    this.sent.delete(request.id)
-    if (request.endMs < Infinity) this.load--
-  }
-
-  /** Closing takes as long as the other side is silent, so that is not waited for. */
-  #giveUp(): void {
-    this.#socket.close()
-    this.#end()
-  }
-
-  #end(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
-    this.isOpen = false
-    const reason = this.#reason
-    if (reason === undefined)
-      this.#events.closed(
-        new HalleyError('NODE_UNREACHABLE', `the connection to ${this.#node} failed`),
-        false
-      )
-    else this.#events.closed(errorOf(reason), reason.status < 500 && reason.status !== 429)
-  }
+function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
+  return isRepeatable || idempotencyKey !== undefined
 }
 
-export function errorOf({ body }: Reply): HalleyError {
-  const { code, message, ...details } = body.error as {
-    code: string
-    message: string
-  } & HalleyError['details']
-  return new HalleyError(code, message, details)
+/** The error that a request ends with. A write that may have been made must not look like one that was refused. */
+function lastError({ question, isPerhapsMade }: Request, error: HalleyError): HalleyError {
+  return isPerhapsMade && question.method !== 'GET' ? unknownFate(question) : error
 }
 
 function unknownFate({ method, path }: Question): HalleyError {
-  if (method === 'GET') return new HalleyError('TIMEOUT', `no node answered ${path} in time`)
-  return new HalleyError(
-    'TIMEOUT',
-    'the answer to the write was lost, so it may or may not have been made; get the object before you repeat it'
-  )
+  const message =
+    method === 'GET'
+      ? `no node answered ${path.slice(0, 200)} in time`
+      : 'the answer to the write was lost, so it may or may not have been made; get the object before you repeat it'
+  return new HalleyError('TIMEOUT', message, { outcome: 'unknown' })
 }
 
 /** Milliseconds until the next attempt. They grow, and differ between clients, so that many do not come back at the same moment. */
-export function pauseOf(attempts: number): number {
+function pauseOf(attempts: number): number {
   return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
+}
+
+export function pause(attempts: number): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, pauseOf(attempts)))
 }

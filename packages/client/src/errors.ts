@@ -34,3 +34,9 @@ export class HalleyError extends Error {
     this.details = details
   }
 }
+
+/** The error in an answer of a node. */
+export function errorOf({ body }: { readonly body: Readonly<Record<string, unknown>> }): HalleyError {
+  const { code, message, ...details } = body.error as { code: string; message: string } & Details
+  return new HalleyError(code, message, details)
+}

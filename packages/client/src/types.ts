@@ -12,19 +12,22 @@ interface Cancelled {
   readonly signal?: AbortSignal
 }
 
+interface Retried extends Cancelled {
+  /** Carrying the request out twice does no harm, so it is [retried](client.md#retries) whatever has failed. Default: false. */
+  readonly repeatable?: boolean
+}
+
 /** What has to hold for a write; otherwise nothing is written, and the error is PRECONDITION_FAILED. */
-interface Conditional extends Cancelled {
+interface Conditional extends Retried {
   /** The object is still as an answer with this context, or one of these, showed it. `*`: there is an object. */
   readonly ifMatch?: string | readonly string[]
   /** The object is not as an answer with one of these contexts showed it. `*`: there is none. */
   readonly ifNoneMatch?: string | readonly string[]
   /** Of an earlier answer: the write supersedes only the versions that it showed. */
   readonly context?: string
-  /** Making the write twice does no harm, so it is sent again if its answer is lost. Default: only with a condition, a context or a user. */
-  readonly repeatable?: boolean
 }
 
-export interface GetOptions<T = Value> extends Cancelled {
+export interface GetOptions<T = Value> extends Retried {
   /** The handlers' `caller.payload`. */
   readonly payload?: T
   /** SHA-256 of the code that the object must have. */
@@ -46,7 +49,7 @@ export interface PutOptions<T = Value> extends Conditional {
   readonly r?: number
   /** Copies that a write waits for. */
   readonly w?: number
-  /** Lifetime: milliseconds, or text such as `8h`. Default: for ever. */
+  /** Lifetime: milliseconds, or text such as `8h`. Default: for ever. For `set`, `keep` leaves it as it is. */
   readonly ttl?: number | string
   /** SHA-256 of the code that the object must have. */
   readonly pin?: string
@@ -73,6 +76,7 @@ export interface DeleteOptions<T = Value> extends Conditional {
   readonly payload?: T
 }
 
+/** What is not given stays as the object has it. */
 export type UpdateOptions = Pick<PutOptions, 'ttl' | 'n' | 'r' | 'w' | 'signal'>
 
 export type WatchOptions<T = Value> = Pick<GetOptions<T>, 'payload' | 'pin' | 'signal'>

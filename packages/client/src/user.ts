@@ -20,8 +20,9 @@ export interface Signed {
   readonly over?: 'set' | 'deploy' | 'rehearse' | undefined
 }
 
-/** Terms that nodes complete, as they are given. */
+/** Claims that are signed as they are given: the cluster, and terms that nodes complete. */
 export interface Terms {
+  readonly aud?: readonly string[] | undefined
   readonly ttl?: number | string | undefined
   readonly n?: number | undefined
   readonly r?: number | undefined
@@ -80,12 +81,14 @@ export async function prove(user: User, signed: Signed, terms: Terms = {}): Prom
   const hash = await subtle.digest('SHA-256', bytesOf(textOf(signed)))
   const req = Array.from(new Uint8Array(hash), (byte) => byte.toString(16).padStart(2, '0')).join('')
   const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
+  // Nodes of earlier versions accept no other header.
   const text = `${base64Url('{"alg":"EdDSA"}')}.${base64Url(JSON.stringify(claims))}`
   const signature = new Uint8Array(await subtle.sign('Ed25519', key, bytesOf(text)))
   return `${text}.${base64Url(String.fromCharCode(...signature))}`
 }
 
-function newId(): string {
+/** 96 random bits. */
+export function newId(): string {
   return base64Url(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(12))))
 }
 

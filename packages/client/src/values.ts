@@ -2,6 +2,7 @@
 // {"$bytes": "aGk="}. This is what packages/model/src/values/json.ts does in nodes, without Node.js, and it also finds what cannot be
 // stored.
 import { HalleyError } from './errors.ts'
+import { checkBytes } from './limits.ts'
 
 export type Value =
   | null
@@ -15,9 +16,20 @@ export type Value =
 
 /**
  * @param place names the value in an error message
- * @throws HalleyError VALUE_INVALID if something in it cannot be stored, such as a Date
+ * @param limit that the value must not exceed
+ * @throws HalleyError VALUE_INVALID if something in it cannot be stored, such as a Date; VALUE_TOO_LARGE
  */
-export function toJson(value: unknown, place: string, depth = 0): unknown {
+export function toJson(value: unknown, place: string, limit: 'value' | 'payload' = 'value'): unknown {
+  let used = 0
+  return written(value, place, 0, (bytes) => {
+    used += bytes
+    checkBytes(used, limit, 'VALUE_TOO_LARGE')
+  })
+}
+
+/** @param take is told the least number of bytes that each part takes at a node, before the part is converted */
+function written(value: unknown, place: string, depth: number, take: (bytes: number) => void): unknown {
+  take(1 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0))
   if (value === null || typeof value === 'boolean') return value
   if (typeof value === 'string') {
     if (value.isWellFormed()) return value
@@ -31,13 +43,15 @@ export function toJson(value: unknown, place: string, depth = 0): unknown {
   if (typeof value !== 'object') throw invalid(place, `is ${typeof value}`)
   if (value instanceof Uint8Array) return { $bytes: toBase64(value) }
   if (depth > DEPTH) throw invalid(place, 'is nested too deeply, or contains itself')
-  if (Array.isArray(value)) return Array.from(value, (part, at) => toJson(part, `${place}[${at}]`, depth + 1))
+  if (Array.isArray(value))
+    return Array.from(value, (part, at) => written(part, `${place}[${at}]`, depth + 1, take))
   if (!isPlainObject(value)) throw invalid(place, `is an instance of ${value.constructor?.name || 'a class'}`)
   const entries = Object.entries(value).filter(([, part]) => part !== undefined)
-  const written = Object.fromEntries(
-    entries.map(([name, part]) => [name, toJson(part, `${place}.${name}`, depth + 1)])
+  for (const [name] of entries) take(1 + name.length)
+  const json = Object.fromEntries(
+    entries.map(([name, part]) => [name, written(part, `${place}.${name}`, depth + 1, take)])
   )
-  return entries.length === 1 && SPECIAL.test(entries[0]?.[0] ?? '') ? { $object: written } : written
+  return entries.length === 1 && SPECIAL.test(entries[0]?.[0] ?? '') ? { $object: json } : json
 }
 
 /** The value that a node wrote as JSON. */

@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { after, before, type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'
+import { KEY_BYTES, PAYLOAD_BYTES, PLAIN_VALUE_BYTES } from '@halley/model'
 import { createNode, type HalleyNode } from 'halley'
-import { type Client, createClient, createUser } from '../src/index.ts'
+import { type Client, createClient, createUser, type Value } from '../src/index.ts'
 
 let node: HalleyNode
 let gateway: Gateway
@@ -108,4 +109,69 @@ test('an update loses no change of others', async (t) => {
     one.update('count', () => undefined as never),
     { code: 'VALUE_INVALID' }
   )
+})
+
+test('an update drops no concurrent version that its function has not read', async (t) => {
+  const client = connected(t)
+  await client.put('guests', { value: ['ann'], ttl: '2h' })
+  await client.put('guests', { value: ['ben'], ttl: '1h' })
+  const { versions } = await node.inspect('guests')
+  await assert.rejects(
+    client.update<string[]>('guests', (guests = []) => [...guests, 'cat']),
+    { code: 'CONFLICT' }
+  )
+  assert.deepEqual((await node.inspect('guests')).versions, versions)
+  await client.update<string[]>('guests', (guests = [], siblings) => [
+    ...new Set([...siblings.flat(), ...guests, 'cat'])
+  ])
+  const { value, siblings } = await client.get('guests')
+  assert.deepEqual([value, siblings], [['ann', 'ben', 'cat'], undefined])
+  assert.equal((await node.inspect('guests')).versions[0]?.expiresAt, versions[0]?.expiresAt)
+})
+
+test('an update changes the value and what its options name, and nothing else', async (t) => {
+  const client = connected(t)
+  const terms = async () => {
+    const { versions, quorum } = await node.inspect('session')
+    return { expiresAt: versions[0]?.expiresAt, ...quorum }
+  }
+  await client.set('session', 1, { ttl: '1h', n: 3, r: 1, w: 1 })
+  const before = await terms()
+  await client.update('session', () => 2)
+  assert.deepEqual(await terms(), before)
+  await client.update('session', () => 2, { w: 1 })
+  assert.deepEqual(await terms(), before)
+  await client.update('session', () => 2, { n: 2 })
+  assert.deepEqual(await terms(), { ...before, n: 2 })
+  await client.update('session', () => 2, { ttl: '3h' })
+  assert.ok(Number((await terms()).expiresAt) >= Number(before.expiresAt) + 7_200_000)
+  await client.put('coded', { code: 'export default { onGet() { return 1 } }' })
+  await assert.rejects(
+    client.update('coded', () => 2),
+    { code: 'REFUSED' }
+  )
+})
+
+test('keys and sizes are checked before anything is sent', async (t) => {
+  const client = createClient({ nodes: gateway.url })
+  client.close()
+  for (const key of [undefined, null, 1, { id: 1 }, '', 'a\nb', '\ud800'] as string[])
+    for (const call of [
+      client.get(key),
+      client.set(key, 1),
+      client.delete(key),
+      client.update(key, () => 1),
+      client.watch(key).next()
+    ])
+      await assert.rejects(call, { code: 'KEY_INVALID' })
+  await assert.rejects(client.get('ä'.repeat(KEY_BYTES / 2 + 1)), { code: 'KEY_TOO_LARGE' })
+  for (const value of [new Uint8Array(5_000_000), ['x'.repeat(2_000_000)], Array(400_000).fill(Math.PI)])
+    await assert.rejects(client.set<Value>('k', value), { code: 'VALUE_TOO_LARGE' })
+  await assert.rejects(client.get('k', { payload: 'x'.repeat(PAYLOAD_BYTES) }), { code: 'VALUE_TOO_LARGE' })
+  await assert.rejects(client.deploy('k', { code: ' '.repeat(9_000_000) }), { code: 'CODE_TOO_LARGE' })
+  // The largest that nodes accept.
+  const [key, value] = ['ä'.repeat(KEY_BYTES / 2), '\u0001'.repeat(PLAIN_VALUE_BYTES - 5)]
+  const open = connected(t)
+  await open.set(key, value)
+  assert.ok((await open.get(key)).value === value)
 })

@@ -4,20 +4,25 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as after } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { createClient } from '../src/client.ts'
 import { Connection, type Reply } from '../src/connection.ts'
+import { Link, TIMES } from '../src/link.ts'
+import { createUser } from '../src/user.ts'
 
 /** What is in a message. */
 interface Message {
   readonly id: number
   readonly method?: string
   readonly path?: string
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body?: { readonly ttl?: unknown }
   readonly token?: string
   readonly cancel?: number
 }
 
-const QUICK = { tick: 5, connect: 200, silent: 50, quiet: 50, sign: 100 }
+const QUICK = { tick: 5, connect: 200, silent: 50, sign: 100 }
 const GET = { method: 'GET', path: '/v1/objects/k' } as const
 const PUT = { method: 'PUT', path: '/v1/objects/k', body: { value: 1 } } as const
 const ONCE = { isRepeatable: false, timeoutMs: 5_000, signal: undefined }
@@ -90,6 +95,101 @@ test('a condition that fails only after a lost answer says nothing, so the outco
   const connection = connect(t, node)
   await assert.rejects(connection.ask(PUT, AGAIN), { code: 'TIMEOUT' })
   assert.equal((await connection.ask(PUT, AGAIN)).status, 412)
+})
+
+test('a retry has the id of its request and says how old that is', async (t) => {
+  const node = await serve(t, (_, socket) => (node.taken.length > 1 ? {} : void socket.terminate()))
+  await connect(t, node).ask(PUT, { ...ONCE, idempotencyKey: 'one' })
+  const [first, retry] = node.taken.map(({ headers }) => headers)
+  assert.deepEqual(first, { 'idempotency-key': 'one', 'halley-elapsed': '0' })
+  assert.equal(retry?.['idempotency-key'], 'one')
+  assert.ok(Number(retry?.['halley-elapsed']) > 0)
+})
+
+test('a node of an earlier version gets no ids, and no retry that could take effect twice', async (t) => {
+  let handlers: string[] = []
+  let [runs, losesNext] = [0, false]
+  const node = await serve(t, ({ path, headers = {} }, socket) => {
+    const message = 'unknown header "idempotency-key"; allowed: halley-pin'
+    if ('idempotency-key' in headers)
+      return { status: 400, body: { error: { code: 'REQUEST_INVALID', message } } }
+    if (path === '/v1/hello') return { status: 404, body: { error: { code: 'ROUTE_UNKNOWN', message: '' } } }
+    if (path?.endsWith('/inspect')) return { body: { versions: [{ handlers }] } }
+    runs++
+    if (!losesNext) return { body: { value: 'there' } }
+    losesNext = false
+    return void socket.terminate()
+  })
+  const client = createClient({ nodes: node.url, user: await createUser() })
+  t.after(() => client.close())
+  const lost = async (call: () => Promise<{ readonly value?: unknown }>) => {
+    ;[runs, losesNext] = [0, true]
+    return [
+      await call().then(
+        ({ value }) => value,
+        ({ code }) => code
+      ),
+      runs
+    ]
+  }
+  assert.deepEqual(await lost(() => client.get('k')), ['there', 2])
+  assert.deepEqual(await lost(() => client.put('k', { value: 1, ifMatch: 'seen' })), ['there', 2])
+  assert.deepEqual(await lost(() => client.put('k', { value: 1, repeatable: true })), ['there', 2])
+  assert.deepEqual(await lost(() => client.put('k', { value: 1, context: 'seen' })), ['TIMEOUT', 1])
+  handlers = ['onGet']
+  assert.deepEqual(await lost(() => client.get('k')), ['TIMEOUT', 1])
+})
+
+test('an update keeps the lifetime at a node of an earlier version', async (t) => {
+  const expiresAt = Date.now() + 3_600_000
+  const node = await serve(t, ({ path, body }) => {
+    if (body?.ttl === 'keep')
+      return { status: 400, body: { error: { code: 'DURATION_INVALID', message: '' } } }
+    return { body: path?.endsWith('/inspect') ? { versions: [{ kind: 'value', expiresAt }] } : { value: 1 } }
+  })
+  const client = createClient({ nodes: node.url })
+  t.after(() => client.close())
+  await client.update('k', () => 2)
+  const ttl = Number(node.taken.at(-1)?.body?.ttl)
+  assert.ok(ttl >= expiresAt - Date.now() && ttl <= 3_600_000, `${ttl}`)
+})
+
+test('a watcher leaves a node that hangs within five seconds, and not one whose answer comes slowly', async (t) => {
+  const answer = JSON.stringify({ id: 1, status: 200, body: { value: 'long' }, more: true })
+  const node = await serve(
+    t,
+    () => undefined,
+    () => false
+  )
+  const accepted = once(node.server, 'connection')
+  let nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  const seen: unknown[] = []
+  const { promise: opened, resolve } = Promise.withResolvers<void>()
+  const link = new Link(node.url, undefined, {
+    opened: resolve,
+    answered: () => {},
+    closed: () => seen.push('left')
+  })
+  const [[socket]] = await Promise.all([accepted, opened])
+  link.send({ id: 1, endMs: Infinity, onPart: ({ body }) => seen.push(body.value) }, '{"id":1}')
+  const pass = (ms: number) => {
+    for (const endMs = nowMs + ms; nowMs < endMs; ) {
+      nowMs += TIMES.tick
+      link.check(steadyMs(), TIMES)
+    }
+  }
+  for (const piece of ['+', `+${answer.slice(0, 9)}`, `+${answer.slice(9, 20)}`, `=${answer.slice(20)}`]) {
+    pass(3_000)
+    socket.send(piece)
+    // The client answers a ping after it has read what came before.
+    socket.ping()
+    await once(socket, 'pong')
+    await after(0)
+  }
+  assert.deepEqual(seen, ['long'])
+  pass(4_500)
+  assert.deepEqual(seen, ['long', 'left'])
 })
 
 test('a request that was not begun is sent again, whatever it is', async (t) => {
@@ -190,8 +290,8 @@ test('many requests are sent a part at a time', async (t) => {
 })
 
 test('addresses of nodes are checked', () => {
-  for (const nodes of [[], 'ftp://node', 'http://node/path', ''])
+  for (const nodes of [[], 'ftp://node', ''])
     assert.throws(() => createClient({ nodes }), { code: 'REQUEST_INVALID' })
-  for (const nodes of ['localhost:7070', 'https://node.example', 'http://[::1]:7070/'])
+  for (const nodes of ['localhost:7070', 'https://node.example', 'http://[::1]:7070/', 'node/a/path'])
     createClient({ nodes }).close()
 })

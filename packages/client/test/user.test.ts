@@ -1,5 +1,7 @@
 // Users who sign their requests, at two nodes that hold each object together.
 import assert from 'node:assert/strict'
+import { createPrivateKey, sign } from 'node:crypto'
+import { readFile } from 'node:fs/promises'
 import { after, before, type TestContext, test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { startGateway } from '@halley/gateway'
@@ -12,7 +14,7 @@ import {
 } from '@halley/model'
 import { createNode, type HalleyNode } from 'halley'
 import { clusters } from '../../halley/test/memory-cluster.ts'
-import { type ClientOptions, createClient, createUser } from '../src/index.ts'
+import { type ClientOptions, createClient, createUser, type User } from '../src/index.ts'
 import { prove } from '../src/user.ts'
 
 const QUORUM = { n: 2, r: 2, w: 2 }
@@ -112,6 +114,104 @@ test('a signed write is made once, however often and wherever it is sent', async
   const [, claims = ''] = proof.split('.')
   const { jti } = JSON.parse(Buffer.from(claims, 'base64url').toString())
   assert.deepEqual((await one.get('sum')).value, { sum: 5, request: jti })
+})
+
+/** The proof with another header and further claims, as a JWT library would sign it. */
+function resigned({ secret }: User, proof: string, header: object, more: object = {}): string {
+  const [x = '', d = ''] = secret.split('.')
+  const claims = { ...JSON.parse(Buffer.from(proof.split('.')[1] ?? '', 'base64url').toString()), ...more }
+  const text = [header, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.')
+  const key = createPrivateKey({ key: { kty: 'OKP', crv: 'Ed25519', x, d }, format: 'jwk' })
+  return `${text}.${sign(null, Buffer.from(text), key).toString('base64url')}`
+}
+
+test('a proof may be written as JWT libraries do', async () => {
+  const user = await createUser()
+  const proof = await prove(user, { op: 'get', key: 'k' })
+  const get = (header: object, more?: object) =>
+    nodes[0]?.get('k', { proof: resigned(user, proof, header, more) }).then(
+      () => 'ok',
+      ({ code }) => code
+    )
+  const [alg, typ, now] = ['EdDSA', 'JWT', Date.now() / 1_000]
+  for (const header of [
+    { alg, typ },
+    { typ, alg },
+    { kid: 'mine', alg: 'Ed25519' }
+  ])
+    assert.equal(await get(header, { exp: now + 200, aud: nodes[1]?.status().cluster?.id }), 'ok')
+  for (const header of [{ typ }, { alg: 'HS256', typ }, { alg, typ: 'dpop+jwt' }, { alg, crit: ['b64'] }])
+    assert.equal(await get(header), 'PROOF_INVALID')
+  for (const more of [{ exp: now - 1 }, { nbf: now + 200 }])
+    assert.equal(await get({ alg }, more), 'PROOF_EXPIRED')
+})
+
+test('another request with the id of a signed write is refused', async () => {
+  const user = await createUser()
+  const put = async (at: number, value: number, ttl: string) => {
+    const proof = await prove(user, { op: 'put', key: 'same id', value }, { ttl })
+    return nodes[at]?.put('same id', {
+      value,
+      ttl,
+      proof: resigned(user, proof, { alg: 'EdDSA' }, { jti: '1' })
+    })
+  }
+  assert.deepEqual(await put(0, 1, '1m'), await put(1, 1, '1m'))
+  for (const at of [0, 1]) {
+    await assert.rejects(put(at, 2, '1m'), { code: 'PROOF_INVALID' })
+    await assert.rejects(put(at, 1, '2m'), { code: 'PROOF_INVALID' })
+  }
+})
+
+test('a signature is good for one cluster, and a client follows its node into another', async (t) => {
+  const user = await createUser()
+  const other = await createNode({ n: 1, r: 1, w: 1 })
+  t.after(() => other.stop())
+  let node = nodes[0] as HalleyNode
+  const proofs: string[] = []
+  const changing = new Proxy({} as HalleyNode, {
+    get:
+      (_, name: 'get') =>
+      (...given: Parameters<HalleyNode['get']>) => {
+        if (given[1]?.proof !== undefined) proofs.push(given[1].proof)
+        return node[name](...given)
+      }
+  })
+  const gateway = await startGateway(changing, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const client = connected(t, { nodes: gateway.url, user })
+  await client.get('k')
+  await assert.rejects(other.get('k', { proof: proofs[0] as string }), {
+    code: 'PROOF_INVALID',
+    message: /another cluster/
+  })
+  const bound = connected(t, { nodes: gateway.url, user, cluster: node.status().cluster?.id as string })
+  await bound.get('k')
+  node = other
+  await client.get('k')
+  await assert.rejects(bound.get('k'), { code: 'PROOF_INVALID' })
+})
+
+test('the object of the manual belongs to its maker', async (t) => {
+  const page = await readFile(new URL('../../../docs/client.md', import.meta.url), 'utf8')
+  const code = page
+    .split('```')
+    .find((block) => block.includes('this.maker'))
+    ?.slice('js'.length) as string
+  const maker = connected(t, { nodes: urls, user: await createUser() })
+  const nobody = connected(t, { nodes: urls })
+  await assert.rejects(nobody.put('page', { code }), { code: 'REFUSED' })
+  await maker.put('page', { code })
+  await maker.set('page', { text: 'mine' })
+  for (const client of [nobody, connected(t, { nodes: urls, user: await createUser() })]) {
+    await assert.rejects(client.delete('page'), { code: 'REFUSED' })
+    await assert.rejects(client.put('page', { code }), { code: 'REFUSED' })
+    await assert.rejects(client.set('page', { text: 'taken' }), { code: 'REFUSED' })
+  }
+  assert.equal((await nobody.get<{ text: string }>('page')).value?.text, 'mine')
+  assert.equal((await maker.delete('page')).found, true)
 })
 
 test('a signature is good for some minutes', async (t) => {

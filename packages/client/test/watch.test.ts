@@ -119,5 +119,5 @@ test('a watch ends with its signal and its client, and fails if it cannot begin'
   const next = open.next()
   client.close()
   assert.equal((await next).done, true)
-  await assert.rejects(connected(t).watch('').next(), { code: 'ROUTE_UNKNOWN' })
+  await assert.rejects(connected(t).watch('').next(), { code: 'KEY_INVALID' })
 })

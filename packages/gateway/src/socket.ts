@@ -27,6 +27,7 @@ import { GatewayError } from './errors.ts'
 import { endRead } from './given-up.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import type { Metrics } from './metrics.ts'
+import { PIECES_PROTOCOL, PROGRESS, PROGRESS_MS, piecesOf } from './pieces.ts'
 import { parseStrictJson, readQuery } from './read-request.ts'
 import { requestIdOf } from './request-ids.ts'
 import type { Route, RouteDescription, RouteTable } from './routes.ts'
@@ -153,6 +154,8 @@ class Session {
   /** Whether something came since the last check. */
   #isHeard = true
   #isFinishing = false
+  /** When the client was last shown that its bytes arrive. */
+  #progressMs = 0
   /** Answers that leave at the end of this round of the event loop, and their characters. */
   #unsent: string[] = []
   #unsentLength = 0
@@ -186,6 +189,7 @@ class Session {
     connection.lastMs = steadyMs()
     connection.dismiss = () => this.#endWith(invalidToken(this.#token))
     connection.recheck = () => this.#recheck()
+    this.#showProgress()
   }
 
   get #isOpen(): boolean {
@@ -230,11 +234,25 @@ class Session {
     const { connections } = this.#gateway
     const isTrusted = connections.isTrusted(this.#connection)
     const change = this.#hasMessage && isTrusted ? -this.#arrivingBytes : bytes
+    if (isTrusted && !this.#hasMessage) {
+      // A long message on a slow line: the connection is neither idle nor dead.
+      this.#isHeard = true
+      this.#connection.lastMs = steadyMs()
+      this.#showProgress()
+    }
     this.#hasMessage = false
     this.#arrivingBytes += change
     connections.hold(this.#connection, change)
     if (!isTrusted && this.#arrivingBytes > GATEWAY_LIMITS.strangerBytes)
       this.#endWith(invalidToken(this.#token))
+  }
+
+  #showProgress(): void {
+    // Bytes that still wait for the client will show it just as well.
+    if (this.#socket.protocol !== PIECES_PROTOCOL || !this.#isOpen || this.#socket.bufferedAmount > 0) return
+    if (steadyMs() - this.#progressMs < PROGRESS_MS) return
+    this.#progressMs = steadyMs()
+    this.#socket.send(PROGRESS)
   }
 
   /** Ends the reads that the token no longer allows. A write that has begun cannot be taken back, so its client learns the outcome. */
@@ -444,7 +462,8 @@ class Session {
       this.#gateway.connections.hold(this.#connection, -length)
       for (const resolve of sent) resolve()
     }
-    if (this.#isOpen) this.#opened.socket.write(framesOf(texts), done)
+    const messages = this.#socket.protocol === PIECES_PROTOCOL ? texts.flatMap(piecesOf) : texts
+    if (this.#isOpen) this.#opened.socket.write(framesOf(messages), done)
     else done()
   }
 }
@@ -567,22 +586,29 @@ function readMessage(text: string): Message {
   return json
 }
 
+/** The headers that each route knows, in lower case. Every request of the client has some. */
+const HEADER_NAMES = new WeakMap<RouteDescription, ReadonlySet<string>>()
+
 /** Those that the route knows. An unknown one could be a condition with a typing error. */
 function readHeaders(
-  { headers: known = {} }: RouteDescription,
+  about: RouteDescription,
   given: Readonly<Record<string, unknown>>
 ): Record<string, string> {
-  const entries = Object.entries(given)
-  if (entries.length === 0) return {}
-  const names = new Set([...Object.keys(known), 'X-Request-Id'].map((name) => name.toLowerCase()))
-  return Object.fromEntries(
-    entries.map(([name, value]) => {
-      const lower = name.toLowerCase()
-      if (names.has(lower) && typeof value === 'string') return [lower, value]
+  let names = HEADER_NAMES.get(about)
+  if (names === undefined) {
+    names = new Set([...Object.keys(about.headers ?? {}), 'X-Request-Id'].map((name) => name.toLowerCase()))
+    HEADER_NAMES.set(about, names)
+  }
+  const headers: Record<string, string> = {}
+  for (const name in given) {
+    const [lower, value] = [name.toLowerCase(), given[name]]
+    if (!names.has(lower) || typeof value !== 'string') {
       const message = `unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`
       throw new ModelError('REQUEST_INVALID', message)
-    })
-  )
+    }
+    headers[lower] = value
+  }
+  return headers
 }
 
 function paramsOf({ parts }: Route, path: readonly string[]): Record<string, string> {

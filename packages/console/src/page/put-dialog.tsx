@@ -29,8 +29,10 @@ export function PutDialog(props: PutDialogProps) {
   const put = async () => {
     setSending(true)
     try {
-      await ask('PUT', objectPath(key), {
-        json: `{"value": ${jsonOf(text)}}`,
+      // An edit changes the value and nothing else.
+      const isEdit = 'if-match' in condition
+      await ask('PUT', objectPath(key, isEdit ? '?set=true' : ''), {
+        json: `{"value": ${jsonOf(text)}${isEdit ? ', "ttl": "keep"' : ''}}`,
         headers: condition
       })
       onDone(key)
@@ -96,10 +98,9 @@ export function PutDialog(props: PutDialogProps) {
 }
 
 /** So that no change is lost that somebody else has made meanwhile. An active object can tell by itself. */
-function conditionOf({ context, isMerge, isActive }: PutDialogProps): Record<string, string> {
+function conditionOf({ context, isActive }: PutDialogProps): Record<string, string> {
   if (isActive) return {}
-  if (context === undefined) return { 'if-none-match': '*' }
-  return isMerge ? { 'halley-context': context } : { 'if-match': `"${context}"` }
+  return context === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${context}"` }
 }
 
 /**

@@ -1,0 +1,196 @@
+// One WebSocket to a node (packages/gateway/src/socket.ts). A node that stays silent is given up. A slow line is not silent: the node sends
+// long answers in pieces, and signs of progress while a long request arrives.
+import { steadyMs } from '@halley/clock'
+import { errorOf, HalleyError } from './errors.ts'
+
+export interface Reply {
+  readonly status: number
+  readonly headers?: Readonly<Record<string, string>>
+  readonly body: Readonly<Record<string, unknown>>
+  /** Further answers follow. */
+  readonly more?: true
+}
+
+export interface Carried {
+  readonly id: number
+  /** Infinity if it waits for a later reply, or watches. */
+  readonly endMs: number
+  /** Called with each answer that others follow. */
+  readonly onPart?: (reply: Reply) => void
+}
+
+interface Events<Request> {
+  opened(): void
+  answered(request: Request, reply: Reply): void
+  /** @param isFinal another attempt would meet the same error */
+  closed(error: HalleyError, isFinal: boolean): void
+}
+
+/** In milliseconds. With three ticks, `silent` and `sign` add up to less than the 5 s within which a watcher leaves a node that hangs. */
+export const TIMES = {
+  /** Interval at which the others are checked. */
+  tick: 250,
+  /** For a connection to open. */
+  connect: 4_000,
+  /** A node that is silent for this long while requests are in flight is pinged. */
+  silent: 1_500,
+  /** For its answer. */
+  sign: 2_000
+}
+
+/** Asks the node for pieces and signs of progress. Nodes of earlier versions accept it, and send neither. */
+const PROTOCOL = 'halley.pieces'
+
+/** For such nodes, a request is expected to arrive at this rate at least: 128 kbit/s. */
+const CHARACTERS_PER_MS = 16
+
+/** While a long answer arrives, the node's pings wait behind it. So the client shows at this interval that it is still there. */
+const STILL_HERE_MS = 10_000
+
+const PING = JSON.stringify({ id: 0, path: '/healthz' })
+
+export class Link<Request extends Carried> {
+  isOpen = false
+  /** False once the node has refused the id of a request: it runs an earlier version. */
+  takesIds = true
+  /** Requests without an answer, by their ids. */
+  readonly sent = new Map<number, Request>()
+  /** How many of them do not wait for a later reply. */
+  load = 0
+  readonly #socket: WebSocket
+  readonly #node: string
+  readonly #events: Events<Request>
+  #isFinishing = false
+  #isClosed = false
+  #heardMs = steadyMs()
+  #pingedMs: number | undefined
+  #stillHereMs = steadyMs()
+  /** Checks in a row at which the node was overdue. */
+  #overdue = 0
+  /** The pieces of an answer so far. Undefined until the node has shown that it sends pieces. */
+  #pieces: string | undefined
+  /** Characters that were sent since the node was last heard. */
+  #unconfirmed = 0
+  /** Why the node ended the connection. */
+  #reason: Reply | undefined
+
+  constructor(node: string, token: string | undefined, events: Events<Request>) {
+    this.#node = node
+    this.#events = events
+    const socket = new WebSocket(`${node.replace(/^http/, 'ws')}/v1/socket`, PROTOCOL)
+    this.#socket = socket
+    socket.onopen = () => {
+      this.isOpen = true
+      this.#heardMs = steadyMs()
+      if (token !== undefined) socket.send(JSON.stringify({ token }))
+      events.opened()
+    }
+    socket.onmessage = ({ data }) => this.#hear(String(data))
+    socket.onclose = () => this.#end()
+    // Not every runtime reports the end of a connection that never opened, such as one that a proxy answers with 502.
+    socket.onerror = () => {
+      if (!this.isOpen) this.#end()
+    }
+  }
+
+  send(request: Request, text: string): void {
+    this.sent.set(request.id, request)
+    if (request.endMs < Infinity) this.load++
+    this.#unconfirmed += text.length
+    this.#socket.send(text)
+  }
+
+  cancel(request: Request): void {
+    this.#remove(request)
+    this.#socket.send(JSON.stringify({ cancel: request.id }))
+    if (this.#isFinishing) this.finish()
+  }
+
+  /** Closes the connection when all requests have their answers. */
+  finish(): void {
+    this.#isFinishing = true
+    if (this.sent.size === 0) this.close()
+  }
+
+  close(): void {
+    this.#socket.close()
+  }
+
+  /** Gives up a node that is silent: it may be paused, or the network may be cut. */
+  check(nowMs: number, { connect, silent, sign }: typeof TIMES): void {
+    const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
+    const dueMs = this.isOpen ? (this.#pingedMs ?? Infinity) + sign + uploadMs : this.#heardMs + connect
+    this.#overdue = nowMs > dueMs ? this.#overdue + 1 : 0
+    // If this program itself was paused, its timers run before it reads what has arrived. So one check is not enough.
+    if (this.#overdue > 1) this.#giveUp()
+    else if (!this.isOpen || this.sent.size === 0) return
+    else if (this.#pingedMs === undefined && nowMs - this.#heardMs > silent) {
+      this.#pingedMs = nowMs
+      this.#socket.send(PING)
+    } else if (this.#pieces && nowMs - this.#stillHereMs > STILL_HERE_MS) {
+      this.#stillHereMs = nowMs
+      this.#socket.send('{}')
+    }
+  }
+
+  #hear(text: string): void {
+    if (this.#isClosed) return
+    this.#heardMs = steadyMs()
+    this.#pingedMs = undefined
+    if (text[0] === '+') this.#pieces = (this.#pieces ?? '') + text.slice(1)
+    else if (text[0] !== '=') this.#take(text)
+    else {
+      const whole = this.#pieces + text.slice(1)
+      this.#pieces = ''
+      this.#take(whole)
+    }
+  }
+
+  #take(text: string): void {
+    const reply = replyOf(text)
+    if (reply === undefined) return this.#giveUp()
+    if (reply.id === undefined) this.#reason = reply
+    // The answer to a ping comes after all that was sent before it has arrived.
+    if (reply.id === 0) this.#unconfirmed = 0
+    const request = this.sent.get(reply.id ?? 0)
+    if (request === undefined) return
+    if (reply.more) return request.onPart?.(reply)
+    this.#remove(request)
+    this.#events.answered(request, reply)
+    if (this.#isFinishing) this.finish()
+  }
+
+  #remove(request: Request): void {
+    this.sent.delete(request.id)
+    if (request.endMs < Infinity && --this.load === 0) this.#unconfirmed = 0
+  }
+
+  /** Closing takes as long as the other side is silent, so that is not waited for. */
+  #giveUp(): void {
+    this.#socket.close()
+    this.#end()
+  }
+
+  #end(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.isOpen = false
+    const reason = this.#reason
+    if (reason === undefined)
+      this.#events.closed(
+        new HalleyError('NODE_UNREACHABLE', `the connection to ${this.#node} failed`),
+        false
+      )
+    else this.#events.closed(errorOf(reason), reason.status < 500 && reason.status !== 429)
+  }
+}
+
+/** Undefined if the text is not from a node: a proxy may have led the connection elsewhere. */
+function replyOf(text: string): (Reply & { readonly id?: number }) | undefined {
+  try {
+    const reply = JSON.parse(text)
+    return typeof reply.status === 'number' ? reply : undefined
+  } catch {
+    return undefined
+  }
+}

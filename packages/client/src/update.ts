@@ -1,0 +1,115 @@
+// The client's `update`: reads a value, changes it, and writes it back on condition that nobody has written meanwhile. Nothing but the value
+// changes: no concurrent version is dropped unread, and the lifetime and N, R and W stay as they are.
+import { steadyMs, wallMs } from '@halley/clock'
+import { pause } from './connection.ts'
+import { HalleyError } from './errors.ts'
+import type { GetResult, SetOptions, Updated, UpdateOptions, WriteResult } from './types.ts'
+import { toJson } from './values.ts'
+
+/** What the client needs of an inspection. */
+export interface Inspected {
+  readonly versions: readonly {
+    readonly kind: 'value' | 'tombstone'
+    readonly handlers: readonly string[]
+    readonly expiresAt?: number
+  }[]
+  /** Absent if there is no object. */
+  readonly quorum?: { readonly n: number; readonly r: number; readonly w: number }
+}
+
+/** The requests for one key. */
+export interface Storing<T> {
+  get(): Promise<GetResult<T>>
+  set(value: T, options: SetOptions): Promise<WriteResult>
+  inspect(): Promise<Inspected>
+}
+
+export async function update<T>(
+  object: Storing<T>,
+  change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
+  options: UpdateOptions,
+  timeoutMs: number
+): Promise<Updated<T>> {
+  const endMs = steadyMs() + timeoutMs
+  const { ttl = 'keep', n, r, w } = options
+  const isValueOnly = ttl === 'keep' && (n ?? r ?? w) === undefined
+  for (let attempts = 0; ; attempts++) {
+    const { found, value: before, context, siblings = [] } = await object.get()
+    // `change` may change the value that it is given.
+    const text = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
+    const value = await changed(change, before, siblings)
+    if (textOf(value) === text) return { value, context }
+    try {
+      const terms = found ? { ...(await quorumFor(object, options)), ifMatch: context } : { ifAbsent: true }
+      const written = await replace(object, value, { ...options, ...terms, ttl })
+      return { value, context: written.context }
+    } catch (error) {
+      if (!hasCode(error, 'PRECONDITION_FAILED')) throw error
+      if (steadyMs() > endMs)
+        throw new HalleyError('TIMEOUT', `others changed the object ${attempts + 1} times meanwhile`)
+      await pause(attempts)
+    }
+  }
+}
+
+/**
+ * Runs `change`. Its result replaces all versions, so it has to have read them. The number of its parameters cannot tell: a default value
+ * hides those after it.
+ */
+async function changed<T>(
+  change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
+  before: T | undefined,
+  versions: readonly { readonly value: T }[]
+): Promise<T> {
+  let isRead = versions.length === 0
+  const siblings = versions.map(({ value }) => value)
+  for (const [at, { value }] of versions.entries())
+    Object.defineProperty(siblings, at, {
+      get: () => {
+        isRead = true
+        return value
+      },
+      // For `sort`, for example.
+      set: (other) => Object.defineProperty(siblings, at, { value: other, writable: true })
+    })
+  const value = await change(before, siblings)
+  if (value === undefined)
+    throw new HalleyError('VALUE_INVALID', 'the function returned nothing; it has to return the new value')
+  // A function may return the list itself.
+  textOf(value)
+  if (isRead) return value
+  const message = `the object has ${versions.length} concurrent versions, and nothing was written; the function gets them as its second argument, and has to make one value of them`
+  throw new HalleyError('CONFLICT', message, { siblings: versions.length })
+}
+
+/** A node would take those of N, R and W that are missing from its own defaults. */
+async function quorumFor<T>(object: Storing<T>, { n, r, w }: UpdateOptions): Promise<SetOptions> {
+  const given = [n, r, w].filter((number) => number !== undefined).length
+  const { quorum } = given === 0 || given === 3 ? {} : await object.inspect()
+  if (quorum === undefined) return {}
+  const copies = n ?? quorum.n
+  return { n: copies, r: r ?? Math.min(quorum.r, copies), w: w ?? Math.min(quorum.w, copies) }
+}
+
+/** Nodes of earlier versions cannot keep a lifetime. They are given what is left of it, by the clock of this client. */
+async function replace<T>(object: Storing<T>, value: T, options: SetOptions): Promise<WriteResult> {
+  const { ttl, ...others } = options
+  if (ttl !== 'keep') return object.set(value, options)
+  if (options.ifAbsent) return object.set(value, others)
+  try {
+    return await object.set(value, options)
+  } catch (error) {
+    if (!hasCode(error, 'DURATION_INVALID') && !hasCode(error, 'CONDITIONS_UNSUPPORTED')) throw error
+    const values = (await object.inspect()).versions.filter(({ kind }) => kind === 'value')
+    const end = Math.max(...values.map(({ expiresAt }) => expiresAt ?? Infinity))
+    return object.set(value, end === Infinity ? others : { ...others, ttl: Math.max(1, end - wallMs()) })
+  }
+}
+
+function textOf(value: unknown): string {
+  return JSON.stringify(toJson(value, 'the value'))
+}
+
+function hasCode(error: unknown, code: string): boolean {
+  return error instanceof HalleyError && error.code === code
+}
