@@ -71,7 +71,11 @@ export class Connections {
   constructor(server: Server, options: ConnectionOptions) {
     this.#options = options
     server.prependListener('connection', (tcp: Socket) => this.#accept(tcp))
-    if (server instanceof TlsServer) this.#followHandshakes(server)
+    const isSecure = server instanceof TlsServer
+    if (isSecure) this.#followHandshakes(server)
+    server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
+      this.#strangers.listen(this.of(socket), socket)
+    )
   }
 
   /** @param socket of a request */

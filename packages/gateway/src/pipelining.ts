@@ -7,7 +7,7 @@ import type { Connection, Connections } from './connections.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 
 /** What Node.js keeps for a request that waits, besides its headers. */
-const REQUEST_BYTES = 2_048
+const REQUEST_BYTES = 4_096
 
 export function serveInTurn(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {

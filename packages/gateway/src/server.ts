@@ -1,7 +1,7 @@
 // Creates the HTTP or HTTPS server with its limits. It also answers what never becomes a request: bytes that are not HTTP, headers that are
 // too large, and requests that do not arrive in time.
 import { lookup } from 'node:dns/promises'
-import { STATUS_CODES } from 'node:http'
+import { STATUS_CODES, setMaxIdleHTTPParsers } from 'node:http'
 import { type AddressInfo, createServer as createListener, type Socket } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
@@ -27,6 +27,8 @@ export function createServer(
   certificate?: SecureContextOptions
 ): FastifyInstance {
   const { bodyBytes, headerBytes, headersMs, requestMs, slowCheckMs, keepAliveMs } = GATEWAY_LIMITS
+  // Node.js would keep 1,000 parsers for later connections, each with the unfinished headers of its last one.
+  setMaxIdleHTTPParsers(32)
   const http = {
     maxHeaderSize: headerBytes,
     headersTimeout: headersMs,

@@ -2,7 +2,7 @@
 // the TLS handshake and the headers together.
 //
 // The token of a get comes after its URL, which may hold a payload of 64 KiB. So strangers share a small reserve for what exceeds their
-// allowance. Node.js parses handshakes and headers without telling how much it holds, so the sockets are polled while there are strangers.
+// allowance. Node.js does not report the reads of a TLS handshake, so the sockets are also polled while there are strangers.
 
 import type { Socket } from 'node:net'
 import { Quota, type Source } from '@halley/model'
@@ -21,9 +21,17 @@ export interface Stranger {
   dismiss?: () => void
 }
 
+interface Account {
+  /** For how long it has been polled. A pause of this process does not count against a client whose token has arrived meanwhile. */
+  waitedMs: number
+  /** What it has of the reserve, and who is charged for that. */
+  reserved: number
+  readonly source: Source
+}
+
 export class Strangers<Connection extends Stranger> {
-  /** For how long each has been polled. A pause of this process does not count against a client whose token has arrived meanwhile. */
-  readonly #waitedMs = new Map<Connection, number>()
+  readonly #accounts = new Map<Connection, Account>()
+  readonly #reserve = new Quota(GATEWAY_LIMITS.strangersReserveBytes)
   readonly #drop: (connection: Connection, why: string) => void
   #polling: NodeJS.Timeout | undefined
 
@@ -32,39 +40,52 @@ export class Strangers<Connection extends Stranger> {
   }
 
   add(connection: Connection): void {
-    this.#waitedMs.set(connection, 0)
+    this.#accounts.set(connection, { waitedMs: 0, reserved: 0, source: connection.source })
     this.#polling ??= setInterval(() => this.#poll(), GATEWAY_LIMITS.strangerPollMs).unref()
   }
 
+  /** Measures the connection after each read. Call this after the HTTP server has taken the socket, so that a token is seen first. */
+  listen(connection: Connection, socket: Socket): void {
+    const measure = () => (this.has(connection) ? this.#measure(connection) : socket.off('data', measure))
+    if (this.has(connection)) socket.on('data', measure)
+  }
+
   has(connection: Connection): boolean {
-    return this.#waitedMs.has(connection)
+    return this.#accounts.has(connection)
   }
 
   delete(connection: Connection): void {
-    if (!this.#waitedMs.delete(connection) || this.#waitedMs.size > 0) return
+    const account = this.#accounts.get(connection)
+    if (account === undefined) return
+    this.#accounts.delete(connection)
+    this.#reserve.add(account.source, -account.reserved)
+    if (this.#accounts.size > 0) return
     clearInterval(this.#polling)
     this.#polling = undefined
   }
 
+  #measure(connection: Connection): void {
+    const account = this.#accounts.get(connection) as Account
+    const more = connection.tcp.bytesRead - GATEWAY_LIMITS.strangerBytes - account.reserved
+    if (more <= 0 || connection.isDraining) return
+    if (this.#reserve.admits(account.source)) {
+      this.#reserve.add(account.source, more)
+      account.reserved += more
+    } else this.#drop(connection, 'it sent too much before its token')
+  }
+
   #poll(): void {
-    const { strangerMs, strangerPollMs, strangerBytes, strangersReserveBytes, requestMs } = GATEWAY_LIMITS
-    const reserve = new Quota(strangersReserveBytes)
-    for (const [connection, before] of this.#waitedMs) {
-      const waitedMs = before + strangerPollMs
-      this.#waitedMs.set(connection, waitedMs)
-      const { source, tcp, isDraining, requests, dismiss } = connection
+    const { strangerMs, strangerPollMs, requestMs } = GATEWAY_LIMITS
+    for (const [connection, account] of this.#accounts) {
+      const { tcp, isDraining, requests, dismiss } = connection
       // The console needs no token, and takes a while on a slow line.
       const isDownloading = requests > 0 && !isDraining
-      const excess = isDraining ? 0 : tcp.bytesRead - strangerBytes
-      if (waitedMs >= (isDownloading ? requestMs : strangerMs)) {
-        if (dismiss !== undefined) dismiss()
-        // Browsers open connections in advance, so a silent one is no incident.
-        else if (tcp.bytesRead === 0) tcp.destroy()
-        else this.#drop(connection, 'it showed no token in time')
-      } else if (excess > 0) {
-        if (reserve.admits(source)) reserve.add(source, excess)
-        else this.#drop(connection, 'it sent too much before its token')
-      }
+      account.waitedMs += strangerPollMs
+      if (account.waitedMs < (isDownloading ? requestMs : strangerMs)) this.#measure(connection)
+      else if (dismiss !== undefined) dismiss()
+      // Browsers open connections in advance, so a silent one is no incident.
+      else if (tcp.bytesRead === 0) tcp.destroy()
+      else this.#drop(connection, 'it showed no token in time')
     }
   }
 }

@@ -61,13 +61,11 @@ test('unfinished headers share a small reserve, and a long URL with a token is s
   const { gateway, ask, connections } = await guarded(t)
   const url = `/v1/objects/k?payload=%22${'%61'.repeat(60_000)}%22`
   const fitting = Math.ceil(strangersReserveBytes / (url.length - strangerBytes))
-  for (let count = 0; count < 2 * fitting; count++) {
-    const { socket } = await connected(gateway.url)
-    await new Promise((resolve) => socket.write(`GET ${url}`, resolve))
-  }
-  let polls = 0
-  for (; (await connections()) > fitting; polls++) t.mock.timers.tick(strangerPollMs)
-  assert.ok(polls * strangerPollMs < strangerMs, 'they were closed for their size, not for their time')
+  const strangers = await Promise.all(Array.from({ length: 2 * fitting }, () => connected(gateway.url)))
+  for (const { socket } of strangers) socket.write(`GET ${url}`)
+  await until(async () => (await connections()) <= fitting)
+  t.mock.timers.tick(strangerMs)
+  await Promise.all(strangers.map(({ closed }) => closed))
   assert.equal((await ask('GET', url, { headers: bearer('known') })).status, 200)
 })
 
