@@ -6,9 +6,9 @@
 
 /** Positions of the bootstrap's functions in the array that the script answers with. */
 export const BOOTSTRAP = {
-  /** (namespace) → [[data, names of handlers], methods, handlers…], or [[a text that says what is wrong with the module]] */
+  /** (namespace) → [[data, names of handlers], the default export, handlers…], or [[a text that says what is wrong with the module]] */
   adopt: 0,
-  /** ([state, node's id, node's address]) → nothing; makes the state `this` and tells `comet` where it is */
+  /** ([state, node's id, node's address]) → `this`; gives it the state, and tells `comet` where it is */
   receive: 1,
   /** ([local, first, second, pure, caller's index, is local withheld?, key]) → nothing; arms `local` and `comet` for one event */
   prepare: 2,
@@ -25,7 +25,13 @@ export const BOOTSTRAP = {
   /** ([{ id, ok, value } or { id, ok, code, message }…]) → nothing; settles the promises of what was asked */
   answer: 8,
   /** (value) → [value] */
-  wrap: 9
+  wrap: 9,
+  /** (default export) → nothing; from now on that object itself is `this`, unless it is frozen or sealed */
+  bind: 10,
+  /** () → nothing; makes the functions named toLocale… refuse locales that they would ignore */
+  guardFormats: 11,
+  /** () → nothing; the same for localeCompare */
+  guardComparison: 12
 } as const
 
 /** Actions and calls that one event may ask for. */
@@ -64,7 +70,7 @@ export const HOST = {
 export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal) => {
   'use strict'
   const world = globalThis
-  const { getPrototypeOf, setPrototypeOf, defineProperty, create, freeze, getOwnPropertyDescriptor, hasOwn } = Object
+  const { getPrototypeOf, setPrototypeOf, defineProperty, create, freeze, getOwnPropertyDescriptor, hasOwn, assign, isExtensible } = Object
   const { apply, ownKeys } = Reflect
   const { isArray } = Array
   const text = String
@@ -84,7 +90,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   let answered
   let pure = true
   let loading = true
-  let self, key, nodeID, nodeIP, places
+  let self, bound, key, nodeID, nodeIP, places
 
   for (const name of ['SharedArrayBuffer', 'Atomics', 'WebAssembly', 'performance', 'navigator', 'console', 'print', 'setTimeout']) delete world[name]
 
@@ -252,7 +258,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     const handlers = []
     const found = [[data, handlers]]
     methods = create(plain)
-    define(found, 1, methods, true, true)
+    define(found, 1, object, true, true)
     for (let index = 0; index < names.length; index++) {
       const name = names[index]
       if (typeof name === 'symbol') continue
@@ -271,11 +277,21 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     return found
   }
 
+  const bind = (object) => {
+    const names = ownKeys(object)
+    if (!isExtensible(object)) return
+    for (let index = 0; index < names.length; index++) if (!getOwnPropertyDescriptor(object, names[index]).configurable) return
+    for (let index = 0; index < names.length; index++) if (typeof names[index] === 'string') delete object[names[index]]
+    // Without a prototype it has no setters, so none of the object's code runs when it gets the state.
+    bound = setPrototypeOf(object, null)
+  }
+
   const receive = (object) => {
-    self = object[0]
+    self = bound === undefined ? object[0] : assign(bound, object[0])
     setPrototypeOf(self, methods)
     nodeID = object[1]
     nodeIP = object[2]
+    return self
   }
 
   const prepare = (event) => {
@@ -388,5 +404,45 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     }
   }
 
-  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap]
+  // The interpreter has no Intl, and ignores these arguments. What it does instead comes close to English, in UTC.
+  const checkLocale = (name, locales, options) => {
+    const locale = isArray(locales) ? locales[0] : locales
+    const names = options === undefined ? [] : ownKeys(options)
+    const isPlain = names.length === 0 || (names.length === 1 && options.timeZone === 'UTC')
+    if (!isPlain || !(locale === undefined || locale === 'en' || locale === 'en-US' || locale === 'default'))
+      throw new Failure(name + '() cannot follow a locale or options, because handlers have no Intl; let the client format and sort')
+  }
+
+  const guard = (prototype, name, check) => {
+    const native = prototype[name]
+    define(prototype, name, function (locales, options) {
+      check(name, locales, options)
+      return apply(native, this, [])
+    }, false, true)
+  }
+
+  // Letter case is the same in all other languages.
+  const checkCase = (name, locales) => {
+    const language = apply(slice, text(locales) + '-', [0, 3])
+    if (language === 'tr-' || language === 'az-' || language === 'lt-' || language === 'el-') checkLocale(name, locales)
+  }
+
+  const guardFormats = () => {
+    const makers = [Number, BigInt, Date, Array, getPrototypeOf(Uint8Array)]
+    for (let index = 0; index < makers.length; index++) guard(makers[index].prototype, 'toLocaleString', checkLocale)
+    guard(Date.prototype, 'toLocaleDateString', checkLocale)
+    guard(Date.prototype, 'toLocaleTimeString', checkLocale)
+    guard(String.prototype, 'toLocaleLowerCase', checkCase)
+    guard(String.prototype, 'toLocaleUpperCase', checkCase)
+  }
+
+  const guardComparison = () => {
+    const native = String.prototype.localeCompare
+    define(String.prototype, 'localeCompare', function (other, locales, options) {
+      if (options !== undefined || locales !== 'en') checkLocale('localeCompare', locales, options)
+      return apply(native, this, [other])
+    }, false, true)
+  }
+
+  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison]
 }`

@@ -47,6 +47,11 @@ export function notPlain(part: string): InvocationError {
   return invalidValue(`${part} is not a plain object`)
 }
 
+export function changeLost(handler: string): InvocationError {
+  const message = `${handler} changed the module's initial data through a variable, which is not stored: change \`this\` instead`
+  return { code: 'VALUE_INVALID', message }
+}
+
 export function unreadable(handler: string): InvocationError {
   const message = `what ${handler} left could not be read again in time, because too many of its property names collide in a hash table; keep fewer of them, or keep them in an array`
   return { code: 'STATE_TOO_LARGE', message }

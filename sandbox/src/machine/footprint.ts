@@ -30,6 +30,11 @@ export function footprint(interpreter: Interpreter, root: Pointer): Footprint | 
   }
 }
 
+/** Whether an object is an ordinary one: no Proxy, whose traps are code of the object's. */
+export function isOrdinary({ instance: { view } }: Interpreter, object: Pointer): boolean {
+  return view.getUint32(view.getUint32(object, true) + OBJECT.flags, true) >>> 16 === CLASS.object
+}
+
 class Unfamiliar extends Error {}
 
 // The upper word of a value tells its type; other upper words belong to floats, shifted so that no float collides.
@@ -65,6 +70,9 @@ const ENUMERABLE_VALUE = { mask: 0x3c, flags: 0x04 } as const
 /** An atom that stands for an integer, and of the text that others stand for, the mark of a name rather than a symbol. */
 const INTEGER_ATOM = 0x80000000
 const NAME = 1
+
+/** The atom in the place of a property that was deleted. */
+const DELETED = 0
 
 class Walk {
   readonly words: number[] = []
@@ -157,6 +165,7 @@ class Walk {
     for (let index = 0; index < count; index++) {
       const flags = this.#word(shape + SHAPE.entries + 8 * index) >>> 26
       const atom = this.#word(shape + SHAPE.entries + 8 * index + 4)
+      if (atom === DELETED) continue
       if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw new Unfamiliar()
       setOwn(object, this.#name(atom), this.value(properties + 8 * index, depth))
     }

@@ -11,7 +11,7 @@ import type { Value } from '../values/value.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { digests } from './digests.ts'
 import { disarm } from './exhaustion.ts'
-import { chainLost, pending, unreadable } from './failures.ts'
+import { chainLost, changeLost, pending, unreadable } from './failures.ts'
 import { joinMessages, splitMessages } from './frame.ts'
 import { HANDLERS, handlerName, judge, MAKING, WITHOUT_HANDLER } from './handlers.ts'
 import { Images } from './image.ts'
@@ -20,7 +20,7 @@ import { call, deserialise, type Interpreter, type Pointer, release, setUp, thro
 import { ATTEMPT_CHORES, InvocationMeter } from './meter.ts'
 import { type InvocationError, InvocationFailure, type MachineReply, type MachineRequest } from './outcome.ts'
 import { isRepeatable, Preparation } from './preparation.ts'
-import type { Program } from './program.ts'
+import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
 import { requests, results } from './results.ts'
 import { isStumble, located, settle, threw } from './running.ts'
@@ -228,6 +228,9 @@ export class Machine {
     const repeatable = asked === 0 && isRepeatable(interpreter, request)
     const part = { ...results(interpreter, meter, verdict, running, untouched), repeatable }
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
+    // Only an event that would otherwise leave nothing is refused: a handler may as well change such data to build its state from them.
+    else if (WRITING.has(type) && part.decision === 'keep' && changedInitial(interpreter, running.program))
+      throw new InvocationFailure(changeLost(handlerName(type)))
     return part
   }
 
@@ -294,6 +297,9 @@ export class Machine {
     host.coordinatesRead = false
   }
 }
+
+/** Events that exist to change the object. */
+const WRITING: ReadonlySet<string> = new Set(['update', 'timer'])
 
 /** What an invocation fails with whatever its limits are. */
 const OWN_ERRORS: ReadonlySet<InvocationError['code']> = new Set([

@@ -8,6 +8,7 @@ import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
+import { isOrdinary } from './footprint.ts'
 import type { HeapImage, Images } from './image.ts'
 import type { Instance } from './instance.ts'
 import { call, evaluateModule, type Interpreter, type Pointer, serialise, thrownBy } from './interpreter.ts'
@@ -21,6 +22,8 @@ export interface Program {
   readonly sourceBytes: number
   /** The default export's own data properties. */
   readonly data: PlainObject
+  /** The same in the heap and as bytes, if a variable of the module may still lead to a part of them. */
+  readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
   readonly used: {
@@ -36,6 +39,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const { instance } = interpreter
   const { meters } = instance
   images.restore(images.base)
+  guardLocales(interpreter, code)
   const budget = loadBudget(limits)
   instance.host.clock = undefined
   let adopted: Pointer
@@ -50,11 +54,35 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   }
   const used = { ...spent(images, instance, budget), stack: images.resting - (meters.stackLow.value >>> 0) }
   disarm(instance)
-  const described = describeProgram(interpreter, images, adopted, head)
+  const described = describeProgram(interpreter, images, adopted, head, code)
   return { number: next++, ...described, used, sourceBytes: Buffer.byteLength(code) }
 }
 
 let next = 1
+
+// A guard costs instructions with each call, which a sort makes thousands of. So only code that may pass a locale gets one.
+function guardLocales(interpreter: Interpreter, code: string): void {
+  const { bootstrap, undefinedValue, instance } = interpreter
+  disarm(instance)
+  if (code.includes('toLocale')) call(interpreter, bootstrap.guardFormats, undefinedValue, [])
+  if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison, undefinedValue, [])
+}
+
+/** localeCompare with a second argument, or used otherwise than by calling it. */
+const COMPARES_IN_LOCALE = /localeCompare(?!\((?:[^(),]|\([^()]*\))*\))/
+
+/** The module has no name for its default export. */
+const EXPORTS_A_LITERAL = /^export\s+default\s*\{/m
+
+/** Initial data of more bytes are not looked at again after an event. */
+const WATCHED_BYTES = 4_096
+
+/** Whether a handler has changed the module's initial data. The state is a copy of them, so that change is not stored. */
+export function changedInitial(interpreter: Interpreter, { initial }: Program): boolean {
+  if (initial === undefined) return false
+  const bytes = serialise(interpreter, initial.at)
+  return bytes === undefined || Buffer.compare(bytes, initial.bytes) !== 0
+}
 
 function spent({ base }: Images, { meters }: Instance, { instructions, steps }: Budget): Used {
   return {
@@ -136,12 +164,28 @@ function problemIn(interpreter: Interpreter, head: Pointer): string {
   return problem === '' ? 'its data holds what is not a value' : invalidValue(problem).message
 }
 
-function describeProgram(interpreter: Interpreter, images: Images, adopted: Pointer, head: Uint8Array) {
-  const { instance, context } = interpreter
+function describeProgram(
+  interpreter: Interpreter,
+  images: Images,
+  adopted: Pointer,
+  head: Uint8Array,
+  code: string
+) {
+  const { instance, context, bootstrap, undefinedValue } = interpreter
   const { native } = instance
   const { data, handlers } = readHead(head)
   const methods = new Map(handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)]))
-  return { image: images.capture(images.base), data, handlers, methods }
+  const exported = native.getIndex(context, adopted, 1)
+  // In `const cart = { … }`, handlers must find the state in `cart`, too. Other modules are spared the copying.
+  if (!EXPORTS_A_LITERAL.test(code) && isOrdinary(interpreter, exported))
+    call(interpreter, bootstrap.bind, undefinedValue, [exported])
+  const isWatched =
+    head.length <= WATCHED_BYTES &&
+    Object.values(data).some((part) => typeof part === 'object' && part !== null)
+  const initial = isWatched
+    ? { at: native.getIndex(context, adopted, 0), bytes: new Uint8Array(head) }
+    : undefined
+  return { image: images.capture(images.base), initial, data, handlers, methods }
 }
 
 function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } {
