@@ -48,5 +48,5 @@ export function comparable(text: string): string {
   return text
     .replace(/ +$/gm, '')
     .replace(/(time +)[\d.,]+ of/g, '$1… of')
-    .replace(/[\d,]+ of ([\d,]+ (?:steps|bytes))/g, '… of $1')
+    .replace(/[\d,]+ of ([\d,]+ (?:steps|bytes|of code))/g, '… of $1')
 }

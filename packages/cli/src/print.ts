@@ -31,6 +31,14 @@ export function wrapped(items: readonly string[], characters: number): string[] 
   return lines
 }
 
+/** `state, at 93 % of its limit`: the limit of which the largest share is used. */
+export function nearestLimit(
+  shares: readonly { readonly limit: string; readonly used: number; readonly allowed: number }[]
+): string {
+  const { limit, used, allowed } = shares.reduce((a, b) => (b.used / b.allowed > a.used / a.allowed ? b : a))
+  return `${limit}, at ${Math.floor((100 * used) / allowed)} % of its limit`
+}
+
 /** `31 instructions, 7 steps, 1,000 bytes of memory`. Undefined if no handler ran. */
 export function showUsage({ instructions, steps, memory }: Usage): string | undefined {
   if (instructions === 0 && steps === 0) return undefined

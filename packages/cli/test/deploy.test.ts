@@ -30,6 +30,28 @@ test('deploy sends the code without its types, and shows a dry run', async (t) =
   assert.match((await ask('deploy', 'k', file)).out, /runs this code already/)
 })
 
+test('deploy gives the warnings of try, and deploys all the same', async (t) => {
+  const { node, ask } = await served(t)
+  const file = join(await temporaryFolder(t), 'k.aso.js')
+  await writeFile(
+    file,
+    'let n = 0\nconst more = { onUpdat() {} }\nexport default { ...more, onPut() { n++ },\n onGet() { return this.codes.pop() } }'
+  )
+  const { code, err } = await ask('deploy', 'k', file)
+  assert.deepEqual([code, node.last?.op], [0, 'deploy'])
+  const notes = err
+    .trim()
+    .split('\n')
+    .map((line) => line.replace(`note: ${file}`, ''))
+  assert.deepEqual(
+    notes.map((note) => note.split(' ').slice(0, 4).join(' ')),
+    [': onUpdat is not', ':3:37: a handler changes', ':4:19: onGet changes the']
+  )
+  const tried = await captured('try', file, '--event', 'put')
+  for (const note of notes) assert.ok(tried.out.includes(note), note)
+  assert.equal(JSON.parse((await ask('deploy', 'k', file, '--json')).out).warnings.length, 3)
+})
+
 test('set takes JSON, or else text', async (t) => {
   const { node, ask } = await served(t)
   const table: [words: string[], value: unknown][] = [

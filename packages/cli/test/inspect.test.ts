@@ -34,6 +34,7 @@ test('inspect shows the used budgets, the penalty, and how long handlers are ref
     out,
     /used there +70 of 500,000 µs of CPU in the last minute \(reduced to a half, because it was exceeded\)\n.*and sent +9 of 10 bytes in the last minute; refused for another 1 s/
   )
+  assert.match(out, /nearest limit +\w.*, at \d+ % of its limit/)
   assert.match(out, /calls left +3 of 20, of its owner 9 of 2,000\n/)
   assert.match(out, /storage +300 bytes; all objects of its owner there 4,000 of 10,000/)
 })

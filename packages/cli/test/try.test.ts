@@ -198,3 +198,26 @@ test('what an object logs or throws is printed without control characters', asyn
   const { err } = await captured('try', file, '--payload', 'true')
   assert.match(err, /onGet threw Error: \\u\{1b\}\[31m/)
 })
+
+test('try names the limit that binds first, and takes the limits of a node', async (t) => {
+  const file = join(await temporaryFolder(t), 'grow.aso.js')
+  await writeFile(
+    file,
+    `export default { onUpdate({ size = 0, rounds = 0 }) { this.text = 'x'.repeat(size); while (rounds-- > 0); } }`
+  )
+  const update = (incoming: object, ...flags: string[]) =>
+    captured('try', file, '--event', 'update', '--incoming', JSON.stringify(incoming), ...flags)
+  assert.match(
+    (await update({ size: 50_000 }, '--max-memory', '1000000')).out,
+    /nearest +state, at 48 % of its limit/
+  )
+  assert.match((await update({ rounds: 10_000 })).out, /nearest +instructions, at \d\d % of its limit/)
+  assert.match((await update({ rounds: 100_000 })).err, /INSTRUCTIONS_EXCEEDED/)
+  assert.match(
+    (await update({ rounds: 100_000 }, '--max-instructions', '2000000')).out,
+    / of 2,000,000 instructions/
+  )
+  assert.match((await update({ size: 200_000 }, '--max-memory', '1000000')).err, /STATE_TOO_LARGE/)
+  const raised = await update({ size: 200_000 }, '--max-memory', '1000000', '--max-state', '300000', '--json')
+  assert.deepEqual(JSON.parse(raised.out).shares[0], { limit: 'state', used: 200_011, allowed: 300_000 })
+})

@@ -7,6 +7,7 @@ import { readCode } from '../files.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { printable } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
+import { check, showWarning } from '../trial/warnings.ts'
 import { showWritten } from './put.ts'
 
 interface DeployCommand extends NodeOptions {
@@ -28,15 +29,19 @@ export function addDeploy(program: Command, terminal: Terminal): void {
     .option('--signature <text>', 'signature of the code by an operator, as sign prints it', bareText)
     .action(async (key: string, file: string, options: DeployCommand) => {
       const { dryRun = false, signature, pin, update } = options
+      const code = await readCode(file)
+      const warnings = await check(code)
+      if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
       const reply = await ask(options, {
         method: 'POST',
         path: objectPath(key, `/code${dryRun ? '?dryRun=true' : ''}`),
-        body: { code: await readCode(file), signature },
+        body: { code, signature },
         ...(pin === undefined ? {} : { pin }),
         ...(update === undefined ? {} : { update })
       })
       const { body, context } = reply
-      if (options.json) terminal.out(JSON.stringify({ ...body, context }))
+      if (options.json)
+        terminal.out(JSON.stringify({ ...body, context, ...(warnings.length === 0 ? {} : { warnings }) }))
       else if (dryRun) terminal.out(`${printable(JSON.stringify(body.value, null, 2))}\n${UNCHANGED}`)
       else {
         const isNew = (body.versions as string[]).length > 0

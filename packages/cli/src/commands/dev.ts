@@ -11,6 +11,7 @@ import { example } from '../options.ts'
 import { plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
+import { check, showWarning } from '../trial/warnings.ts'
 
 /** The time of the network goes on in such steps, in milliseconds. */
 const TICK_MS = 100
@@ -43,6 +44,7 @@ async function develop(file: string, signed: boolean, terminal: Terminal): Promi
     try {
       if (version instanceof CliError) throw version
       await session.save(version)
+      for (const warning of await check(version)) tell(`note: ${showWarning(file, warning)}`)
     } catch (error) {
       tell(explain(error, false))
       if (session.hasCode) tell('the code before it runs on')

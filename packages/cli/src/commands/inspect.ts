@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { ask, objectPath } from '../ask.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
-import { aligned, columns, grouped } from '../print.ts'
+import { aligned, columns, grouped, nearestLimit } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 /** The gateway's answer. */
@@ -77,9 +77,34 @@ function show(key: string, { versions, replicas, quorum, spent, coordinator, lim
       ['its owner used', showBudget(spent.ownerCpuMicros, 'µs of CPU')],
       ['and sent', showBudget(spent.ownerBytes, 'bytes')],
       ['calls left', showCalls(spent)],
-      ['storage', showStorage(spent.storage)]
+      ['storage', showStorage(spent.storage)],
+      ['nearest limit', nearestLimit(sharesOf({ versions, spent, limits }))]
     ])
   ].join('\n')
+}
+
+function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {
+  const budget = (limit: string, { spent: used, allowed }: Spent['bytes']) => ({ limit, used, allowed })
+  const { operations, storage } = spent
+  return [
+    ...versions.map(({ stateBytes, codeHash }) => ({
+      limit: 'state',
+      used: stateBytes,
+      allowed: mostOf(codeHash, limits)
+    })),
+    // One version is no step towards that limit.
+    {
+      limit: 'concurrent versions',
+      used: versions.length > 1 ? versions.length : 0,
+      allowed: limits.siblings
+    },
+    budget('CPU', spent.cpuMicros),
+    budget('bytes sent', spent.bytes),
+    budget('CPU of its owner', spent.ownerCpuMicros),
+    budget('bytes sent by its owner', spent.ownerBytes),
+    { limit: 'calls', used: operations.allowed - operations.left, allowed: operations.allowed },
+    { limit: 'storage of its owner', used: storage.ownerBytes, allowed: storage.allowed }
+  ].filter(({ allowed }) => allowed > 0)
 }
 
 function showHeld({ role, versions }: Inspected['replicas'][number]): string {

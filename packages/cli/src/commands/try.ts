@@ -1,19 +1,20 @@
 // halley try FILE: runs a handler of an object in this process, without a network. With --watch it runs again each time the file is saved.
 import { basename } from 'node:path'
-import { EVENTS, runEvent, type Trial, trialJson } from '@halley/console'
-import type { Value } from '@halley/model'
+import { EVENTS, runEvent, sharesOf, type Trial, trialJson, warningsAbout } from '@halley/console'
+import { sandboxLimits, type Value } from '@halley/model'
 import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Given, jsonArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readCode } from '../files.ts'
+import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
 import { example, withJson } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { failure, show } from '../trial/show.ts'
 
-interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
+interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'>, LimitArguments {
   readonly payload?: Given
   readonly incoming?: Given
   readonly previous?: Given
@@ -52,7 +53,7 @@ export function addTry(program: Command, terminal: Terminal): void {
         command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
       await tryFile(file, options, terminal)
     })
-  withJson(command)
+  withJson(withLimits(command))
   example(
     command,
     'halley try examples/greeting/greeting.aso.js',
@@ -107,7 +108,7 @@ async function report(
   code: string,
   file: string,
   options: TryCommand,
-  limits: Limits
+  defaults: Limits
 ): Promise<string> {
   const { payload, incoming, previous, ...rest } = options
   const trial: Trial = {
@@ -116,9 +117,13 @@ async function report(
     ...(incoming === undefined ? {} : { incoming: incoming.value }),
     ...(previous === undefined ? {} : { previous: previous.value })
   }
-  const { outcome, calls } = await runEvent(sandbox, code, basename(file), trial)
+  const limits = limitsOf(options)
+  const { outcome, calls } = await runEvent(sandbox, code, basename(file), trial, limits)
   if (!outcome.ok) throw failure(file, outcome)
+  const warnings = await warningsAbout(code, outcome)
+  const shares = sharesOf(outcome, code, limits)
+  const all = { ...defaults, ...sandboxLimits(limits), sourceBytes: limits.codeBytes }
   return options.json === true
-    ? JSON.stringify(trialJson(outcome, calls, limits))
-    : show(file, options.event, outcome, calls, limits)
+    ? JSON.stringify({ ...trialJson(outcome, calls, all), shares, warnings })
+    : show(file, options.event, { outcome, calls, shares, warnings, wallClockMs: all.wallClockMs })
 }

@@ -1,19 +1,26 @@
 // Formats the result of `halley try` as text: the decision, both states, the calls and actions of the handler, and what it
 // used of each limit.
 
-import type { Answered } from '@halley/console'
+import type { Answered, Share, Warning } from '@halley/console'
 import { toJson, type Value } from '@halley/model'
-import type { Failed, Finished, Limits, Usage } from '@halley/sandbox'
+import type { Failed, Finished } from '@halley/sandbox'
 import type { HalleyError } from 'halley'
 import { CliError } from '../errors.ts'
-import { aligned, grouped, printableLine } from '../print.ts'
+import { aligned, grouped, nearestLimit, printableLine } from '../print.ts'
+import { showWarning } from './warnings.ts'
+
+export interface Tried {
+  readonly outcome: Finished
+  readonly calls: readonly Answered[]
+  readonly shares: readonly Share[]
+  readonly warnings: readonly Warning[]
+  readonly wallClockMs: number
+}
 
 export function show(
   file: string,
   event: string,
-  outcome: Finished,
-  calls: readonly Answered[],
-  limits: Limits
+  { outcome, calls, shares, warnings, wallClockMs }: Tried
 ): string {
   const { decision, state, stateChanged, local, reply, actions, handlers, usage } = outcome
   const handler = event === 'select' ? 'selectReplicas' : `on${event[0]?.toUpperCase()}${event.slice(1)}`
@@ -28,9 +35,11 @@ export function show(
       ['local', text(local)],
       ...calls.map((answered) => ['called', called(answered)] as const),
       ...actions.map((action) => ['action', asked(action)] as const),
-      ...misnamed(handlers).map((note) => ['note', note] as const),
-      ['used', used(usage, limits)],
-      ['time', `${grouped(usage.microseconds / 1_000)} of ${grouped(limits.wallClockMs)} ms in this run`]
+      ...warnings.map((warning) => ['note', showWarning(file, warning)] as const),
+      ['used', used(shares, { instructions: 'instructions', steps: 'steps', memory: 'bytes' })],
+      ['sizes', used(shares, { state: 'bytes of state', local: 'of local', code: 'of code' })],
+      ['nearest', nearestLimit(shares)],
+      ['time', `${grouped(usage.microseconds / 1_000)} of ${grouped(wallClockMs)} ms in this run`]
     ])
   ].join('\n')
 }
@@ -76,32 +85,13 @@ function text(value: unknown): string {
   return printableLine(JSON.stringify(toJson(value as Value)))
 }
 
-function used({ instructions, steps, memory }: Usage, limits: Limits): string {
-  return [
-    `${grouped(instructions)} of ${grouped(limits.instructions)} instructions`,
-    `${grouped(steps)} of ${grouped(limits.steps)} steps`,
-    `${grouped(memory)} of ${grouped(limits.memoryBytes)} bytes`
-  ].join(', ')
-}
-
-const HANDLERS = [
-  'onPut',
-  'onUpdate',
-  'onGet',
-  'onTimer',
-  'onMerge',
-  'onDelete',
-  'onUpgrade',
-  'selectReplicas'
-]
-
-/** A note for each function whose name looks like that of a handler, but is none. */
-function misnamed(functions: readonly string[]): string[] {
-  return functions.flatMap((name) => {
-    const meant = HANDLERS.find((known) => known.toLowerCase() === name.toLowerCase())
-    if (meant === name || (meant === undefined && !/^on[A-Z]/.test(name))) return []
-    const instead =
-      meant === undefined ? `the handlers are ${HANDLERS.join(', ')}` : `the handler is called ${meant}`
-    return [`${name} is not a handler, and never runs by itself: ${instead}`]
-  })
+/** @param units of the limits to show, in their order */
+function used(shares: readonly Share[], units: Partial<Record<Share['limit'], string>>): string {
+  return Object.entries(units)
+    .flatMap(([name, unit]) =>
+      shares
+        .filter(({ limit }) => limit === name)
+        .map(({ used, allowed }) => `${grouped(used)} of ${grouped(allowed)} ${unit}`)
+    )
+    .join(', ')
 }

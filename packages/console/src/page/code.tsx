@@ -136,6 +136,11 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
                 ? `${bytes(new TextEncoder().encode(code).length)} of code. It loads.`
                 : printable(checked.error.message)}
           </p>
+          {checked?.warnings?.map(({ message, line }) => (
+            <p key={message} class="bad">
+              {printable(line === undefined ? message : `Line ${line}: ${message}`)}
+            </p>
+          ))}
         </section>
         <Trials code={code} loaded={checked?.outcome} begin={begin} onFailed={setFailed} />
       </div>
@@ -271,7 +276,6 @@ function Trials(props: {
 function Result({ run: { event, answer, before } }: { readonly run: Run }) {
   const { error } = answer
   const outcome = answer.outcome as Json
-  const usage = (outcome?.usage ?? answer.usage) as Json
   const [old, fresh] = [jsonText(before ?? null), jsonText(outcome?.state ?? null)]
   return (
     <Card title={`After the ${event}`}>
@@ -334,18 +338,33 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
           )}
         </dl>
       )}
-      {usage !== undefined && <Used usage={usage} />}
+      {answer.shares !== undefined && <Used shares={answer.shares} />}
     </Card>
   )
 }
 
-/** The limits of nodes, which the sandbox of the page has as well (sandbox/src/limits.ts). */
-function Used({ usage: { instructions, steps, memory } }: { readonly usage: Json }) {
+const LIMITS: Readonly<Record<string, string>> = {
+  instructions: 'Instructions',
+  steps: 'Steps inside the engine',
+  memory: 'Memory',
+  state: 'Size of the state',
+  local: 'Size of local',
+  code: 'Size of the code'
+}
+
+/** The limit that binds first is at the top. */
+function Used({ shares }: { readonly shares: NonNullable<TrialAnswer['shares']> }) {
   return (
     <>
-      <Meter label="Instructions" used={instructions} allowed={100_000} />
-      <Meter label="Steps inside the engine" used={steps} allowed={2_000_000} />
-      <Meter label="Memory" used={memory} allowed={100_000} show={bytes} />
+      {shares.map(({ limit, used, allowed }) => (
+        <Meter
+          key={limit}
+          label={LIMITS[limit] ?? limit}
+          used={used}
+          allowed={allowed}
+          {...(limit === 'instructions' || limit === 'steps' ? {} : { show: bytes })}
+        />
+      ))}
     </>
   )
 }

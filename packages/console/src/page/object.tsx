@@ -94,7 +94,9 @@ export function ObjectView({ name, access }: { readonly name: string; readonly a
               <Meter
                 label="State"
                 used={latest.stateBytes}
-                allowed={inspection.limits.stateBytes}
+                allowed={
+                  latest.codeHash === undefined ? inspection.limits.valueBytes : inspection.limits.stateBytes
+                }
                 show={bytes}
               />
             </Card>

@@ -19,7 +19,10 @@ export interface TrialAnswer {
     readonly line?: number
     readonly column?: number
   }
-  readonly usage?: object
+  /** How much of each limit was used, the largest share first. */
+  readonly shares?: readonly { readonly limit: string; readonly used: number; readonly allowed: number }[]
+  /** For `load`. */
+  readonly warnings?: readonly { readonly message: string; readonly line?: number }[]
 }
 
 /** Something that happens to the simulated network of the section Play. */

@@ -2,9 +2,19 @@
 //
 // First the module is loaded, and the given state replaces properties of its own, as in a put with code and value. Then the handler runs.
 import { wallMs } from '@halley/clock'
-import { toJson, type Value } from '@halley/model'
+import {
+  encodeValue,
+  isLargeCode,
+  LARGE_CODE_LIMITS,
+  OBJECT_LIMITS,
+  type ObjectLimits,
+  sandboxLimits,
+  toJson,
+  type Value
+} from '@halley/model'
 import type {
   EventType,
+  Failed,
   Finished,
   Invocation,
   Limits,
@@ -13,6 +23,7 @@ import type {
   SandboxEvent
 } from '@halley/sandbox'
 import { type Answered, type Ended, NODE, runToItsEnd } from './network.ts'
+import type { Warning } from './warnings.ts'
 
 export const EVENTS = ['get', 'put', 'update', 'timer', 'merge', 'delete', 'select', 'upgrade'] as const
 
@@ -32,11 +43,22 @@ export interface Trial {
 }
 
 /** @param name of the file, for the positions in errors */
-export async function runEvent(sandbox: Sandbox, code: string, name: string, trial: Trial): Promise<Ended> {
+export async function runEvent(
+  sandbox: Sandbox,
+  code: string,
+  name: string,
+  trial: Trial,
+  limits: ObjectLimits = OBJECT_LIMITS
+): Promise<Ended> {
   const { event, state, local, payload, siblings = [] } = trial
   const common = {
     code,
     name,
+    limits: {
+      ...sandboxLimits(limits),
+      ...(isLargeCode(code) ? LARGE_CODE_LIMITS : {}),
+      sourceBytes: limits.codeBytes
+    },
     key: NODE,
     node: { id: NODE },
     ...(local === undefined ? {} : { local })
@@ -61,6 +83,37 @@ export async function runEvent(sandbox: Sandbox, code: string, name: string, tri
     state: versions.at(-1) ?? initial,
     event: { ...eventOf(event, trial, payload), siblings: siblingsOf(versions) }
   })
+}
+
+/** The parser is loaded only here, so that commands which need none start faster. */
+export async function warningsAbout(code: string, { handlers }: Finished): Promise<Warning[]> {
+  const { warningsOf } = await import('./warnings.ts')
+  return warningsOf(code, handlers)
+}
+
+/** How much of a limit an event has used. */
+export interface Share {
+  readonly limit: 'instructions' | 'steps' | 'memory' | 'state' | 'local' | 'code'
+  readonly used: number
+  readonly allowed: number
+}
+
+/** The share of each limit, the largest first: that limit binds first. */
+export function sharesOf(outcome: Finished | Failed, code: string, limits: ObjectLimits): Share[] {
+  const { instructions, steps, memory, extra = 0 } = outcome.usage
+  const stored = (limit: 'state' | 'local', value: unknown): Share => ({
+    limit,
+    used: encodeValue(value, limit, Number.POSITIVE_INFINITY).length,
+    allowed: limits.stateBytes
+  })
+  const shares: Share[] = [
+    { limit: 'instructions', used: instructions, allowed: limits.instructions },
+    { limit: 'steps', used: steps, allowed: sandboxLimits(limits).steps + extra },
+    { limit: 'memory', used: memory, allowed: limits.memoryBytes + extra },
+    ...(outcome.ok ? [stored('state', outcome.state), stored('local', outcome.local)] : []),
+    { limit: 'code', used: Buffer.byteLength(code), allowed: limits.codeBytes }
+  ]
+  return shares.sort((a, b) => b.used / b.allowed - a.used / a.allowed)
 }
 
 /** What a trial came to, as JSON. */

@@ -1,9 +1,9 @@
 // The web worker of the section Code: runs events of objects in the sandbox of nodes. So no node runs code that is not saved, and the page
 // answers while a handler runs.
-import { ModelError, parseJson } from '@halley/model'
+import { ModelError, OBJECT_LIMITS, parseJson } from '@halley/model'
 import { createSandbox, DEFAULT_LIMITS, type Sandbox } from '@halley/sandbox'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
-import { runEvent, type Trial, trialJson } from '../trial/run-event.ts'
+import { runEvent, sharesOf, type Trial, trialJson, warningsAbout } from '../trial/run-event.ts'
 
 /** What a web worker has. */
 declare const self: {
@@ -31,6 +31,8 @@ async function answer(
   const given = Object.entries(values).map(([name, text]) => [name, parseJson(text, `"${name}"`)])
   const trial = { ...Object.fromEntries(given), event } as Trial
   const { outcome, calls } = await runEvent(sandbox, code, 'object.aso.js', trial)
-  if (!outcome.ok) return { error: outcome.error, usage: outcome.usage }
-  return { outcome: trialJson(outcome, calls, DEFAULT_LIMITS) }
+  const shares = sharesOf(outcome, code, OBJECT_LIMITS)
+  if (!outcome.ok) return { error: outcome.error, shares }
+  const warnings = event === 'load' ? await warningsAbout(code, outcome) : []
+  return { outcome: trialJson(outcome, calls, DEFAULT_LIMITS), shares, warnings }
 }

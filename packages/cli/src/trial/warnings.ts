@@ -1,0 +1,28 @@
+// The warnings of `halley try`, for the commands that give code to nodes.
+import { runEvent, type Warning, warningsAbout } from '@halley/console'
+import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
+import { printableLine } from '../print.ts'
+
+/** Loads the code in this process, because only that tells all its handlers. Code that does not load is left to the node to refuse. */
+export async function check(code: string): Promise<Warning[]> {
+  // The sandbox is loaded only here, so that the other commands start faster.
+  const { createSandbox } = await import('@halley/sandbox')
+  const sandbox = await createSandbox({ workers: 0 })
+  try {
+    const { outcome } = await runEvent(
+      sandbox,
+      code,
+      'object.aso.js',
+      { event: 'load' },
+      HIGHEST_OBJECT_LIMITS
+    )
+    return outcome.ok ? await warningsAbout(code, outcome) : []
+  } finally {
+    await sandbox.close()
+  }
+}
+
+/** `cart.aso.js:3:5: …` */
+export function showWarning(file: string, { message, line, column }: Warning): string {
+  return printableLine(`${file}${line === undefined ? '' : `:${line}:${column}`}: ${message}`)
+}

@@ -1,0 +1,245 @@
+// Warnings about the code of an object: mistakes with which it runs, but does not do what it seems to do.
+//
+// They come from the syntax, so they cover all handlers, also those that were not tried. They miss what only a run can tell, such as a
+// module variable that a helper changes through its parameter. So they never refuse code.
+import {
+  argumentsOf,
+  childrenOf,
+  descendants,
+  functionOf,
+  idOf,
+  initialiserOf,
+  isFunction,
+  isReference,
+  type Node,
+  receiverOf,
+  Syntax
+} from './syntax.ts'
+
+export interface Warning {
+  readonly message: string
+  /** Where in the source: 1 is the first line and column. */
+  readonly line?: number
+  readonly column?: number
+}
+
+interface Found {
+  readonly message: string
+  readonly at?: Node | undefined
+}
+
+/** The module, and the default export in it. */
+interface Module {
+  readonly syntax: Syntax
+  /** The expression after `export default`. */
+  readonly exported: Node
+  /** The object literal that it stands for, if there is one. */
+  readonly object: Node | undefined
+  /** The properties of that literal, by name. */
+  readonly members: ReadonlyMap<string, Node>
+}
+
+/** @param handlers the names that loading the code has found, which include those that the syntax does not show */
+export function warningsOf(code: string, handlers: readonly string[]): Warning[] {
+  const syntax = new Syntax(code)
+  const module = moduleOf(syntax)
+  const checks = [forgottenChanges, arrowsWithThis, changingGet, privateFields, localeArguments]
+  const found = [...misnamed(module, handlers), ...checks.flatMap((check) => check(module))]
+  const first = new Map(found.toReversed().map(({ message, at }) => [message, at]))
+  return [...first]
+    .map(([message, at]): Warning => ({ message, ...(at === undefined ? {} : syntax.place(at)) }))
+    .sort((a, b) => (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0))
+}
+
+function moduleOf(syntax: Syntax): Module {
+  const exports = syntax.root.getChildren('ExportDeclaration')
+  const renamed = exports
+    .flatMap((node) => node.getChild('ExportGroup')?.getChildren('as') ?? [])
+    .find((as) => syntax.text(as.nextSibling) === 'default')?.prevSibling
+  const exported =
+    exports.map((node) => node.getChild('default')?.nextSibling).find(Boolean) ?? renamed ?? syntax.root
+  const value = syntax.resolve(exported)
+  // Such as Object.freeze({ … }).
+  const [wrapped] = value.name === 'CallExpression' ? argumentsOf(value) : []
+  const literal = wrapped === undefined ? value : syntax.resolve(wrapped)
+  const object = literal.name === 'ObjectExpression' ? literal : undefined
+  const members = new Map(object?.getChildren('Property').map((member) => [syntax.nameOf(member), member]))
+  return { syntax, exported, object, members }
+}
+
+const HANDLERS = [
+  'onPut',
+  'onUpdate',
+  'onGet',
+  'onTimer',
+  'onMerge',
+  'onDelete',
+  'onUpgrade',
+  'selectReplicas'
+]
+
+/** Functions whose names look like that of a handler, but are none. */
+function misnamed({ syntax, members }: Module, handlers: readonly string[]): Found[] {
+  const functions = [...members]
+    .filter(([, member]) => isFunction(syntax.resolve(member)))
+    .map(([name]) => name)
+  const plain = (name: string) => name.toLowerCase().replace(/_|s$/g, '')
+  return [...handlers, ...functions].flatMap((name) => {
+    const meant = HANDLERS.find((known) => plain(known) === plain(name))
+    if (meant === name || (meant === undefined && !/^on[A-Z]/.test(name))) return []
+    const instead =
+      meant === undefined ? `the handlers are ${HANDLERS.join(', ')}` : `the handler is called ${meant}`
+    return {
+      message: `${name} is not a handler, and never runs by itself: ${instead}`,
+      at: members.get(name)
+    }
+  })
+}
+
+/** Changes that handlers make to variables of the module, or of a function that ran while the module was loaded. */
+function forgottenChanges(module: Module): Found[] {
+  const { syntax } = module
+  const running = runByHandlers(module)
+  const isRunning = (node: Node | undefined) => node !== undefined && running.has(idOf(node))
+  return [...descendants(syntax.root)].flatMap((node) => {
+    const changed = syntax.changedBy(node) ?? changedByMethod(syntax, node)
+    if (changed?.name !== 'VariableName' || !isRunning(functionOf(node)) || isObject(module, changed))
+      return []
+    const definition = syntax.definitionOf(changed)
+    const name = syntax.text(changed)
+    const isLasting = definition === undefined ? name === 'globalThis' : !isRunning(functionOf(definition))
+    const message = `a handler changes ${name}, which is forgotten when the event ends: keep what has to last in \`this\` or in \`local\``
+    return isLasting ? { message, at: node } : []
+  })
+}
+
+/** The functions that can run in an event: those that the default export leads to, unless they are called while the module loads. */
+function runByHandlers({ syntax, exported }: Module): ReadonlySet<string> {
+  const running = new Set<string>()
+  const seen = new Set<string>()
+  const open = [{ node: exported, isLoading: true, isCalled: false }]
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    const { node, isCalled } = next
+    const isLoading = next.isLoading && (isCalled || !isFunction(node))
+    if (seen.has(`${idOf(node)} ${isLoading} ${isCalled}`)) continue
+    seen.add(`${idOf(node)} ${isLoading} ${isCalled}`)
+    if (!isLoading && isFunction(node)) running.add(idOf(node))
+    const definition = isReference(node) ? syntax.definitionOf(node) : undefined
+    const initialiser = definition && initialiserOf(definition)
+    if (initialiser !== undefined)
+      open.push({ node: initialiser, isLoading: true, isCalled: isLoading && isCalled })
+    // A function that is passed to another one while the module loads is taken for a callback, as of `map`.
+    const calls =
+      ['CallExpression', 'ArgList'].includes(node.name) ||
+      (isCalled && node.name === 'ParenthesizedExpression')
+    for (const child of childrenOf(node)) open.push({ node: child, isLoading, isCalled: calls })
+  }
+  return running
+}
+
+/** For `store.keep(x)`: `store`, if it is an object or an instance of this module whose method changes `this`. */
+function changedByMethod(syntax: Syntax, node: Node): Node | undefined {
+  const call = syntax.methodCall(node)
+  if (call?.object.name !== 'VariableName') return undefined
+  const value = syntax.resolve(call.object)
+  const members = classOf(syntax, value)?.getChildren('MethodDeclaration') ?? value.getChildren('Property')
+  const method = members.find((member) => syntax.nameOf(member) === call.method)
+  const changes =
+    method !== undefined && [...descendants(method)].some((part) => syntax.changedBy(part)?.name === 'this')
+  return changes ? call.object : undefined
+}
+
+/** The body of the class that a `new` expression makes an instance of. */
+function classOf(syntax: Syntax, node: Node): Node | undefined {
+  const name = node.name === 'NewExpression' ? node.getChild('VariableName') : null
+  return (name && syntax.resolve(name).getChild('ClassBody')) ?? undefined
+}
+
+/** Whether the variable is the default export, which is the same object as `this`. */
+function isObject({ syntax, object }: Module, variable: Node): boolean {
+  return object !== undefined && idOf(syntax.resolve(variable)) === idOf(object)
+}
+
+function isState(module: Module, owner: Node | undefined): boolean {
+  if (owner?.name !== 'this') return owner !== undefined && isObject(module, owner)
+  const receiver = receiverOf(owner)
+  return (
+    receiver !== undefined &&
+    [...module.members.values()].some((member) => idOf(module.syntax.resolve(member)) === idOf(receiver))
+  )
+}
+
+function arrowsWithThis({ syntax, members }: Module): Found[] {
+  return [...members].flatMap(([name, member]) => {
+    const arrow = syntax.resolve(member)
+    if (arrow.name !== 'ArrowFunction') return []
+    const at = [...descendants(arrow)].find((node) => node.name === 'this' && receiverOf(node) === undefined)
+    const message = `${name} is an arrow function, in which \`this\` is undefined: write it as a method, ${name}() { … }`
+    return at === undefined ? [] : { message, at }
+  })
+}
+
+/** An onGet that changes the object, by itself or through the object's own methods, and never asks whether it runs for a watcher. */
+function changingGet(module: Module): Found[] {
+  const { syntax, members } = module
+  const isWord = (node: Node, word: string) =>
+    node.firstChild === null && syntax.text(node).replace(/['"]/g, '') === word
+  if ([...descendants(syntax.root)].some((node) => isWord(node, 'watching'))) return []
+  // A deletion that gives the caller nothing does no harm if it is discarded.
+  const deletes = (node: Node) =>
+    node.name === 'CallExpression' &&
+    syntax.text(node.firstChild) === 'comet.deleteSelf' &&
+    !/^return( null)?;?$/.test(syntax.text(nextStatement(node)))
+  const names = new Set(['onGet'])
+  for (const name of names) {
+    const member = members.get(name)
+    const body = member === undefined ? [] : [...descendants(syntax.resolve(member))]
+    // A watcher has no capability, so an onGet that asks for one tells watchers apart.
+    if (body.some((node) => isWord(node, 'capability'))) return []
+    for (const node of body) {
+      const call = syntax.methodCall(node)
+      const isOwn = call !== undefined && isState(module, call.object)
+      if (isOwn) names.add(call.method)
+      else if (isState(module, syntax.changedBy(node)) || deletes(node))
+        return [{ message: CHANGING_GET, at: node }]
+    }
+  }
+  return []
+}
+
+function nextStatement(expression: Node): Node | null | undefined {
+  let next = expression.parent?.nextSibling
+  while (next?.name === 'LineComment') next = next.nextSibling
+  return next
+}
+
+const CHANGING_GET =
+  'onGet changes the object without looking at caller.watching: a watcher gets the answer, but the change is discarded. If the answer uses something up, refuse watchers'
+
+/** Instances with private fields that go into the state, which keeps only public data. */
+function privateFields(module: Module): Found[] {
+  const { syntax, members } = module
+  const data = [...members.values()]
+    .map((member) => syntax.resolve(member))
+    .filter((value) => !isFunction(value))
+  const changes = [...descendants(syntax.root)].filter((node) => isState(module, syntax.changedBy(node)))
+  const assigned = changes.flatMap((change) =>
+    change.name === 'CallExpression' ? argumentsOf(change) : (change.lastChild ?? [])
+  )
+  return [...data, ...assigned].flatMap((node) => {
+    const value = syntax.resolve(node)
+    const fields = classOf(syntax, value)?.getChildren('PropertyDeclaration') ?? []
+    if (!fields.some((field) => field.getChild('PrivatePropertyDefinition') !== null)) return []
+    const message = `an instance of ${syntax.text(value.getChild('VariableName'))} is stored as a plain object, without its private fields and its methods`
+    return { message, at: node }
+  })
+}
+
+function localeArguments({ syntax }: Module): Found[] {
+  return [...descendants(syntax.root)].flatMap((node) => {
+    const method = syntax.methodCall(node)?.method ?? ''
+    const own = method === 'localeCompare' ? 1 : /^toLocale(?:Date|Time)?String$/.test(method) ? 0 : undefined
+    const message = `${method}() gets a locale or options, but handlers have no locales: English changes nothing, and anything else throws`
+    return own !== undefined && argumentsOf(node).length > own ? { message, at: node } : []
+  })
+}

@@ -1,0 +1,54 @@
+// The limits of objects with code that an operator can set, and the limits of the sandbox that follow from them.
+//
+// The coordinator of an event applies its own. Every node stores, sends and loads up to the highest ones, so what one node has accepted stays
+// usable at all others, and after a limit was lowered.
+import { CODE_BYTES, VALUE_BYTES } from './limits.ts'
+
+export interface ObjectLimits {
+  /** Bytecode instructions of a handler in one event, at most 10,000,000. Default: 100,000. */
+  readonly instructions: number
+  /** Bytes that a handler may allocate in one event, at most 64,000,000. Default: 100,000. */
+  readonly memoryBytes: number
+  /** Encoded bytes of an object's state, of `local` and of a reply, each, at most 1 MiB. Default: 102,400. */
+  readonly stateBytes: number
+  /** UTF-8 bytes of an object's code, at most 256 KiB. Default: 65,536. */
+  readonly codeBytes: number
+}
+
+export const OBJECT_LIMITS: ObjectLimits = {
+  instructions: 100_000,
+  memoryBytes: 100_000,
+  stateBytes: VALUE_BYTES,
+  codeBytes: CODE_BYTES
+}
+
+export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
+  // A tenth of a second, and up to a second in built-ins. A coordinator has a few seconds to answer.
+  instructions: 10_000_000,
+  memoryBytes: 64_000_000,
+  // As for a value without code, for which records and frames have room.
+  stateBytes: 1_048_576,
+  // With it, three of the largest versions fit into a record.
+  codeBytes: 4 * CODE_BYTES
+}
+
+/** The limits of the sandbox for handlers. Steps grow with instructions and with memory, or they would bind first. */
+export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectLimits) {
+  const steps = Math.min(2_000_000_000, Math.max(2_000_000, 20 * instructions, 2 * memoryBytes))
+  const wallClockMs = Math.min(60_000, 1_000 * Math.ceil(steps / 10_000_000))
+  return { instructions, steps, memoryBytes, stateBytes, wallClockMs }
+}
+
+/** Whether the code is larger than the default limit allows. */
+export function isLargeCode(source: string): boolean {
+  // A character takes at most three bytes.
+  return 3 * source.length > CODE_BYTES && Buffer.byteLength(source) > CODE_BYTES
+}
+
+/** The limits of the sandbox for loading large code: four times the usual ones. They depend on no setting, so stored code always loads. */
+export const LARGE_CODE_LIMITS = {
+  sourceBytes: HIGHEST_OBJECT_LIMITS.codeBytes,
+  loadInstructions: 400_000,
+  loadSteps: 16_000_000,
+  loadMemoryBytes: 4_000_000
+} as const
