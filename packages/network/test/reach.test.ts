@@ -204,4 +204,12 @@ describe('the budget of a relay', () => {
     assert.equal(budget.spend(0, 500), 0)
     assert.equal(budget.spend(1_500, 10_500), 500)
   })
+
+  it('makes the sender wait that has overdrawn it, and not one that stays within its part', () => {
+    const budget = new Budget(1_000)
+    const [greedy, modest] = [budget.pacer(), budget.pacer()]
+    assert.equal(greedy(21_000, 2, 0), 20_000)
+    assert.equal(modest(500, 2, 0), 0)
+    assert.equal(modest(500, 2, 0), 1_000)
+  })
 })

@@ -6,7 +6,7 @@
 //
 // Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`, or beyond
 // the share of one peer or address (shares.ts). If more bytes arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays
-// frames and never loses them.
+// frames and never loses them. Each connection then still gets its equal part of the bytes.
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { passedOn } from '../faults.ts'
@@ -127,6 +127,7 @@ export class Relay {
         end(error)
       }
     }
+    const pace = this.#budget.pacer()
     let isOverdrawn = false
     const goOn = (): void => {
       if (from.readStatus === 'paused' && !to.writableNeedsDrain && !isOverdrawn) guarded(() => from.resume())
@@ -143,7 +144,7 @@ export class Relay {
       guarded(() => {
         if (to.writeStatus !== 'writable') return
         this.#bytes += data.byteLength
-        const waitMs = this.#budget.spend(data.byteLength, steadyMs())
+        const waitMs = pace(data.byteLength, 2 * this.#connections.taken, steadyMs())
         const isFull = !to.send(data)
         if ((isFull || waitMs > 0) && from.readStatus === 'readable') from.pause()
         if (waitMs > 0 && !isOverdrawn) wait(waitMs)
@@ -189,6 +190,18 @@ export class Budget {
   constructor(bytesPerSecond: number) {
     this.#bytesPerSecond = bytesPerSecond
     this.#left = bytesPerSecond
+  }
+
+  /**
+   * For one of several senders: a function like `spend`, which is told how many there are. A sender that stays within its equal part does
+   * not wait for the overdraft of others.
+   */
+  pacer(): (bytes: number, senders: number, nowMs: number) => number {
+    const own = new Budget(this.#bytesPerSecond)
+    return (bytes, senders, nowMs) => {
+      const waitMs = this.spend(bytes, nowMs)
+      return waitMs === 0 ? 0 : Math.min(waitMs, own.spend(bytes * senders, nowMs))
+    }
   }
 
   /** Returns how many milliseconds to wait before the next bytes are read. */
