@@ -1,5 +1,5 @@
 // The cluster of a node: what the operator says of it, and what the disk remembers (packages/network/src/cluster decides who belongs to it).
-import type { Membership } from '@halley/model'
+import { decodeMessage, EMPTY_RECORD, encodeMessage, type Membership, ModelError } from '@halley/model'
 import { isName, type Kept, NAME_CHARACTERS, NO_ID, SECRETS_AT_MOST } from '@halley/network'
 import { type NodeOptions, standingOf } from '@halley/node'
 import { type Storage, StorageError } from '@halley/storage'
@@ -8,6 +8,21 @@ import type { CreateNodeOptions } from '../options.ts'
 import type { AddressBook } from './address-book.ts'
 
 const KEY = new TextEncoder().encode('cluster')
+
+/** A peer counts as a node once it has answered this read. Every version answers it, and the cores never use the id 0 for a read. */
+const PROBE = {
+  question: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
+  answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),
+  isAnswer(frame: Uint8Array): boolean {
+    try {
+      const { type, id } = decodeMessage(frame)
+      return id === 0 && (type === 'record' || type === 'failed')
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      return false
+    }
+  }
+}
 
 export interface ClusterInit {
   readonly self: string
@@ -60,6 +75,7 @@ export async function clusterOptions({
     keep,
     isEmpty: () => storage.count('record') === 0,
     known: others,
+    probe: PROBE,
     placement: chosen.placement === 'ring' ? `ring ${chosen.partitions}` : chosen.placement,
     quorum: chosen.strict ? ([n, r, w, 'strict'] as const) : ([n, r, w] as const),
     ...clusterSettings(options)
