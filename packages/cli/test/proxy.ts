@@ -1,7 +1,8 @@
 // A reverse proxy in front of a node, under a path prefix, whose faults a test chooses.
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, connect } from 'node:net'
+import { pipeline } from 'node:stream'
 import type { TestContext } from 'node:test'
 
 export interface FaultyProxy {
@@ -36,6 +37,15 @@ export async function startProxy(t: TestContext, node: string): Promise<FaultyPr
     proxy.seen.push(`${incoming.method} ${path}`)
     proxy.handle(path, response, () => forward(incoming, path, response))
   }).listen(0, '127.0.0.1')
+  server.on('upgrade', ({ url = '', rawHeaders }, near) => {
+    const far = connect(Number(new URL(node).port), '127.0.0.1')
+    const headers = rawHeaders.map((text, at) => (at % 2 === 0 ? `${text}: ` : `${text}\r\n`)).join('')
+    far.write(
+      `GET ${url.startsWith(PREFIX) ? url.slice(PREFIX.length) : '/outside'} HTTP/1.1\r\n${headers}\r\n`
+    )
+    // Either side may end the connection at any time.
+    pipeline(near, far, near, () => {})
+  })
   t.after(() => server.close().closeAllConnections())
   await once(server, 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${PREFIX}/`

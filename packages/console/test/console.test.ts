@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { Page } from 'playwright-core'
 import { running, temporaryFolder } from '../../cli/test/captured.ts'
+import { startProxy } from '../../cli/test/proxy.ts'
 import { NO_BROWSER, startBrowser } from '../../client/test/browser.ts'
 
 const { SCREENSHOTS } = process.env
@@ -50,7 +51,7 @@ async function openConsole(t: TestContext, node: string, options = {}): Promise<
     void dialog.dismiss()
   })
   page.on('request', (request) => {
-    if (new URL(request.url()).origin !== node) faults.push(`asked ${request.url()}`)
+    if (!request.url().startsWith(`${node}/`)) faults.push(`asked ${request.url()}`)
   })
   t.after(() => assert.deepEqual(faults, []))
   await page.goto(`${node}/console`)
@@ -233,4 +234,17 @@ test('at an address that serves only objects, the console has no sections for op
   await page.getByText('This address lists no keys').waitFor()
   const sections = await page.getByRole('navigation').getByRole('link').allInnerTexts()
   assert.deepEqual(sections, ['Objects', 'Code', 'Play'])
+})
+
+test('the console works under the path prefix of a proxy', {
+  skip: NO_BROWSER,
+  timeout: 300_000
+}, async (t) => {
+  const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1')
+  await send(node, 'PUT', '/v1/objects/colour', 'blue')
+  const page = await openConsole(t, (await startProxy(t, node)).url.slice(0, -1))
+  await page.getByRole('link', { name: 'colour' }).click()
+  await page.getByText('"blue"').first().waitFor()
+  await send(node, 'PUT', '/v1/objects/colour?set=true', 'green')
+  await page.getByText('"green"').first().waitFor()
 })

@@ -26,6 +26,8 @@ export interface Member {
   readonly node: Node
   /** What its log says. */
   readonly said: readonly Said[]
+  /** Tells the node its neighbours, which starts the repair of copies. */
+  meetNeighbours(): void
 }
 
 export interface Cluster extends AsyncDisposable {
@@ -103,7 +105,9 @@ export function createCluster(
     }
     driver.start(network)
     const client = new Client(driver, id, DEFAULT_QUORUM, counters)
-    return { id, client, counters, driver, storage, node, said }
+    const meetNeighbours = () =>
+      driver.feed({ type: 'placement.neighbours', neighbours: network.neighbours() })
+    return { meetNeighbours, id, client, counters, driver, storage, node, said }
   }
   const members = disks.map((_, at) => start(at))
   const stop = async () => {

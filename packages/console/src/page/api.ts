@@ -27,6 +27,9 @@ interface Sent {
   readonly json?: string
 }
 
+/** The address of the node. The page is at `console` below it, and a proxy may put a path in front. */
+export const NODE = new URL('.', location.href).href.slice(0, -1)
+
 const KEPT = 'halley-token'
 let token = sessionStorage.getItem(KEPT) ?? undefined
 let client: Client | undefined
@@ -46,13 +49,13 @@ export function hasToken(): boolean {
 
 /** For watching. Its connection is made when it is needed. */
 export function watcher(): Client {
-  client ??= createClient({ nodes: location.origin, ...(token !== undefined && { token }) })
+  client ??= createClient({ nodes: NODE, ...(token !== undefined && { token }) })
   return client
 }
 
 /** @throws ApiError */
 export async function ask(method: string, path: string, { headers, json }: Sent = {}): Promise<Answer> {
-  const response = await fetch(path, {
+  const response = await fetch(NODE + path, {
     method,
     headers: {
       ...headers,
@@ -60,15 +63,15 @@ export async function ask(method: string, path: string, { headers, json }: Sent 
       ...(json !== undefined && { 'content-type': 'application/json' })
     },
     ...(json !== undefined && { body: json })
-  }).catch(() => {
-    throw new ApiError({
-      code: 'NODE_UNREACHABLE',
-      message: `the node at ${location.host} does not answer`
-    })
-  })
-  const body = await response.json()
+  }).catch(unreachable)
+  // A proxy without its node answers with a page of its own.
+  const body = await response.json().catch(unreachable)
   if (response.status >= 400) throw new ApiError(body.error)
   return { body, context: response.headers.get('halley-context') ?? undefined }
+}
+
+function unreachable(): never {
+  throw new ApiError({ code: 'NODE_UNREACHABLE', message: `the node at ${location.host} does not answer` })
 }
 
 /** @throws ApiError for the two keys that browsers take for steps to another path */

@@ -1,6 +1,6 @@
 // The section Objects: the keys that the node has copies of, and beside them the object that is chosen (object.tsx).
 import { useState } from 'preact/hooks'
-import { type Access, ask, may } from './api.ts'
+import { type Access, ask, may, NODE } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
 import { ObjectView } from './object.tsx'
 import { Name, Problem } from './parts.tsx'
@@ -189,7 +189,7 @@ function NoObjects({ prefix }: { readonly prefix: string }) {
   return (
     <div class="empty">
       <p>No objects yet. Put one with the button above, or in a terminal:</p>
-      <pre>npx halley set colour blue --node {location.origin}</pre>
+      <pre>npx halley set colour blue --node {NODE}</pre>
     </div>
   )
 }
