@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { gzipSync } from 'node:zlib'
 import { startGateway } from '@halley/gateway'
 import type { ExportPage } from 'halley'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
@@ -73,11 +74,19 @@ test('lines of people are read however they are saved, and errors name the line'
     await writeFile(file, text, encoding)
     assert.equal((await run('import', file)).out, 'imported 2 objects')
   }
+  await writeFile(file, text.replaceAll('\n', ''))
+  assert.equal((await run('import', file)).out, 'imported 2 objects')
   const before = imported().length
+  await writeFile(file, '{"key": "a", "value": 1, "end": true}')
+  assert.match((await run('import', file)).err, /unknown property "end"/)
   await writeFile(file, `${text}{"key": "c", "value": 1,}`)
   assert.match((await run('import', file)).err, /line 4: it is not JSON.*comma after the last item/)
   await writeFile(file, `${text}{"value": 1}`)
-  assert.match((await run('import', file)).err, /line 4: a key is text/)
+  assert.match((await run('import', file)).err, /line 4: it has no "key"/)
+  await writeFile(file, '[\n{"key": "a", "value": 1}\n]')
+  assert.match((await run('import', file)).err, /line 1: it begins a list/)
+  await writeFile(file, gzipSync(text))
+  assert.match((await run('import', file)).err, /is compressed/)
   await writeFile(file, Buffer.from('{"key": "a", "value": "\xe9"}', 'latin1'))
   assert.match((await run('import', file)).err, /not UTF-8 after line 1/)
   assert.equal(imported().length, before)

@@ -32,7 +32,11 @@ export function addSet(program: Command, terminal: Terminal): void {
     .argument('<value>', 'JSON, or else text')
     .option('--text', 'store the value as text, also if it is JSON, such as 42')
     .addOption(new Option('--json-value', 'refuse a value that is not JSON').conflicts('text'))
-    .option('--ttl <duration>', 'lifetime, such as 90s, 15m, 8h, 30d', durationArgument)
+    .option(
+      '--ttl <duration>',
+      'lifetime, such as 90s, 15m, 8h, 30d; or keep, for the one that the value has',
+      (text) => (/^keep$/i.test(text) ? 'keep' : durationArgument(text))
+    )
     .option('--update', 'set only what exists')
     .option('--if-absent', 'set only what does not exist; of several clients at once, one succeeds')
     .addOption(

@@ -5,7 +5,7 @@
 //   {"end":true,"objects":1}                              with "incomplete":true if the export ended with EXPORT_INCOMPLETE
 //
 // People and other programs may leave both out.
-import { ModelError, parseJsonText, parseKey } from '@halley/model'
+import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { plural } from '../print.ts'
@@ -29,7 +29,8 @@ export async function* readExport(
   /** Objects since the last line that began or ended an export. */
   let objects = 0
   let isInside = false
-  const cutOff = (number: number) => invalid(file, number, `the export was cut off here. ${REMOVE}`)
+  const cutOff = (number: number, sign = '') =>
+    invalid(file, number, `the export was cut off here${sign}. ${REMOVE}`)
   for await (const { number, text, isLast } of numberedLines(file)) {
     last = number
     let line: Record<string, unknown>
@@ -39,22 +40,26 @@ export async function* readExport(
       if (!(error instanceof ModelError)) throw error
       throw isInside && isLast ? cutOff(number) : invalid(file, number, error.message)
     }
-    if (line.halley === 'export') {
+    const { key } = line
+    if (typeof key === 'string') {
+      objects++
+      missing.delete(key)
+      if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
+    } else if (line.halley === 'export') {
       if (isInside) throw cutOff(number)
       isInside = true
       objects = 0
-    } else if (line.end === true) {
-      if (isInside && objects !== line.objects) throw cutOff(number)
+    } else {
+      if (isInside && objects !== line.objects)
+        throw cutOff(
+          number,
+          `: it has ${plural(objects, 'object')}, and should have ${JSON.stringify(line.objects)}`
+        )
       if (objects !== line.objects)
         warn(`${name} has ${plural(objects, 'object')}, and its export had ${line.objects}`)
       if (line.incomplete === true) warn(`${name} may lack objects: its export ended with EXPORT_INCOMPLETE`)
       isInside = false
       objects = 0
-    } else {
-      const key = line.key as string
-      objects++
-      missing.delete(key)
-      if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
     }
   }
   if (isInside) throw cutOff(last)
@@ -68,10 +73,16 @@ const REMOVE = 'To import what is there, remove the line with "halley":"export"'
 
 /** @throws ModelError */
 function parseLine(text: string): Record<string, unknown> {
-  const line = parseJsonText(text, 'it') as Record<string, unknown> | null
-  if (typeof line !== 'object' || line === null || Array.isArray(line))
-    throw new ModelError('VALUE_INVALID', 'it is no JSON object')
-  if (line.halley !== 'export' && line.end !== true) parseKey(line.key)
+  if (text.trimStart().startsWith('['))
+    throw new ModelError(
+      'VALUE_INVALID',
+      "it begins a list, and each line has to be one object; jq -c '.[]' converts it"
+    )
+  const line = parseJsonText(text, 'it')
+  if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is no JSON object')
+  if ('key' in line) parseKey(line.key)
+  else if (line.halley !== 'export' && line.end !== true)
+    throw new ModelError('VALUE_INVALID', 'it has no "key", and is not the first or last line of an export')
   return line
 }
 
@@ -87,12 +98,13 @@ async function* numberedLines(file: string): AsyncGenerator<NumberedLine> {
   let number = 0
   let text = ''
   try {
-    for await (const next of linesOf(uncompressed(file))) {
-      if (text.trim() !== '') yield { number, text, isLast: false }
-      number++
-      // Files that were joined with `cat` have a byte order mark each.
-      text = next.replace(/^\ufeff/, '')
-    }
+    for await (const line of linesOf(uncompressed(file)))
+      for (const next of line.split('\r')) {
+        if (text.trim() !== '') yield { number, text, isLast: false }
+        number++
+        // Files that were joined with `cat` have a byte order mark each.
+        text = next.replace(/^\ufeff/, '')
+      }
   } catch (error) {
     if (!isNotText(error)) throw error
     const line = Math.max(1, number)
