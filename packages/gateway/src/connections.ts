@@ -144,6 +144,11 @@ export class Connections {
     this.#strangers.delete(connection)
   }
 
+  /** The connection has no valid token any more, and a few seconds to show one. */
+  distrust(connection: Connection): void {
+    if (!connection.isClosed && this.isTrusted(connection)) this.#strangers.add(connection)
+  }
+
   isTrusted(connection: Connection): boolean {
     return !this.#strangers.has(connection)
   }

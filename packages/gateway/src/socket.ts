@@ -187,6 +187,8 @@ class Session {
     // `ws` has its listener already, so a token in these bytes has been seen.
     opened.socket.on('data', ({ length }: Buffer) => this.#arrived(length))
     connection.lastMs = steadyMs()
+    // Only a token in a message counts, not one in the headers of this or an earlier request.
+    if (gateway.tokens !== undefined) connections.distrust(connection)
     connection.dismiss = () => this.#endWith(invalidToken(this.#token))
     connection.recheck = () => this.#recheck()
     this.#showProgress()

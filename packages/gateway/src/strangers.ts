@@ -24,6 +24,8 @@ export interface Stranger {
 interface Account {
   /** For how long it has been polled. A pause of this process does not count against a client whose token has arrived meanwhile. */
   waitedMs: number
+  /** Bytes that it may have sent without the reserve. */
+  readonly allowance: number
   /** What it has of the reserve, and who is charged for that. */
   reserved: number
   readonly source: Source
@@ -40,7 +42,8 @@ export class Strangers<Connection extends Stranger> {
   }
 
   add(connection: Connection): void {
-    this.#accounts.set(connection, { waitedMs: 0, reserved: 0, source: connection.source })
+    const allowance = connection.tcp.bytesRead + GATEWAY_LIMITS.strangerBytes
+    this.#accounts.set(connection, { waitedMs: 0, allowance, reserved: 0, source: connection.source })
     this.#polling ??= setInterval(() => this.#poll(), GATEWAY_LIMITS.strangerPollMs).unref()
   }
 
@@ -66,7 +69,7 @@ export class Strangers<Connection extends Stranger> {
 
   #measure(connection: Connection): void {
     const account = this.#accounts.get(connection) as Account
-    const more = connection.tcp.bytesRead - GATEWAY_LIMITS.strangerBytes - account.reserved
+    const more = connection.tcp.bytesRead - account.allowance - account.reserved
     if (more <= 0 || connection.isDraining) return
     if (this.#reserve.admits(account.source)) {
       this.#reserve.add(account.source, more)

@@ -8,7 +8,7 @@
 // Each right includes those before it. A client sends its token as `Authorization: Bearer TOKEN`. No message shows a line of the file.
 import { createHmac, randomBytes } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Connections } from './connections.ts'
+import type { Connection, Connections } from './connections.ts'
 import { GatewayError } from './errors.ts'
 
 /** From the least to the greatest. Each route says which one it needs. */
@@ -50,24 +50,32 @@ export function neededRight(request: FastifyRequest): Right | 'none' {
 
 /** Refuses requests whose token does not give the right that they need, and ends those that lose it before their answer is complete. */
 export function checkTokens(app: FastifyInstance, connections: Connections, tokens: () => Tokens): void {
+  // Made outside the hook, so that an idle connection does not keep its last request in memory.
+  const recheckIdle =
+    (connection: Connection, token = '') =>
+    () => {
+      if (tokens()(token) === undefined) connections.distrust(connection)
+    }
   app.addHook('onRequest', (request, reply, done) => {
     const { raw, method, headers, socket } = request
     const [, token] = /^Bearer +(\S+)\s*$/i.exec(headers.authorization ?? '') ?? []
-    const right = token === undefined ? undefined : tokens()(token)
+    const before = tokens()
+    const right = token === undefined ? undefined : before(token)
     const needed = neededRight(request)
     const connection = connections.of(socket)
     // Only clients with a token may keep a connection.
     if (right === undefined) reply.header('connection', 'close')
     else connections.trust(connection)
-    checkRight(needed, token, () => right)
     connection.recheck = () => {
       // A write that has begun cannot be taken back, so its client learns the outcome.
       const isWriting = method !== 'GET' && method !== 'HEAD' && raw.complete
       if (!isWriting && refusalOf(needed, token, tokens()) !== undefined) connections.close(connection)
     }
     reply.raw.once('finish', () => {
-      connection.recheck = undefined
+      connection.recheck = recheckIdle(connection, token)
+      if (tokens() !== before) connection.recheck()
     })
+    checkRight(needed, token, () => right)
     done()
   })
 }

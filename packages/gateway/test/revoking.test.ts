@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import test, { type TestContext } from 'node:test'
+import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT, WRITTEN } from './fake-node.ts'
 import { bearer, connected, fileOf, opened, served, until } from './served.ts'
 
@@ -94,6 +95,21 @@ test('an idle WebSocket ends with its token, and the others go on', async (t) =>
   await change('operate kept')
   assert.deepEqual(await lost.closed, [1008, 'TOKEN_INVALID'])
   assert.equal((await kept.ask({ id: 2, path: '/v1/objects/k/inspect' })).status, 200)
+})
+
+test('an idle HTTP connection ends a few seconds after its token', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const { gateway, change } = await guarded(t)
+  const [kept, lost] = [await connected(gateway.url), await connected(gateway.url)]
+  const ask = async ({ socket }: typeof kept, token: string) => {
+    socket.write(head('GET /v1/peers', token))
+    assert.match(String(await once(socket, 'data')), /^HTTP\/1\.1 200/)
+  }
+  await Promise.all([ask(kept, 'kept'), ask(lost, 'lost')])
+  await change('operate kept')
+  t.mock.timers.tick(GATEWAY_LIMITS.strangerMs)
+  await lost.closed
+  await ask(kept, 'kept')
 })
 
 test('the last token can be removed, but a file that is empty for a moment locks nobody out', async (t) => {

@@ -29,8 +29,8 @@ test('a connection has a few seconds to show its token, whatever else it does', 
       return client
     })
   )
-  const [unknown, known] = [await opened(gateway.url), await opened(gateway.url)]
-  await unknown.ask({ token: 'unknown', id: 1, path: '/healthz' })
+  const [unknown, known] = [await opened(gateway.url, bearer('known')), await opened(gateway.url)]
+  await unknown.ask({ id: 1, path: '/healthz' })
   await known.ask({ token: 'known', id: 1, path: '/healthz' })
   t.mock.timers.tick(strangerMs - strangerPollMs)
   await until(async () => (await connections()) === 5)

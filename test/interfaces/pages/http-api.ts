@@ -24,7 +24,7 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
 ${MADE}
 
 A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
-[tokens](operating.md#who-may-do-what), send one as \`Authorization: Bearer TOKEN\`. It has to give the right of the route, or a later one in
+[tokens](security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. It has to give the right of the route, or a later one in
 the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}.
 
 - A key in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
