@@ -81,6 +81,7 @@ test('a restart is no join: the folder remembers the ring, and the node needs no
   await fourth.stop()
   fourth = await start({ data })
   assert.equal(joined(fourth).length, 4, 'before it has heard from anybody')
+  await eventually('it has found the others', () => fourth.status().peers === 3)
   await fourth.put('k', { value: 1 })
   assert.equal((await third.get('k')).value, 1)
   await eventually('the new address is known', () =>
