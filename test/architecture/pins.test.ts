@@ -1,0 +1,39 @@
+// Libraries whose private parts or undocumented behaviour Halley relies on. An installation ignores the lock file, so every package.json
+// names the exact version that the tests have run with.
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { exists, read, readAllManifests } from './repository.ts'
+
+const NETWORK = 'packages/network/test'
+const STORAGE = 'packages/storage/test'
+
+/** Each library, with the tests that check what is assumed of it. Run them before you change its version. */
+const PINNED: Readonly<Record<string, readonly string[]>> = {
+  libp2p: [`${NETWORK}/libraries.test.ts`, `${NETWORK}/clock.test.ts`],
+  '@chainsafe/libp2p-noise': [`${NETWORK}/encrypter.test.ts`, `${NETWORK}/ciphers.test.ts`],
+  '@libp2p/kad-dht': [
+    `${NETWORK}/kad-dht.test.ts`,
+    `${NETWORK}/libraries.test.ts`,
+    `${NETWORK}/hostile.test.ts`
+  ],
+  '@libp2p/ping': [`${NETWORK}/libraries.test.ts`],
+  '@libp2p/tcp': ['packages/lab/test/local.test.ts'],
+  '@libp2p/utils': [`${NETWORK}/frames.test.ts`, `${NETWORK}/reach.test.ts`],
+  '@libp2p/yamux': [`${NETWORK}/libraries.test.ts`],
+  'udx-native': [`${NETWORK}/udp-socket.test.ts`],
+  lmdb: [`${STORAGE}/lmdb-internals.test.ts`, `${STORAGE}/full.test.ts`, `${STORAGE}/exclusive.test.ts`],
+  'prom-client': ['packages/gateway/test/health.test.ts']
+}
+
+const { packages: locked } = JSON.parse(read('package-lock.json'))
+const manifests = readAllManifests().map(({ path }) => [path, JSON.parse(read(path))] as const)
+
+for (const [name, tests] of Object.entries(PINNED))
+  it(`${name} is pinned to the version of the lock file`, () => {
+    const { version } = locked[`node_modules/${name}`]
+    for (const [path, { dependencies, optionalDependencies, devDependencies }] of manifests) {
+      const wanted = { ...dependencies, ...optionalDependencies, ...devDependencies }[name]
+      if (wanted !== undefined || path === 'package.json') assert.equal(wanted, version, path)
+    }
+    for (const test of tests) assert.ok(exists(test), test)
+  })
