@@ -6,7 +6,6 @@
 //
 // Peer ids are free to make, so the address is what stops an attacker. The peer's share protects others at the same address.
 import { isIPv6 } from 'node:net'
-import { sourceOf as sourceOfHost } from '@halley/model'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
 
@@ -72,6 +71,9 @@ export function holdersOf({
 /** The IP address at the far end of a connection; for a relayed one, that of the relay. An IPv6 /64 is one address: a machine has all of it. */
 export function sourceOf(address: Multiaddr | string): Holder {
   const [, , host = ''] = address.toString().split('/')
+  if (!isIPv6(host)) return `address ${host}`
+  const [before = [], after = []] = host.split('::').map((half) => half.split(':').filter(Boolean))
+  const groups = [...before, ...Array<string>(8 - before.length - after.length).fill('0'), ...after]
   const isIPv4Mapped = host.startsWith('::ffff:')
-  return `address ${isIPv6(host) && !isIPv4Mapped ? sourceOfHost(host) : host}`
+  return `address ${isIPv4Mapped ? host : groups.slice(0, 4).join(':')}`
 }
