@@ -103,6 +103,36 @@ test('both sides of a split go on working, and nothing that is done comes back',
   for (const id of ['of here', 'of there']) assert.ok(left.includes(id))
 })
 
+test('a queue that a merge has filled beyond its limit takes no more jobs', async () => {
+  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
+  const { nodes, advance } = network
+  await nodes[0]!.put('queue', { code })
+  await advance('1m')
+  network.partition(nodes.slice(0, 3))
+  for (const node of [nodes[0]!, nodes[5]!])
+    for (let at = 0; at < 26; at++) await add(node, `${node.id} ${at}`)
+  network.heal()
+  await advance('2m')
+  assert.equal((await open(network)).length, 52)
+  await assert.rejects(add(nodes[0]!, 'one more'), { code: 'REFUSED' })
+})
+
+test('with one link cut, a strict ring gives one job to two workers', async () => {
+  await using network = await createTestNetwork({ nodes: 3, placement: 'ring', strict: true })
+  const { nodes, advance } = network
+  await nodes[0]!.put('queue', { code })
+  const { coordinator } = await add(nodes[0]!, 'job')
+  const { replicas } = await nodes[0]!.inspect('queue')
+  const pair = [coordinator, replicas[1]!.node].map((name) => nodes.find(({ id }) => id === name)!)
+  network.cut(pair[0]!, pair[1]!)
+  await advance('5s')
+  const jobs = await Promise.all(pair.map((node) => take(node, node.id)))
+  assert.deepEqual(
+    jobs.map((job) => job?.id),
+    ['job', 'job']
+  )
+})
+
 test('what is no job is refused, and so is one too many', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const [node] = network.nodes

@@ -45,6 +45,15 @@ test('the value does not come back after a crash of the node that answered', asy
   }
 })
 
+test('watchers who were there before the value are not shown it', async () => {
+  await using network = await createTestNetwork()
+  const watches = network.nodes.map((node) => node.watch('once'))
+  await Promise.all(watches.map((watch) => watch.next()))
+  await network.nodes[0]!.put('once', { code, value: { value: SECRET } })
+  for (const watch of watches) assert.equal((await watch.next()).value?.value, null)
+  assert.equal(await answered(network.nodes), 1)
+})
+
 test('each side of a split answers by itself, and the reads are added up afterwards', async () => {
   await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   const { nodes, advance } = network

@@ -107,6 +107,22 @@ test('a full document still merges, and takes no more', async () => {
   assert.deepEqual((await read(there)).slice(2, 6), [lineOf(2), 'at n0', 'at n5', lineOf(5)])
 })
 
+test('a document that a merge has made too large can be made smaller, but not larger', async () => {
+  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
+  const { nodes, advance } = network
+  const [here, there, text] = [nodes[0]!, nodes[5]!, 'x'.repeat(500)]
+  await documentOf(network)
+  await advance('1m')
+  network.partition(nodes.slice(0, 3))
+  for (const node of [here, there])
+    for (let at = 0; at < 7; at++) await write(node, { line: `${node.id} ${at}`, to: text })
+  network.heal()
+  await advance('2m')
+  await assert.rejects(write(here, { line: 'more', to: 'x' }), { code: 'REFUSED' })
+  await write(here, { line: 'n0 0', from: text, to: null })
+  assert.equal((await read(here)).length, 13)
+})
+
 test('what is no edit is refused', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   await documentOf(network, 'one')

@@ -115,10 +115,9 @@ function placeOf({ vector: [x, y, z], height } = { vector: [0, 0, 0], height: 0 
   return { x, y, z, height }
 }
 
-// A chosen name is neither the id of a node nor a property that every object has.
+// A chosen name is shorter than the id of a node, and is no property that every object has.
 function nameOf(name) {
-  if (name === null || textOf(name).startsWith('12D3KooW') || name in {})
-    throw new Error('this name is reserved')
+  if (name === null || textOf(name) in {}) throw new Error('this name is reserved')
   return name
 }
 

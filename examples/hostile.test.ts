@@ -1,0 +1,344 @@
+// Attacks every example and every object of the manual that claims some protection. The attackers have a token with the right `write`, and
+// use the same node as the maker. One signs as another user, and one does not sign.
+import assert from 'node:assert/strict'
+import { after, describe, it } from 'node:test'
+import { createNode, createOperatorKey, signText } from 'halley-dht'
+import { readObject } from 'halley-dht/object'
+import { type Client, createClient, createUser, type Value } from '../packages/client/src/index.ts'
+import { startGateway } from '../packages/gateway/src/start.ts'
+import { fileOf } from '../packages/gateway/test/served.ts'
+import { pageOf } from '../test/pages/blocks.ts'
+
+interface Target {
+  /** The file of an example, or a page and a word in its object. */
+  readonly source: string | readonly [page: string, word: string]
+  /** What the maker puts with the code. */
+  readonly value?: Value
+  /** The maker's first use of the object. */
+  readonly begin?: (maker: Handle) => Promise<unknown>
+  /** Well-formed requests of attackers. They are also sent with odd values for each property. */
+  readonly puts?: readonly Record<string, Value>[]
+  readonly gets?: readonly Record<string, Value>[]
+  /** The largest request that the object takes, which is repeated until the object is full. */
+  readonly fill?: readonly [times: number, request: (attacker: Handle, at: number) => Promise<unknown>]
+  /** Checks that the object still does what it promises. */
+  readonly check: (maker: Handle) => Promise<void>
+  /** What a watcher is shown who was there before the object. */
+  readonly watcher?: { readonly payload?: Value; readonly sees: Value }
+}
+
+/** No answer to an attacker may contain this. */
+const SECRET = 'swordfish'
+const OTHER_CODE = 'export default { onGet() { return this } }'
+const HOUR = 3_600_000
+const SIGNER = createOperatorKey()
+
+const ODD: readonly Value[] = [
+  ...[null, true, -1, 0.5, 1e308, 2n ** 70n, Number.NaN, '', '__proto__', 'constructor', 'x'.repeat(40_000)],
+  ...[[], [[]], {}, { length: 1e9 }, new Uint8Array(3)]
+]
+
+const shows =
+  (expected: Value, payload?: Value): Target['check'] =>
+  async (maker) =>
+    assert.deepEqual(await maker.get(payload), expected)
+
+const TRACKER = {
+  gets: [
+    { name: 'eve', address: '10.0.0.1', leaves: false, reports: { ann: 1 } },
+    ...[1e308, -1e308].map((far) => ({
+      name: `${far}`,
+      coordinates: { vector: [far, far, far], height: far }
+    }))
+  ],
+  fill: [205, (eve, at) => eve.get({ name: `${at}`.padEnd(48, 'x'), address: 'x'.repeat(48) })],
+  async check(maker) {
+    await maker.get({ name: 'ben' })
+    assert.notEqual((await maker.get({ name: 'ann' })).length, 0)
+    await assert.rejects(maker.get({ name: node.id }), { code: 'HANDLER_THREW' })
+  },
+  watcher: { payload: { name: 'eve' }, sees: [] }
+} satisfies Omit<Target, 'source'>
+
+const TOPIC = {
+  puts: [{ news: 'rain' }],
+  gets: [{ seen: [] }],
+  fill: [12, (eve) => eve.put({ news: '漢'.repeat(998) })],
+  async check(maker) {
+    await maker.put({ news: 'snow' })
+    assert.ok(Object.values(await maker.get()).includes('snow'))
+  }
+} satisfies Omit<Target, 'source'>
+
+const TARGETS: Record<string, Target> = {
+  'access log': {
+    source: 'access-log/access-log.aso.js',
+    value: { value: 'read me', everywhere: true },
+    puts: [{ value: 'a fake', owner: 'eve' }],
+    gets: [{ log: true }],
+    fill: [110, (eve) => eve.get()],
+    async check(maker) {
+      assert.equal(await maker.get(), 'read me')
+      assert.equal((await maker.get({ log: true })).everywhere.at(-1).who, MAKER.id)
+      for (const attacker of attackers)
+        assert.equal(await handle(attacker, maker.key).get({ log: true }), null)
+    },
+    watcher: { sees: null }
+  },
+  'chat room': {
+    source: 'chat-room/chat-room.aso.ts',
+    begin: (maker) => maker.put({ id: 'first', name: 'Ann', text: 'hello' }),
+    puts: ['Ann', ' Ann '].map((name) => ({ id: 'second', name, text: 'a fake' })),
+    async check(maker) {
+      const { messages } = await maker.get()
+      const ofAnn = messages.filter(({ name }: { name: string }) => name.trim() === 'Ann')
+      assert.deepEqual([ofAnn.length, ofAnn[0].text], [1, 'hello'])
+    }
+  },
+  'job queue': {
+    source: 'job-queue/job-queue.aso.ts',
+    puts: [{ done: 'later' }, { add: { id: 'junk', work: 'junk' } }],
+    gets: [{ worker: 'eve' }],
+    async check(maker) {
+      await maker.put({ add: { id: 'later', work: 'work' } })
+      assert.ok((await maker.get()).jobs.some(({ id }: { id: string }) => id === 'later'))
+    },
+    value: { jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }] },
+    watcher: {
+      payload: { worker: 'eve' },
+      sees: { jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }], done: 0, waiting: 0 }
+    }
+  },
+  lease: {
+    source: 'lease/lease.aso.js',
+    // A long lease, so that it does not end on a slow machine.
+    value: { holder: 'ann', user: 'the key of Ann', token: 7, until: Date.now() + HOUR },
+    puts: [{ holder: 'eve', token: 0 }],
+    gets: [{ who: 'ann', forMs: 1, release: 7 }],
+    async check(maker) {
+      const { holder, until, token } = await maker.get({ who: 'ann' })
+      assert.deepEqual([holder, until > Date.now() + HOUR / 2, token], ['ann', true, undefined])
+    }
+  },
+  'free lease': {
+    source: 'lease/lease.aso.js',
+    check: shows({ holder: null }),
+    watcher: { payload: { who: 'eve', forMs: 1_000 }, sees: { holder: null } }
+  },
+  'learning tracker': { source: 'tracker/learning-tracker.aso.js', ...TRACKER },
+  'one-time value': {
+    source: 'one-time/one-time.aso.js',
+    value: { value: 'once' },
+    begin: async (maker) => assert.equal(await maker.get(), 'once'),
+    puts: [{ value: 'once', limit: 2, reads: {} }],
+    check: shows(null),
+    watcher: { sees: null }
+  },
+  password: {
+    source: 'password/password.aso.js',
+    value: { salt: 'salt', password: 'open up', secret: SECRET },
+    puts: [{ password: 'guess', next: 'mine', secret: 'a fake' }],
+    check: shows(SECRET, 'open up'),
+    watcher: { payload: 'guess', sees: null }
+  },
+  'rate limiter': {
+    source: 'rate-limiter/rate-limiter.aso.js',
+    value: { perSecond: 1e-6, burst: 2 },
+    begin: (maker) => maker.get({ who: 'eve', cost: 2 }),
+    puts: [{ burst: 1e9 }],
+    gets: [{ who: 'ann', cost: 2 }],
+    async check(maker) {
+      assert.equal((await maker.get({ who: 'eve' })).allowed, false)
+      assert.equal((await maker.get({ who: 'ann' })).allowed, true)
+    },
+    watcher: { sees: { allowed: false } }
+  },
+  'shared document': {
+    source: 'shared-document/shared-document.aso.ts',
+    puts: [{ line: 'other', from: null, to: 'text', after: 'mine' }],
+    async check(maker) {
+      await maker.put({ line: 'mine', to: 'hello' })
+      assert.equal((await maker.get()).lines[0].text, 'hello')
+    }
+  },
+  'sealed bid': {
+    source: 'time-release/time-release.aso.js',
+    value: { value: SECRET, from: Date.UTC(2100, 0), until: Date.UTC(2101, 0) },
+    puts: [{ from: 0 }],
+    check: shows({ from: Date.UTC(2100, 0) }),
+    watcher: { sees: { from: Date.UTC(2100, 0) } }
+  },
+  'open bid': {
+    source: 'time-release/time-release.aso.js',
+    value: { value: 1200, until: Date.now() + HOUR },
+    puts: [{ value: 1201 }],
+    check: shows({ value: 1200 })
+  },
+  topic: { source: 'pub-sub/pub-sub.aso.js', ...TOPIC },
+  'root of a tree of topics': { source: 'pub-sub-tree/pub-sub-tree.aso.js', ...TOPIC },
+  'leaf of a tree of topics': {
+    source: 'pub-sub-tree/pub-sub-tree.aso.js',
+    value: { parent: 'root' },
+    puts: [{ news: 'a fake', parent: null, object: 'root' }],
+    check: shows({})
+  },
+  tracker: { source: 'tracker/tracker.aso.js', ...TRACKER },
+  trigger: {
+    source: 'rendezvous/trigger.aso.ts',
+    value: { owner: SIGNER.publicKey },
+    puts: [{ owner: '' }],
+    gets: [{ listen: 'eve', at: Date.now(), signature: new Uint8Array(64) }],
+    check: shows(0, { packet: { data: new Uint8Array(1) } }),
+    watcher: { payload: { listen: 'eve' }, sees: 0 }
+  },
+  'manual: an object with an owner': {
+    source: ['docs/objects/guarding.md', 'this.owner'],
+    begin: (maker) => maker.put({ text: 'mine' }),
+    puts: [{ text: 'a fake', owner: '' }],
+    check: async (maker) => assert.equal((await maker.get()).text, 'mine')
+  },
+  'manual: deleted with a word': {
+    source: ['docs/objects/on-delete.md', 'sesame'],
+    puts: [{ text: 'a fake', hash: '' }],
+    check: shows('Hello world!')
+  },
+  'manual: signed texts': {
+    source: ['docs/objects/host.md', 'comet.verify'],
+    value: { maker: SIGNER.publicKey },
+    begin(maker) {
+      const signature = signText(JSON.stringify([maker.key, 1, 'mine']), SIGNER.privateKey)
+      return maker.put({ text: 'mine', sequence: 1, signature })
+    },
+    puts: [{ text: 'a fake', sequence: 2, signature: '' }],
+    check: shows('mine')
+  }
+}
+
+// Attacks that run out of budget would test nothing.
+const tuning = { objectCpuMs: HOUR, ownerCpuMs: HOUR }
+const node = await createNode({ n: 1, r: 1, w: 1, workers: 0, tuning })
+const tokens = await fileOf({ after }, 'write ordinary')
+const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
+const MAKER = await createUser()
+const connection = { nodes: gateway.url, token: 'ordinary' }
+const owner = createClient({ ...connection, user: MAKER })
+const attackers = [createClient({ ...connection, user: await createUser() }), createClient(connection)]
+
+after(async () => {
+  for (const client of [owner, ...attackers]) client.close()
+  await gateway.stop()
+  await node.stop()
+})
+
+type Handle = ReturnType<typeof handle>
+
+/** A client's requests for one object. */
+function handle(client: Client, key: string) {
+  return {
+    key,
+    put: (value: Value) => client.put(key, { value }),
+    // biome-ignore lint/suspicious/noExplicitAny: the checks look into answers of every form
+    get: async (payload?: Value): Promise<any> =>
+      (await client.get(key, payload === undefined ? {} : { payload })).value
+  }
+}
+
+async function codeOf({ source }: Target): Promise<string> {
+  if (typeof source === 'string') return readObject(new URL(source, import.meta.url))
+  const [page, word] = source
+  return (
+    pageOf(page).blocks.find(({ text }) => text.includes(word))?.text ?? assert.fail(`no object in ${page}`)
+  )
+}
+
+/** The requests, odd values in their place, and the requests with an odd value for one property. */
+function variantsOf(requests: readonly Record<string, Value>[] = []): Value[] {
+  const [first = {}] = requests
+  const spoilt = Object.keys(first).flatMap((name) => ODD.map((odd) => ({ ...first, [name]: odd })))
+  return [...requests, ...ODD, ...spoilt]
+}
+
+function* attemptsOf(eve: Client, key: string, code: string, { puts, gets }: Target, context: string) {
+  const [value = {}] = puts ?? []
+  for (const payload of ODD) yield () => eve.delete(key, { payload })
+  yield () => eve.delete(key)
+  yield () => eve.delete(key, { context })
+  for (const other of [code, OTHER_CODE]) {
+    for (const how of [{}, { context }, { ifMatch: '*' }])
+      yield () => eve.put(key, { code: other, value, ...how })
+    for (const dryRun of [true, false]) yield () => eve.deploy(key, { code: other, dryRun })
+  }
+  yield () => eve.put(key, { value, context })
+  yield () => eve.set(key, value)
+  yield () => eve.put(key, { value, ttl: '1h', n: 2, r: 1, w: 1 })
+  yield () => eve.put(key, { value: { ...value, replication: { n: 2, lifetime: '1h' } } })
+  for (const value of variantsOf(puts)) yield () => eve.put(key, { value })
+  for (const payload of variantsOf(gets)) yield () => eve.get(key, { payload })
+}
+
+/** What no attacker may change of any object. */
+async function frameOf(key: string) {
+  const { versions, quorum } = await node.inspect(key)
+  return {
+    quorum,
+    versions: versions.map(({ kind, codeHash, expiresAt }) => ({ kind, codeHash, expiresAt }))
+  }
+}
+
+/** Errors that say nothing about the object's defences. */
+const NO_VERDICT = new Set([
+  'BUDGET_EXCEEDED',
+  'BUSY',
+  'TIMEOUT',
+  'PROOF_INVALID',
+  'TOKEN_INVALID',
+  undefined
+])
+
+for (const [name, target] of Object.entries(TARGETS))
+  describe(name, () => {
+    const { value = {}, begin, fill, check, watcher } = target
+
+    it('cannot be taken over, read or broken', async () => {
+      const [code, maker] = [await codeOf(target), handle(owner, name)]
+      await owner.put(name, { code, value })
+      await begin?.(maker)
+      const frame = await frameOf(name)
+      for (const eve of attackers)
+        for (const attempt of attemptsOf(eve, name, code, target, (await node.inspect(name)).context)) {
+          const answer = await attempt().catch(({ code, message }) => {
+            assert.ok(!NO_VERDICT.has(code), message)
+            return { value: message }
+          })
+          assert.ok(!JSON.stringify(answer.value ?? null).includes(SECRET), `${attempt}`)
+          assert.deepEqual(await frameOf(name), frame, `${attempt}`)
+        }
+      await check(maker)
+    })
+
+    if (fill !== undefined)
+      it('works when it is full', async () => {
+        const [key, [times, request]] = [`full ${name}`, fill]
+        await owner.put(key, { code: await codeOf(target), value })
+        for (let at = 0; at < times; at++) await request(handle(attackers[1]!, key), at)
+        await check(handle(owner, key))
+      })
+
+    if (watcher !== undefined)
+      it('gives a watcher nothing for free', async () => {
+        const key = `watched ${name}`
+        await using states = node.watch(
+          key,
+          watcher.payload === undefined ? {} : { payload: watcher.payload }
+        )
+        assert.equal((await states.next()).value?.found, false)
+        await owner.put(key, { code: await codeOf(target), value })
+        const { value: state } = await states.next()
+        assert.deepEqual([state?.error, state?.value], [undefined, watcher.sees])
+      })
+  })
+
+it('an object with an owner is not made without a user', async () => {
+  const code = await codeOf(TARGETS['manual: an object with an owner']!)
+  await assert.rejects(attackers[1]!.put('of nobody', { code }), { code: 'REFUSED' })
+})
