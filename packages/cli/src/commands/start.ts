@@ -178,7 +178,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     )
     .option(
       '--strict',
-      "ring: in a split network, refuse requests where fewer than R or W of an object's own nodes can be reached"
+      "ring: fresh reads; refuse requests that reach fewer than R or W of an object's own nodes. Two conflicting writes can still both succeed"
     )
     .option('--rejoin', 'ring: join again after having left')
     .option(
