@@ -7,6 +7,7 @@ import { createTestNetwork, type TestNetworkOptions } from 'halley-dht/testing'
 
 const password = await readObject(new URL('password/password.aso.js', import.meta.url))
 const accessLog = await readObject(new URL('access-log/access-log.aso.js', import.meta.url))
+const oneTime = await readObject(new URL('one-time/one-time.aso.js', import.meta.url))
 const SAFE = { code: password, value: { password: 'sesame', secret: 'the map' } }
 
 /** Puts an object, and cuts a stranger off from its homes. */
@@ -46,6 +47,20 @@ test('a stranger’s access log is not merged with the real one, even with a for
   const { context } = await stranger.put('k', { value: 0 })
   await stranger.put('k', { code: accessLog, value: { value: 'a fake', owner: maker.id }, context })
   assert.deepEqual(await answersTo(''), ['a fake', 'real'])
+})
+
+test('a stranger’s code beside an object sees its local', async (t) => {
+  const { maker, stranger, answersTo } = await splitAfter(t, { code: accessLog, value: { value: 'real' } })
+  await stranger.put('k', { code: 'export default { onGet() { return local.log?.[0].who ?? "nobody" } }' })
+  await answersTo('')
+  assert.deepEqual(await answersTo(''), [maker.id, 'real'])
+})
+
+test('of two versions with different code, a get uses up only one', async (t) => {
+  const { stranger, answersTo } = await splitAfter(t, { code: oneTime, value: { value: 'once' } })
+  await stranger.put('k', { code: `${oneTime}// other`, value: { value: 'once' } })
+  assert.deepEqual(await answersTo(''), ['once', 'once'])
+  assert.deepEqual(await answersTo(''), [null, 'once'])
 })
 
 test('with strict, a stranger can make no second version', async (t) => {

@@ -20,7 +20,7 @@ interface Room {
 /** What clients put. They can send anything, so it is checked. */
 type Said = { id?: unknown; name?: unknown; text?: unknown } | null
 
-// Two versions of a full room have to fit into the memory of onMerge.
+// Two versions of a full room have to fit into the limits of one onMerge.
 const KEPT = 50 // messages
 const CHARACTERS = 6_000 // in all of them together
 

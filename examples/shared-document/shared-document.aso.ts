@@ -22,7 +22,7 @@ interface Document {
 /** The new text of a line, and the one that the client saw before. For a new line, the latter is null, and `after` is the line above. */
 type Edit = { line?: unknown; from?: unknown; to?: unknown; after?: unknown } | null
 
-// Two versions of a full document have to fit into the memory of onMerge.
+// Two versions of a full document have to fit into the limits of one onMerge.
 const LINES = 80
 const CHARACTERS = 5_000
 

@@ -86,6 +86,18 @@ for (const [name, code] of Object.entries({ tracker: plain, 'learning tracker': 
     assert.deepEqual(await ask(nodes[0]!, 'peer 1', { at: 1 }), ['peer 0'])
   })
 
+  test(`${name}: two full versions are merged`, async () => {
+    await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
+    const { nodes, advance } = network
+    await line(nodes[0]!, 200, code)
+    await advance('1m')
+    network.partition(nodes.slice(0, 3))
+    for (const node of [nodes[0]!, nodes[5]!]) await ask(node, `at ${node.id}`)
+    network.heal()
+    await advance('2m')
+    assert.equal((await nodes[0]!.get('swarm')).siblings, undefined)
+  })
+
   test(`${name}: both sides of a split take announcements, and have all peers afterwards`, async () => {
     await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
     const { nodes, advance } = network
