@@ -5,6 +5,9 @@ import { type CreateNodeOptions, createNode, type HalleyNode } from 'halley-dht'
 /** Prints a line of the script: to the terminal, or to the test that compares it with the README. */
 export type Say = (line: string) => void
 
+/** All nodes share one process. If the machine is busy, they would take each other for down within the usual timeouts. */
+const PATIENT = { replicaTimeoutMs: 10_000, coordinatorTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
+
 /** Starts nodes, connects them all with each other, runs `act`, and stops the nodes. */
 export async function withNodes<T>(
   count: number,
@@ -12,10 +15,11 @@ export async function withNodes<T>(
   options: CreateNodeOptions = {}
 ): Promise<T> {
   const nodes: HalleyNode[] = []
+  const common = { workers: 1, ...options, tuning: { ...PATIENT, ...options.tuning } }
   try {
-    const first = await createNode({ workers: 1, ...options })
+    const first = await createNode(common)
     nodes.push(first)
-    const start = () => createNode({ workers: 1, ...options, bootstrap: first.addresses() })
+    const start = () => createNode({ ...common, bootstrap: first.addresses() })
     for (const started of await Promise.allSettled(Array.from({ length: count - 1 }, start))) {
       if (started.status === 'rejected') throw started.reason
       nodes.push(started.value)

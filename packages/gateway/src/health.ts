@@ -38,7 +38,7 @@ const COPIES: RouteDescription = {
   answer: {
     summary: 'whether objects lack copies, in one sentence',
     copies:
-      'number of `objects`; how many are `short` of one copy, of two, and so on; the share of the keys that is `unknown`, because nodes did not answer; `repairedInMs`, if copies are being repaired',
+      'number of `objects`; how many are `short` of one copy, of two, and so on; the share of the keys that is `unknown`, because nodes did not answer; `repairedInMs`, if copies are being repaired; `refusing`: `node` and `cause` of other nodes that refuse writes, if there are any',
     beforeStop: 'why no further node may be stopped now, a sentence each; empty if one may',
     warnings: 'as in `GET /v1/status`'
   },

@@ -164,7 +164,7 @@ export async function until(holds: () => boolean | Promise<boolean>): Promise<vo
   while (!(await holds())) await setTimeout(2)
 }
 
-export async function fileOf(t: Pick<TestContext, 'after'>, text: string | Buffer): Promise<string> {
+export async function fileOf(t: TestContext, text: string | Buffer): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'halley-gateway-'))
   t.after(() => rm(folder, { recursive: true }))
   const file = join(folder, 'file')

@@ -1,13 +1,15 @@
 // Attacks every example and every object of the manual that claims some protection. The attackers have a token with the right `write`, and
 // use the same node as the maker. One signs as another user, and one does not sign.
 import assert from 'node:assert/strict'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
-import { createNode, createOperatorKey, signText } from 'halley-dht'
-import { readObject } from 'halley-dht/object'
-import { type Client, createClient, createUser, type Value } from '../packages/client/src/index.ts'
-import { startGateway } from '../packages/gateway/src/start.ts'
-import { fileOf } from '../packages/gateway/test/served.ts'
-import { pageOf } from '../test/pages/blocks.ts'
+import { readObject } from '@halley/aso'
+import { type Client, createClient, createUser, type Value } from '@halley/client'
+import { startGateway } from '@halley/gateway'
+import { createNode, createOperatorKey, signText } from 'halley'
+import { pageOf, ROOT } from './blocks.ts'
 
 interface Target {
   /** The file of an example, or a page and a word in its object. */
@@ -197,6 +199,12 @@ const TARGETS: Record<string, Target> = {
     puts: [{ text: 'a fake', owner: '' }],
     check: async (maker) => assert.equal((await maker.get()).text, 'mine')
   },
+  'manual: an object of its maker': {
+    source: ['docs/client.md', 'this.maker'],
+    begin: (maker) => maker.put({ text: 'mine' }),
+    puts: [{ text: 'a fake', maker: '' }],
+    check: async (maker) => assert.equal((await maker.get()).text, 'mine')
+  },
   'manual: deleted with a word': {
     source: ['docs/objects/on-delete.md', 'sesame'],
     puts: [{ text: 'a fake', hash: '' }],
@@ -216,8 +224,10 @@ const TARGETS: Record<string, Target> = {
 
 // Attacks that run out of budget would test nothing.
 const tuning = { objectCpuMs: HOUR, ownerCpuMs: HOUR }
-const node = await createNode({ n: 1, r: 1, w: 1, workers: 0, tuning })
-const tokens = await fileOf({ after }, 'write ordinary')
+const node = await createNode({ n: 1, r: 1, w: 1, workers: 0, tuning, secrets: ['of the cluster'] })
+const folder = await mkdtemp(join(tmpdir(), 'halley-hostile-'))
+const tokens = join(folder, 'tokens')
+await writeFile(tokens, 'write ordinary')
 const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
 const MAKER = await createUser()
 const connection = { nodes: gateway.url, token: 'ordinary' }
@@ -228,6 +238,7 @@ after(async () => {
   for (const client of [owner, ...attackers]) client.close()
   await gateway.stop()
   await node.stop()
+  await rm(folder, { recursive: true })
 })
 
 type Handle = ReturnType<typeof handle>
@@ -244,7 +255,7 @@ function handle(client: Client, key: string) {
 }
 
 async function codeOf({ source }: Target): Promise<string> {
-  if (typeof source === 'string') return readObject(new URL(source, import.meta.url))
+  if (typeof source === 'string') return readObject(join(ROOT, 'examples', source))
   const [page, word] = source
   return (
     pageOf(page).blocks.find(({ text }) => text.includes(word))?.text ?? assert.fail(`no object in ${page}`)
