@@ -7,7 +7,7 @@ export const FAILURES = {
   READ_QUORUM_UNMET: {
     means: 'fewer than R of the nodes that hold the object answered; details: need, got',
     advice:
-      '`halley peers` shows which nodes are down. A node on its own is started with `--n 1 --r 1 --w 1`.',
+      '`halley peers` shows which nodes are down. With `--strict`, only the homes of the object count. A node on its own is started with `--n 1 --r 1 --w 1`.',
     retry: true
   },
   WRITE_QUORUM_UNMET: {
