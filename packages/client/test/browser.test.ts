@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { running, temporaryFolder } from '../../cli/test/captured.ts'
 import type { Client } from '../src/index.ts'
 import { NO_BROWSER, servePage, startBrowser } from './browser.ts'
+import { startProxy } from './proxy.ts'
 
 /** What the pages of the test have. */
 declare const client: Client
@@ -42,6 +43,14 @@ test('two pages change an object together', { skip: NO_BROWSER }, async (t) => {
     )
   )
   assert.equal(await watched, 20)
+
+  // A client that was loaded from under the path prefix of a proxy uses that prefix.
+  const proxy = await startProxy(t, node, '/apps/halley')
+  const behind = await one.evaluate(async (script) => {
+    const { createClient } = (await import(script)) as typeof import('../src/index.ts')
+    return (await createClient().get('count')).value
+  }, `${proxy.url}/client.js`)
+  assert.equal(behind, 20)
 
   // A page of another origin can load the client, and learns why it is refused.
   await other.goto(await servePage(t, () => '<p>foreign</p>'))

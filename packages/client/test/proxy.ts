@@ -32,7 +32,7 @@ export async function startProxy(t: TestContext, gateway: string, prefix = ''): 
       })
     near.once('data', (data) => {
       const head = String(data)
-      if (!head.startsWith(`GET ${prefix}/v1/`) || proxy.badGateways-- > 0)
+      if (!head.startsWith(`GET ${prefix}/`) || proxy.badGateways-- > 0)
         return void near.end('HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n')
       far.write(head.replace(prefix, ''))
       carry(near, far, 'request')

@@ -111,6 +111,25 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     assert.deepEqual(value, ['apples', 'pears', 'plums'])
   })
 
+  await t.test('an edit changes the value and nothing else', async () => {
+    const url = `${node}/v1/objects/session`
+    const terms = async () => {
+      const { versions, quorum } = JSON.parse(await (await fetch(`${url}/inspect`)).text())
+      return [versions.length, versions[0].expiresAt, quorum]
+    }
+    const body = JSON.stringify({ value: 'before', ttl: '1h', n: 2, r: 1, w: 2 })
+    await fetch(url, { method: 'PUT', headers: { 'content-type': 'application/json' }, body })
+    const before = await terms()
+    await page.goto(`${node}/console#objects/session`)
+    await page.getByText('"before"').waitFor()
+    await button('Edit').click()
+    await page.getByLabel('Value, as JSON').fill('after')
+    await page.getByRole('dialog').getByRole('button', { name: 'Put' }).click()
+    await page.locator('article pre.value', { hasText: 'after' }).waitFor()
+    assert.deepEqual(await terms(), before)
+    await send(node, 'DELETE', '/v1/objects/session')
+  })
+
   await t.test('code is tried in the page, and deployed', async () => {
     await page.getByRole('link', { name: 'Code', exact: true }).click()
     await page.getByLabel('Start from').selectOption('greeting')

@@ -11,7 +11,7 @@ export const REMEMBERED_MS = 600_000
 const MOST_BYTES = 16 * 1024 * 1024
 
 /** What an answer takes besides its bytes and its names: the digest, and its places in the maps. */
-const OVERHEAD_BYTES = 400
+const OVERHEAD_BYTES = 512
 
 /** An eviction frees this share of the memory, so that it is rare. */
 const EVICTED_SHARE = 0.1

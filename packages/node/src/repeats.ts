@@ -33,6 +33,7 @@ import {
   OUTCOME_UNKNOWN,
   type ReadObject,
   sha256,
+  sourceOf,
   TransitMap
 } from '@halley/model'
 import { REPEAT_COUNTS } from './counts.ts'
@@ -177,7 +178,7 @@ export class Repeats {
     for (const name of names) this.#byName.delete(name)
     if (isFinal(open, response)) {
       const answer = { digest: digestOf(open), response: isSilent(response) ? REPLY_LOST : response }
-      this.#answers.add(`${attempt.scope} ${caller.address ?? caller.id}`, names, answer, now)
+      this.#answers.add(`${attempt.scope} ${sourceOf(caller.address)}`, names, answer, now)
     }
     for (const later of waiting) this.#admit(later, now)
     return open.doubt === 'acts' ? { ok: false, failure: this.#unknown() } : response
