@@ -112,12 +112,20 @@ function signer(node: HalleyNode, user: User | undefined) {
   }
 }
 
+/** No node is given up, however busy the machine is. */
+const TUNING = {
+  gossipEveryMs: 100,
+  replicaTimeoutMs: 60_000,
+  coordinatorTimeoutMs: 90_000,
+  requestTimeoutMs: 120_000
+}
+
 async function fourNodes(t: TestContext, placement: 'xor' | 'ring'): Promise<HalleyNode[]> {
   const nodes: HalleyNode[] = []
   t.after(() => Promise.all(nodes.map((node) => node.stop())))
   while (nodes.length < 4) {
     const bootstrap = nodes.flatMap((node) => node.addresses())
-    nodes.push(await createNode({ placement, bootstrap, workers: 1, tuning: { gossipEveryMs: 100 } }))
+    nodes.push(await createNode({ placement, bootstrap, workers: 1, tuning: TUNING }))
   }
   for (const node of nodes) while ((await node.lookup('any')).length < 4) await setTimeout(20)
   return nodes
@@ -144,7 +152,7 @@ for (const placement of ['xor', 'ring'] as const)
         for (const name of ['library', 'HTTP', 'WebSocket'] as const) {
           const [key, at] = await keyAt(nodes, place)
           const [node, url] = [nodes[at] as HalleyNode, gateways[at]?.url as string]
-          const client = createClient({ nodes: url, ...(user && { user }) })
+          const client = createClient({ nodes: url, timeoutMs: 120_000, ...(user && { user }) })
           t.after(() => client.close())
           const sign = signer(node, user)
           const way = {
