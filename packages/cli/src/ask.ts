@@ -40,7 +40,7 @@ export interface Question {
 export interface Reply {
   readonly status: number
   readonly context?: string
-  /** The latest time at which the answer can have been sent, by the server's clock. */
+  /** When the answer was sent, by the server's clock and to the second. */
   readonly sentAt?: number
   readonly body: Readonly<Record<string, unknown>>
 }
@@ -62,8 +62,7 @@ export async function ask(target: Target, question: Question): Promise<Reply> {
   const { statusCode: status = 0, headers } = response
   const body = await bodyOf(target, question, response)
   const context = headers['halley-context']
-  // The header counts whole seconds.
-  const sentAt = Date.parse(headers.date ?? '') + 1_000
+  const sentAt = Date.parse(headers.date ?? '')
   return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
 }
 

@@ -64,7 +64,7 @@ export const CLI_ERRORS = {
   },
   EXPORT_INCOMPLETE: {
     means:
-      '`halley export` has written what it found, but objects may be missing, because nodes did not answer or copies could not be read; details: objects, silent, unread',
+      '`halley export` has written what it found, but objects may be missing, because nodes did not answer, copies could not be read, or its own check failed; details: objects, silent, unread',
     advice: 'Start the nodes that are down, and export again.',
     retry: true
   },

@@ -35,7 +35,7 @@ const EXPORT: RouteDescription = {
     silent: 'nodes that did not answer, so that objects may be missing',
     next: 'present if there is a further page'
   },
-  errors: ['KEY_INVALID'],
+  errors: ['KEY_INVALID', 'NO_REPLICA'],
   example: 'http://127.0.0.1:7070/v1/export'
 }
 

@@ -22,7 +22,9 @@ import {
   toJson,
   type Value
 } from '@halley/model'
+import type { Network } from '@halley/network'
 import type { Collected, Collection } from '@halley/node'
+import { HalleyError } from './errors.ts'
 
 /** One version of an object. */
 export interface ExportedVersion {
@@ -68,21 +70,49 @@ export function exportLine({ key, versions }: ExportedObject): object {
 
 // ── pages ──
 
+/** The nodes that one lookup finds: Kademlia's k. A node that knows fewer has no full bucket, and so knows all. */
+const NEAREST = 20
+
+/** Lookups in flight. */
+const LOOKUPS = 8
+
+/**
+ * In a large network a node knows only some of the others, and an export would lack the objects of the rest. This looks up keys all over the
+ * key space, until as many lookups as there are known nodes have found no new one.
+ */
+export async function meetAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
+  let known = network.peers().length
+  for (let [probe, inVain] = [0, 0]; known >= NEAREST && inVain < known; ) {
+    await Promise.all(Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST)))
+    const found = network.peers().length
+    inVain = found > known ? 0 : inVain + LOOKUPS
+    known = Math.max(known, found)
+  }
+}
+
 /** What a page has to know of those before it. */
 interface Cursor {
   readonly ns: readonly number[]
   readonly after: Key
   /** Nodes that did not answer before: they are not waited for again. */
   readonly silent: readonly NodeId[]
+  /** How many other nodes answered. Absent in the cursors of older versions. */
+  readonly answered?: number
 }
 
 const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
-/** @throws ModelError REQUEST_INVALID */
+/** @throws ModelError REQUEST_INVALID; HalleyError NO_REPLICA */
 export function collectionOf(next: string | undefined, peers: readonly NodeId[]): Collection {
   if (next === undefined) return { nodes: peers, ns: EVERY_N }
-  const { ns, after, silent } = readCursor(next)
-  return { nodes: peers.filter((peer) => !silent.includes(peer)), ns, after }
+  const { ns, after, silent, answered = 0 } = readCursor(next)
+  const nodes = peers.filter((peer) => !silent.includes(peer))
+  if (nodes.length >= answered) return { nodes, ns, after }
+  // After a restart, for example. The objects of the others would be missing unnoticed.
+  throw new HalleyError(
+    'NO_REPLICA',
+    `this node knows ${nodes.length} of the ${answered} other nodes that the export was reading`
+  )
 }
 
 function readCursor(text: string): Cursor {
@@ -99,10 +129,14 @@ function readCursor(text: string): Cursor {
   throw new ModelError('REQUEST_INVALID', 'the next page is asked for with the "next" of the page before')
 }
 
-export function pageOf(page: Collected, before: string | undefined, now: Millis): ExportPage {
+/** @param asked how many other nodes were asked */
+export function pageOf(page: Collected, before: string | undefined, now: Millis, asked = 0): ExportPage {
   const { objects, unread, ns, more } = page
   const silent = [...(before === undefined ? [] : readCursor(before).silent), ...page.silent]
-  const next = more === undefined ? undefined : JSON.stringify({ ns, after: more, silent } satisfies Cursor)
+  const next =
+    more === undefined
+      ? undefined
+      : JSON.stringify({ ns, after: more, silent, answered: asked - page.silent.length } satisfies Cursor)
   return {
     objects: objects.flatMap(({ key, record }) => exported(key, record, now) ?? []),
     unread,

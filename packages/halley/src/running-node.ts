@@ -33,7 +33,7 @@ import type { Audience } from './audience.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { HalleyError, publicError } from './errors.ts'
-import { collectionOf, type ExportedVersion, type ExportPage, pageOf } from './exports.ts'
+import { collectionOf, type ExportedVersion, type ExportPage, meetAllNodes, pageOf } from './exports.ts'
 import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
@@ -225,9 +225,11 @@ export class RunningNode implements HalleyNode {
   async export(next?: string): Promise<ExportPage> {
     const { requests, network, feed } = this.#parts
     try {
-      const peers = network.peers().map(({ id }) => id)
-      const page = await requests.collect(collectionOf(next, peers), feed)
-      return pageOf(page, next, wallMs())
+      if (next === undefined) await meetAllNodes(network)
+      // A ring also has members that this node has not met since its start.
+      const members = this.ring()?.members.filter(({ status, self }) => status === 'joined' && !self) ?? []
+      const wanted = collectionOf(next, [...new Set([...network.peers(), ...members].map(({ id }) => id))])
+      return pageOf(await requests.collect(wanted, feed), next, wallMs(), wanted.nodes.length)
     } catch (error) {
       throw publicError(error)
     }

@@ -1,6 +1,8 @@
 // Objects leave a network and come into another one as they were.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { positionOf } from '@halley/model'
+import { collectionOf, meetAllNodes, pageOf } from '../src/exports.ts'
 import { createNode, type ExportedObject, type HalleyNode } from '../src/index.ts'
 
 async function startNode(t: TestContext): Promise<HalleyNode> {
@@ -75,4 +77,30 @@ test('an import of what has expired writes nothing, and one of nonsense is refus
   for (const version of nonsense)
     await assert.rejects(node.import('k', [version as { value: 1 }]), { code: 'REQUEST_INVALID' })
   await assert.rejects(node.export('nonsense'), { code: 'REQUEST_INVALID' })
+})
+
+test('in a large network, an export first meets the nodes that its node does not know', async () => {
+  const all = Array.from({ length: 500 }, (_, at) => ({
+    id: `node-${at}`,
+    place: positionOf(`node-${at}`).high
+  }))
+  const known = new Set(all.slice(0, 40).map(({ id }) => id))
+  await meetAllNodes({
+    peers: () => [...known].map((id) => ({ id, addresses: [], connected: true })),
+    async closest(key, count) {
+      const { high } = positionOf(key)
+      const nearest = all
+        .toSorted((a, b) => ((a.place ^ high) >>> 0) - ((b.place ^ high) >>> 0))
+        .slice(0, count)
+      for (const { id } of nearest) known.add(id)
+      return nearest.map(({ id }) => id)
+    }
+  })
+  assert.equal(known.size, all.length)
+})
+
+test('an export does not continue with fewer nodes than it was reading', () => {
+  const { next } = pageOf({ objects: [], unread: [], silent: ['D'], ns: [3], more: 'k' }, undefined, 0, 3)
+  assert.deepEqual(collectionOf(next, ['B', 'C', 'D']).nodes, ['B', 'C'])
+  assert.throws(() => collectionOf(next, ['B', 'D']), { code: 'NO_REPLICA' })
 })

@@ -40,6 +40,9 @@ interface Page extends Omit<Found, 'objects'> {
 /** By this much the clocks of nodes may differ. An object that is older than the export by more was there when the export began. */
 const CLOCKS_APART_MS = 60_000
 
+/** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
+const CHECKED_BEYOND_MS = 3_000
+
 export class Collector {
   readonly #retries: Retries
   readonly #keys = new KeySet()
@@ -88,7 +91,7 @@ export class Collector {
     for await (const { keys } of keyPages(this.#retries))
       for (const { key, writtenAt } of keys) {
         // Without the limit, the check would chase busy clients for ever.
-        const wasMissing = writtenAt <= at && (await fetch(key))
+        const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
         if (wasMissing && writtenAt < at - CLOCKS_APART_MS) skipped++
       }
     for (const key of checkpoint.unread) await fetch(key)
