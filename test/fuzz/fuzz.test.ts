@@ -1,0 +1,49 @@
+// A few seconds of the network fuzzer, and proof that it notices a crash. main.ts fuzzes for longer.
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+
+function fuzz(t: TestContext, ...words: string[]): Promise<{ code: unknown; output: string }> {
+  const command = [join(import.meta.dirname, 'main.ts'), '--seed', '1', ...words]
+  return new Promise((resolve) =>
+    execFile(process.execPath, command, { signal: t.signal }, (error, out, err) =>
+      resolve({ code: error?.code ?? error?.signal ?? 0, output: out + err })
+    )
+  )
+}
+
+test('nodes survive odd messages in every protocol, and the fuzzer reaches each of them', async (t) => {
+  const { code, output } = await fuzz(t, '--minutes', '0.05')
+  for (const line of output.split('\n')) if (/skipped|no network namespace/.test(line)) t.diagnostic(line)
+  assert.equal(code, 0, output)
+})
+
+test('a crash fails the run, which prints the seed, the last messages and the stack', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'halley-fuzz-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const launcher = join(folder, 'halley.mjs')
+  writeFileSync(
+    launcher,
+    `import { subscribe } from 'node:diagnostics_channel'
+    subscribe('http.server.request.start', ({ request }) => {
+      if (/^.announce.*=(-1|NaN|null|true)(&|$)/.test(request.url)) throw new Error('planted')
+    })
+    await import('${new URL('../../packages/cli/bin/halley.js', import.meta.url)}')`
+  )
+  const { code, output } = await fuzz(
+    t,
+    '--minutes',
+    '5',
+    '--setup',
+    'open',
+    '--only',
+    'tracker',
+    '--launcher',
+    launcher
+  )
+  assert.equal(code, 1, output)
+  assert.match(output, /tracker: .*Error: planted.*FAILED with seed 1 in round \d+: the node exited with 1/s)
+})

@@ -1,0 +1,64 @@
+// `npm run fuzz:network`: starts two nodes, and sends them odd messages on every port and in every protocol.
+//
+// A seed repeats the messages that the fuzzer begins with. It does not repeat their timing, or the answers that depend on the node.
+import { randomInt } from 'node:crypto'
+import { resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { LOOPBACK, seal } from './place.ts'
+
+const USAGE = `Usage: npm run fuzz:network -- [options]
+  --minutes NUMBER     how long (default: 1); a run continues until it has reached all protocols
+  --seed TEXT          default: a new one
+  --only PROTOCOL      only this one; repeatable
+  --setup NAME         only "open" (xor), or only "guarded" (ring, tokens, TLS, secret)
+  --launcher FILE      bin/halley.js of another checkout
+  --loopback           do without a network namespace`
+
+const { values: options } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '1' },
+    seed: { type: 'string', default: String(randomInt(1e9)) },
+    only: { type: 'string', multiple: true },
+    setup: { type: 'string' },
+    launcher: { type: 'string' },
+    loopback: { type: 'boolean' },
+    help: { type: 'boolean' }
+  }
+})
+
+const sealed = options.loopback ? 'asked for' : seal()
+// Loaded only now, because `seal` restarts the program.
+const [{ fuzz, PROTOCOLS }, { Session }, { SETUPS }] = await Promise.all([
+  import('./run.ts'),
+  import('./session.ts'),
+  import('./target.ts')
+])
+
+const protocols = options.only ?? Object.keys(PROTOCOLS)
+const setups = SETUPS.filter(({ name }) => name === (options.setup ?? name))
+const ms = Number(options.minutes) * 60_000
+if (
+  options.help ||
+  !(ms >= 0) ||
+  setups.length === 0 ||
+  !protocols.every((name) => Object.hasOwn(PROTOCOLS, name))
+) {
+  console.log(`${USAGE}\nProtocols: ${Object.keys(PROTOCOLS).join(', ')}`)
+  process.exit(options.help ? 0 : 2)
+}
+
+// The nodes and their folders are removed on exit.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+
+console.log(`seed ${options.seed}`)
+if (typeof sealed === 'string')
+  console.log(`no network namespace (${sealed}): messages with addresses are not mutated`)
+const place = typeof sealed === 'string' ? LOOPBACK : sealed
+const plan = { ms, launcher: options.launcher && resolve(options.launcher), say: console.log }
+await Promise.all(
+  setups.map(async (setup) => {
+    if (!(await fuzz(new Session(options.seed, setup, place, protocols), plan))) process.exit(1)
+  })
+)
+console.log('passed')
+process.exit(0)

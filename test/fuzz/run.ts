@@ -1,0 +1,148 @@
+// Fuzzes one node, in rounds. In a round all protocols talk at the same time, because some make the node ask questions in others.
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs } from '@halley/clock'
+import { Processes } from '../force/processes.ts'
+import { addressOf, Peers } from './peers.ts'
+import { dialBack } from './protocols/dial-back.ts'
+import { greeting } from './protocols/greeting.ts'
+import { http } from './protocols/http.ts'
+import { libp2p } from './protocols/libp2p.ts'
+import { mainline } from './protocols/mainline.ts'
+import { node } from './protocols/node.ts'
+import { punch } from './protocols/punch.ts'
+import { relay } from './protocols/relay.ts'
+import { tracker } from './protocols/tracker.ts'
+import { upnp } from './protocols/upnp.ts'
+import { websocket } from './protocols/websocket.ts'
+import type { Prepare, Protocol, Session } from './session.ts'
+import { checkMemory, checkPulse, checkService, startTarget, type Target, Verdict } from './target.ts'
+
+export const PROTOCOLS: Readonly<Record<string, Prepare>> = {
+  ...{ http, websocket, node, greeting, libp2p, relay, 'dial-back': dialBack, punch, upnp, tracker, mainline }
+}
+
+export interface Plan {
+  /** The run lasts for this time, and beyond it until every mark is reached. */
+  readonly ms: number
+  readonly launcher: string | undefined
+  say(line: string): void
+}
+
+/** Conversations of one protocol at a time. */
+const AT_ONCE = 8
+/** Rounds after the planned time in which the missing marks have to be reached. */
+const EXTRA_ROUNDS = 60
+const BEAT_MS = 30
+const CHECK_MS = 60_000
+
+/** Resolves to whether the node has passed. */
+export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
+  const { setup, place, seed } = session
+  const say = (line: string) => plan.say(`${setup.name}: ${line}`)
+  const [processes, peers] = await Promise.all([Processes.create(), Peers.create(session)])
+  let target: Target | undefined
+  try {
+    const protocols = new Map<string, Protocol>()
+    for (const name of session.protocols) {
+      const prepared = await PROTOCOLS[name]!(session, peers)
+      if (typeof prepared === 'string') say(`${name} is skipped: ${prepared}`)
+      else protocols.set(name, prepared)
+    }
+    const flags = [...protocols.values()].flatMap((protocol) => protocol.flags ?? [])
+    const bootstrap = ['--bootstrap', addressOf(peers.members[0]!)]
+    target = await startTarget(processes, setup, place, [...bootstrap, ...flags], plan.launcher)
+    if (setup.isGuarded && target.ca === undefined) say('TLS is skipped: openssl cannot make a certificate')
+    await Promise.race([
+      rounds(session, protocols, peers, target, { ...plan, say }),
+      pulse(session, target),
+      target.failed
+    ])
+    for (const name of protocols.keys()) say(summary(session, name))
+    return true
+  } catch (error) {
+    if (!(error instanceof Verdict)) throw error
+    const messages = session.lastMessages()
+    // The stack of a crash is still on its way.
+    await setTimeout(1_000)
+    const code = target?.process.exitCode ?? target?.process.signalCode ?? undefined
+    const details = ['the last messages:', ...messages, 'the end of the log:', ...(target?.log ?? [])]
+    say(details.join('\n  '))
+    say(
+      `FAILED with seed ${seed} in round ${session.round}: ${code === undefined ? error.message : `the node exited with ${code}`}`
+    )
+    return false
+  } finally {
+    await Promise.all([processes.close(), peers.stop()])
+  }
+}
+
+async function rounds(
+  session: Session,
+  protocols: ReadonlyMap<string, Protocol>,
+  peers: Peers,
+  target: Target,
+  { ms, say }: Plan
+): Promise<void> {
+  const start = steadyMs()
+  let checked = start
+  const check = async (): Promise<void> => {
+    await peers.whileAway(() => checkService(target, `check-${session.round}`))
+    const messages = [...session.sent.values()].reduce((sum, count) => sum + count, 0)
+    const memory = await checkMemory(target)
+    checked = steadyMs()
+    say(
+      `${Math.round((checked - start) / 1_000)} s, ${session.round} rounds, ${messages} messages, ${memory}`
+    )
+  }
+  const play = async (names: readonly string[]): Promise<void> => {
+    await round(session, new Map([...protocols].filter(([name]) => names.includes(name))), target, start + ms)
+    session.round++
+    await (steadyMs() - checked > CHECK_MS ? check() : checkMemory(target))
+  }
+  do await play([...protocols.keys()])
+  while (steadyMs() - start < ms)
+  for (let extra = 0; ; extra++) {
+    const missing = [...protocols].flatMap(([name, { marks, helper = name }]) =>
+      marks.filter((mark) => !session.reached.get(name)?.has(mark)).map((mark) => ({ name, helper, mark }))
+    )
+    if (missing.length === 0) return check()
+    const listed = missing.map(({ name, mark }) => `${name} (${mark})`).join(', ')
+    if (extra === EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed}`)
+    await play(missing.flatMap(({ name, helper }) => [name, helper]))
+  }
+}
+
+/** Rejects if the node hangs. */
+async function pulse(session: Session, target: Target): Promise<void> {
+  while (!target.process.killed) {
+    await checkPulse(target)
+    session.beat()
+    await setTimeout(BEAT_MS)
+  }
+}
+
+/** Gives each protocol its turns. Until `end`, the quick ones continue while they wait for the slow ones. */
+async function round(
+  session: Session,
+  protocols: ReadonlyMap<string, Protocol>,
+  target: Target,
+  end: number
+): Promise<void> {
+  let owed = [...protocols.values()].reduce((sum, { turns }) => sum + turns, 0)
+  const workers = [...protocols].flatMap(([name, protocol]) => {
+    let begun = 0
+    return Array.from({ length: Math.min(AT_ONCE, Math.ceil(protocol.turns / 2)) }, async () => {
+      while (begun < protocol.turns || (owed > 0 && steadyMs() < end)) {
+        const isOwed = begun++ < protocol.turns
+        await session.begin(name, (turn, number) => protocol.talk(turn, target, number))
+        if (isOwed) owed--
+      }
+    })
+  })
+  await Promise.all(workers)
+}
+
+function summary({ sent, reached }: Session, name: string): string {
+  const marks = [...(reached.get(name) ?? [])].sort().map(([mark, count]) => `${mark} ×${count}`)
+  return `${name}: sent ${sent.get(name) ?? 0}; heard ${marks.join(', ')}`
+}
