@@ -18,17 +18,16 @@ import { build } from 'esbuild'
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))
 const SOURCES = join(ROOT, 'packages/console/src')
 
-/** What the worker gets in place of modules of Node.js, and of the threads of the sandbox. */
+/** What the worker gets in place of modules of Node.js, and of the engine and the threads of the sandbox. */
 const IN_BROWSER = {
   'node:crypto': 'crypto.ts',
   'node:zlib': 'zlib.ts',
   'node:util': 'others.ts',
   'node:timers/promises': 'others.ts',
   'node:os': 'others.ts',
-  'node:fs/promises': 'others.ts',
-  'node:url': 'others.ts',
   'node:v8': 'others.ts',
   'node:worker_threads': 'others.ts',
+  './engine.ts': 'others.ts',
   './pool/pool.ts': 'others.ts',
   './pool.ts': 'others.ts'
 }
@@ -74,7 +73,6 @@ export async function buildConsole(folder) {
     splitting: true,
     inject: [join(SOURCES, 'worker/node/globals.ts')],
     define: {
-      'import.meta.resolve': 'resolveInterpreter',
       INTERPRETER: JSON.stringify(nameOf(assets, 'interpreter', '.wasm'))
     },
     plugins: [{ name: 'browser', setup: inBrowser }]

@@ -1,8 +1,7 @@
 // The interpreter as its package ships it, checked and rewritten. The result can be given to worker threads.
 import { createHash } from 'node:crypto'
-import { readFile } from 'node:fs/promises'
-import { fileURLToPath } from 'node:url'
 import { setFlagsFromString } from 'node:v8'
+import { readInterpreter } from './engine.ts'
 import { RewriteError } from './errors.ts'
 import { LAYOUT, type Layout } from './layout.ts'
 import { type Rewritten, rewrite } from './rewrite.ts'
@@ -32,11 +31,6 @@ async function rewritten(): Promise<WebAssembly.Module> {
   setFlagsFromString(`--wasm-tiering-budget=${OPTIMISED_BYTES}`)
   const { module } = await inSlices(rewritePinned(await readInterpreter(), LAYOUT))
   return module
-}
-
-/** The bytes of the installed interpreter. */
-export function readInterpreter(): Promise<Buffer> {
-  return readFile(fileURLToPath(import.meta.resolve('@jitl/quickjs-wasmfile-release-sync/wasm')))
 }
 
 /** Rewrites the binary if it is exactly the one that `layout` describes. */

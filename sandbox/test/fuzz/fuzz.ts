@@ -1,6 +1,6 @@
 // The fuzzer: draws cases, checks the invariants, shrinks what breaks them. Everything follows from the seed.
 import fc from 'fast-check'
-import { readInterpreter } from '../../src/wasm/interpreter-binary.ts'
+import { readInterpreter } from '../../src/wasm/engine.ts'
 import { stepsOf } from '../attacks/attack.ts'
 import { readAttacks } from '../attacks/catalogue.ts'
 import { anyMessage, checkBinary, checkMessage } from './bytes.ts'

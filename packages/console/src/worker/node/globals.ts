@@ -1,14 +1,6 @@
 // The globals of Node.js that the cores and the sandbox use, in the browser. bin/build.js puts them where a module uses their names.
 export { Buffer } from './buffer.ts'
 
-/** bin/build.js names the file. */
-declare const INTERPRETER: string
-
-/** In place of `import.meta.resolve`, by which the sandbox finds its JavaScript engine. */
-export function resolveInterpreter(): string {
-  return new URL(INTERPRETER, import.meta.url).href
-}
-
 /** A timeout would wait for at least four milliseconds. */
 export function setImmediate(callback: () => void): void {
   const { port1, port2 } = new MessageChannel()

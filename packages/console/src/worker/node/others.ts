@@ -14,16 +14,15 @@ export function availableParallelism(): number {
   return 1
 }
 
-/** `node:fs/promises`. The only file is the interpreter. */
-export async function readFile(url: string): Promise<Uint8Array> {
+/** bin/build.js names the file. */
+declare const INTERPRETER: string
+
+/** The engine of the sandbox (sandbox/src/wasm/engine.ts). The node serves the same binary beside this script. */
+export async function readInterpreter(): Promise<Uint8Array> {
+  const url = new URL(INTERPRETER, import.meta.url)
   const answer = await fetch(url)
   if (!answer.ok) throw new Error(`the node answered ${answer.status} for ${url}`)
   return new Uint8Array(await answer.arrayBuffer())
-}
-
-/** `node:url`. Here, a URL is read as it is. */
-export function fileURLToPath(url: string): string {
-  return url
 }
 
 /** `node:v8`. No page can set flags of its browser. */
