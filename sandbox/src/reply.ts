@@ -86,7 +86,8 @@ const ACTION_BYTES = 2 * MAXIMAL_LIMITS.stateBytes
 function within(reader: ValueReader, name: string, limit: number, granted: () => number): Value | undefined {
   const allowed = () => Math.max(limit, Math.min(granted(), MAXIMAL_LIMITS.stateBytes))
   const value = reader.next(name, limit, allowed)
-  const used = value === undefined ? 0 : encodedSize(value)
+  if (value === undefined || 10 * reader.spent <= limit) return value
+  const used = encodedSize(value)
   if (used > limit && used > allowed()) throw new SizeError(name, used, allowed(), true)
   return value
 }

@@ -71,6 +71,7 @@ export class Images {
   #image: HeapImage
   /** Whether everything that was written since the last restoring is marked. */
   #isMarked = false
+  #highest = 0
 
   /** Takes the resting instance as the base of all images. */
   constructor(instance: Instance) {
@@ -102,12 +103,18 @@ export class Images {
     this.#image = this.base
   }
 
+  /** Bytes of the linear memory that were used so far. */
+  get touched(): number {
+    return Math.max(this.#highest, this.#instance.meters.heapTop.value)
+  }
+
   /** Makes the instance's memory what it was when the image was taken. */
   restore(image: HeapImage): void {
     const { meters, stackPointer } = this.#instance
     this.#write(image)
     this.clearStack()
     const top = Math.max(meters.heapTop.value, image.heapTop) + MARGIN
+    this.#highest = Math.max(this.#highest, top)
     if (this.#isMarked && !this.#isTableWritten()) this.#copyMarked(top)
     else this.#copyAll(top)
     this.#isMarked = false

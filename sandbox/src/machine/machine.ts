@@ -37,7 +37,6 @@ export class Machine {
   readonly #states: States
   readonly #preparation: Preparation
   readonly #chains = new Chains()
-  #touched = 0
 
   /**
    * @param imageBytes how many bytes of images of code to keep
@@ -70,7 +69,7 @@ export class Machine {
 
   /** Bytes of the linear memory that invocations have used so far. */
   get touched(): number {
-    return this.#touched
+    return this.#images.touched
   }
 
   /** Whether the chain waits in this machine. */
@@ -81,12 +80,7 @@ export class Machine {
   /** Runs one invocation, or one part of a chain. Never throws for what the object did. */
   run(request: MachineRequest): MachineReply {
     const started = steadyMs()
-    const reply = isEvent(request) ? this.#begin(request, started) : this.#again(request, started)
-    this.#touched = Math.max(this.#touched, this.#instance.meters.heapTop.value)
-    return reply
-  }
-
-  #begin(request: Running['request'], started: number): MachineReply {
+    if (!isEvent(request)) return this.#again(request, started)
     const meter = new InvocationMeter(this.#interpreter, request.limits)
     try {
       const program = this.#programs.get(request)

@@ -65,11 +65,13 @@ export const ATTEMPT_CHORES: Chores = {
 
 const NOTHING: Spent = { instructions: 0, steps: 0, memory: 0, input: 0, loading: 0 }
 
+type Phase = 'before' | 'input' | 'handler' | 'outcome' | 'described'
+
 export class InvocationMeter {
   readonly #instance: Instance
   readonly #collectAt: number
   readonly #limits: Limits
-  #phase: 'before' | 'input' | 'handler' | 'outcome' | 'described' = 'before'
+  #phase: Phase = 'before'
   // The allocator's bytes in the program's image.
   #base = 0
   // The allocator's bytes before the input of this part, and those that the input of all parts has taken.
@@ -110,8 +112,7 @@ export class InvocationMeter {
    */
   beginInput(base: number, message: Uint8Array): void {
     const { instructions, steps, stepsPerByte, memoryBytes, stackBytes } = this.#chores.input
-    this.#loading = this.loading
-    this.#phase = 'input'
+    this.#enter('input')
     this.#base = base
     this.#start = this.#before === NOTHING ? base : this.#instance.meters.memory.value
     this.#inputSteps = steps + stepsPerByte * message.length
@@ -127,15 +128,12 @@ export class InvocationMeter {
 
   /** Native steps that reading the input has taken so far. */
   get loading(): number {
-    const reading = this.#phase === 'input' ? this.#armed - Math.max(0, this.#instance.meters.steps.value) : 0
-    return this.#loading + reading
+    return this.#loading + (this.#phase === 'input' ? this.#taken : 0)
   }
 
   /** Native steps of all phases so far, those of the sandbox's own work among them. */
   get steps(): number {
-    return (
-      this.#steps + (this.#armed === 0 ? 0 : this.#armed - Math.max(0, this.#instance.meters.steps.value))
-    )
+    return this.#steps + this.#taken
   }
 
   /** Is it the handler that runs? Then a place in its code can be told. */
@@ -146,8 +144,7 @@ export class InvocationMeter {
   beginHandler(): void {
     const { meters } = this.#instance
     const held = meters.memory.value
-    this.#loading = this.loading
-    this.#phase = 'handler'
+    this.#enter('handler')
     this.#input += held - this.#start
     const { instructions, steps, memoryBytes, stackBytes } = this.#budget()
     const before = this.#before
@@ -165,7 +162,7 @@ export class InvocationMeter {
 
   endHandler(): void {
     this.#note()
-    this.#phase = 'outcome'
+    this.#enter('outcome')
     const held = this.#instance.meters.memory.value
     const live = Math.max(0, held - this.#base)
     // Serialising holds the bytes of all parts several times while it copies them. One text may stand in many places.
@@ -178,15 +175,27 @@ export class InvocationMeter {
   beginDescription(): void {
     const { meters } = this.#instance
     if (this.#phase === 'handler') this.#note()
-    this.#phase = 'described'
+    this.#enter('described')
     meters.memoryRefused.value = 0
     const { instructions, steps, memoryBytes, stackBytes } = this.#chores.description
     this.#arm(instructions, steps, meters.memory.value + memoryBytes, stackBytes)
   }
 
+  // Adds the steps of the phase that ends to the sums. Reading a meter is slow, so it is read once.
+  #enter(phase: Phase): void {
+    const taken = this.#taken
+    this.#steps += taken
+    if (this.#phase === 'input') this.#loading += taken
+    this.#phase = phase
+  }
+
+  /** Native steps of the present phase. */
+  get #taken(): number {
+    return this.#armed === 0 ? 0 : this.#armed - Math.max(0, this.#instance.meters.steps.value)
+  }
+
   #arm(instructions: number, steps: number, memoryLimit: number, stackBytes: number): void {
     const { meters, stackPointer } = this.#instance
-    this.#steps = this.steps
     this.#armed = Math.min(MOST, steps)
     meters.instructions.value = instructions
     meters.steps.value = this.#armed

@@ -5,7 +5,6 @@
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
 import { bodyStart, type Outline, outline } from '../values/outline.ts'
-import { encodedSize } from '../values/size.ts'
 import { SizeError, sameValue, ValueError } from '../values/value.ts'
 import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
@@ -185,12 +184,14 @@ const HEAD = 2
  * @throws ValueError when what the object left is not a value
  */
 function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
-  const read = (message: Uint8Array, maxBytes?: number) =>
-    new ValueReader(openMessage(message)).next('the state', maxBytes)!
-  const former = read(before)
+  const reader = new ValueReader(openMessage(before))
+  const former = reader.next('the state')!
   try {
     // Shared parts may expand without end. Properties that are undefined count while reading, but are no part of the value.
-    return !sameValue(former, read(after, encodedSize(former) + after.length))
+    return !sameValue(
+      former,
+      new ValueReader(openMessage(after)).next('the state', reader.spent + after.length)!
+    )
   } catch (error) {
     if (error instanceof SizeError) return true
     throw error

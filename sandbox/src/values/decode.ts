@@ -60,6 +60,11 @@ export class ValueReader {
     this.#note(message.body)
   }
 
+  /** The size (size.ts) of the item that was read last is at least this, and at most ten times this. Undefined properties count, too. */
+  get spent(): number {
+    return this.#spent
+  }
+
   /** Where the next item starts. */
   get at(): number {
     return this.#cursor.at
