@@ -22,10 +22,11 @@ test('deploy sends the code without its types, and shows a dry run', async (t) =
   await writeFile(file, 'export default { n: 1 as number }')
   const options = { code: 'export default { n: 1           }', address: '127.0.0.1' }
   assert.match((await ask('deploy', 'k', file)).out, /^k runs /)
-  assert.deepEqual(node.last, { op: 'deploy', key: 'k', options })
+  assert.partialDeepStrictEqual(node.last, { op: 'deploy', key: 'k', options })
+  assert.ok(!JSON.stringify(node.last).includes('dryRun'))
   node.putting = async () => ({ ...WRITTEN, versions: [], value: { n: 2 } })
   assert.match((await ask('deploy', 'k', file, '--dry-run')).out, /"n": 2\n\}\n.*Nothing was changed\.$/)
-  assert.deepEqual(node.last, { op: 'deploy', key: 'k', options: { ...options, dryRun: true } })
+  assert.partialDeepStrictEqual(node.last, { op: 'deploy', key: 'k', options: { ...options, dryRun: true } })
   node.putting = async () => ({ ...WRITTEN, versions: [] })
   assert.match((await ask('deploy', 'k', file)).out, /runs this code already/)
 })

@@ -267,3 +267,23 @@ test('the console works under the path prefix of a proxy', {
   await send(node, 'PUT', '/v1/objects/colour?set=true', 'green')
   await page.getByText('"green"').first().waitFor()
 })
+
+test('the console shows the limits of the node that apply, and warns of mistakes', {
+  skip: NO_BROWSER,
+  timeout: 300_000
+}, async (t) => {
+  const [node] = (await startNodes(t, 1, '--n', '1', '--max-instructions', '250000')) as [string]
+  await send(node, 'PUT', '/v1/objects/large', 'word '.repeat(30_000))
+  const page = await openConsole(t, node)
+  await page.goto(`${node}/console#objects/large`)
+  await page.getByText(/^1\d\d KB of 1(\.0)? MB$/).waitFor()
+
+  await page.getByRole('link', { name: 'Code', exact: true }).click()
+  await page.getByRole('textbox', { name: 'Code of the object' }).click()
+  await page.keyboard.press('Control+A')
+  await page.keyboard.press('Backspace')
+  await page.keyboard.insertText('let n = 0; export default { onGet() { return n++ } }')
+  await page.getByText(/^Line 1: a handler changes n, which is forgotten/).waitFor()
+  await page.getByRole('button', { name: 'Run onGet' }).click()
+  await page.getByText(/^\d+ of 250,000$/).waitFor()
+})

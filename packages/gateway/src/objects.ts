@@ -3,6 +3,7 @@
 import {
   CODE_BYTES,
   type Dot,
+  OBJECT_LIMITS,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   REPLICAS,
@@ -79,7 +80,7 @@ const STANDING = {
 }
 
 const UPDATE = '`true`: only change an existing object; if there is none, the error is `NOT_FOUND`'
-const CODE = `JavaScript of at most ${CODE_BYTES} bytes: a module whose default export is the object`
+const CODE = `JavaScript of at most ${CODE_BYTES} bytes (\`--max-code\`): a module whose default export is the object`
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
 const PUT: RouteDescription = {
@@ -98,7 +99,7 @@ const PUT: RouteDescription = {
     'Halley-Update': UPDATE
   },
   body: {
-    value: `what to store, at most 1 MiB (${PLAIN_VALUE_BYTES} bytes encoded); with \`code\`, properties that replace those of the module’s state, which has at most ${VALUE_BYTES} bytes`,
+    value: `what to store, at most 1 MiB (${PLAIN_VALUE_BYTES} bytes encoded); with \`code\`, properties that replace those of the module’s state, which has at most ${VALUE_BYTES} bytes (\`--max-state\`)`,
     code: CODE,
     signature: SIGNATURE,
     ttl: 'lifetime: milliseconds, or a string such as `"8h"`. Default: unlimited. With `set`, `"keep"` leaves it as it is',
@@ -214,7 +215,7 @@ const INSPECT: RouteDescription = {
     quorum: '`n`, `r` and `w` of the object',
     spent: 'how much of their budgets the object and its owner have used ([objects.md](objects.md#budgets))',
     limits:
-      'the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
+      'of the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
     coordinator: WORK.coordinator
   },
   errors: ['a key', 'the nodes that hold the object', 'NOT_FOUND'],
@@ -368,7 +369,14 @@ function siblingsBody({ siblings, context, usage, coordinator }: GetResult): obj
   return { siblings: all, context, usage, coordinator }
 }
 
-function inspectBody({ versions, replicas, quorum, spent, coordinator }: Inspection): object {
+function inspectBody({
+  versions,
+  replicas,
+  quorum,
+  spent,
+  coordinator,
+  limits = OBJECT_LIMITS
+}: Inspection): object {
   return {
     versions: versions.map(({ dot, ...version }) => ({ version: showDot(dot), ...version })),
     replicas: replicas.map((replica) => ({
@@ -381,9 +389,8 @@ function inspectBody({ versions, replicas, quorum, spent, coordinator }: Inspect
     spent,
     coordinator,
     limits: {
-      stateBytes: VALUE_BYTES,
+      ...limits,
       valueBytes: PLAIN_VALUE_BYTES,
-      codeBytes: CODE_BYTES,
       siblings: SIBLINGS
     }
   }

@@ -15,6 +15,7 @@ const STATUS: RouteDescription = {
     addresses: 'multiaddrs at which other nodes reach it',
     placement: '`xor` or `ring`',
     quorum: '`n`, `r` and `w` of objects that do not choose their own',
+    limits: '`instructions`, `memoryBytes`, `stateBytes` and `codeBytes` of objects with code',
     programs:
       '`version` of Halley that runs here; the latest form of messages and records that this node reads (`forms`), and that the others read, too (`readByAll`); what the `others` run ([wire.md](wire.md))',
     peers: 'number of connected nodes',

@@ -1,6 +1,6 @@
 // The library: what an application sees of Halley.
 import type { Storable } from '@halley/aso'
-import type { Coordinate, InspectedResponse, Quorum, Usage, Value } from '@halley/model'
+import type { Coordinate, InspectedResponse, ObjectLimits, Quorum, Usage, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
 import type { HintsState } from '@halley/node'
 import type { RepairReport } from './adapters/operator-requests.ts'
@@ -333,6 +333,8 @@ export interface WriteResult extends Answer {
 /** See `halley inspect`. */
 export type Inspection = Omit<InspectedResponse, 'ok' | 'op' | 'context' | 'usage'> & {
   readonly context: string
+  /** Those of the node that was asked. */
+  readonly limits?: ObjectLimits
 }
 
 export interface PeerView {
@@ -360,6 +362,8 @@ export interface Status {
   /** Whether other nodes can dial this one, and what it relays for nodes that cannot be dialled. */
   readonly reach?: ReachView
   readonly quorum: Quorum
+  /** The limits of objects with code at this node. */
+  readonly limits?: ObjectLimits
   readonly programs: ProgramsView
   readonly peers: number
   /** Absent until a round trip is measured. */

@@ -2,7 +2,14 @@
 import { randomBytes, randomInt } from 'node:crypto'
 import { join } from 'node:path'
 import { every, wallMs } from '@halley/clock'
-import { actorOfStart, FRAME_BYTES, sha256, showProgram } from '@halley/model'
+import {
+  actorOfStart,
+  FRAME_BYTES,
+  type ObjectLimits,
+  sandboxLimits,
+  sha256,
+  showProgram
+} from '@halley/model'
 import {
   createIdentity,
   createLibp2pNetwork,
@@ -65,7 +72,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const known = membership.read()
   checkStanding(identity.id, known, chosen, options.rejoin === true, storage.count('record'))
-  const sandbox = new SandboxOnDemand(() => beginSandbox(options))
+  const sandbox = new SandboxOnDemand(() => beginSandbox(options, chosen.limits))
   closers.push(() => sandbox.close())
 
   const boot = drawBoot()
@@ -133,7 +140,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       copies: new Copies(requests, health.refusals, (input) => driver.feed(input))
     })
   )
-  const client = new Client(driver, identity.id, chosen.quorum, counters)
+  const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits)
   return new RunningNode({
     client,
     audience,
@@ -146,6 +153,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     health,
     feed: (input) => driver.feed(input),
     quorum: chosen.quorum,
+    limits: chosen.limits,
     close: () => closeAll(closers)
   })
 }
@@ -171,10 +179,14 @@ async function storageOf(
       })
 }
 
-async function beginSandbox({ workers }: CreateNodeOptions): Promise<Sandbox> {
+async function beginSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits): Promise<Sandbox> {
   // Loaded only here: a node that runs no handlers does without its code.
   const { createSandbox } = await import('@halley/sandbox')
-  return createSandbox({ attempts: true, ...(workers === undefined ? {} : { workers }) })
+  return createSandbox({
+    attempts: true,
+    limits: sandboxLimits(limits),
+    ...(workers === undefined ? {} : { workers })
+  })
 }
 
 async function joinNetwork(

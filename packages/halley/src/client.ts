@@ -5,11 +5,11 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  CODE_BYTES,
   CONDITION_CONTEXTS,
   CONDITIONAL_PIN,
   type Conditions,
   capabilityOf,
+  codeTooLarge,
   decodeContext,
   decodeValue,
   durationMs,
@@ -24,6 +24,8 @@ import {
   type Key,
   type Millis,
   NO_USAGE,
+  OBJECT_LIMITS,
+  type ObjectLimits,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
   PROOF_CHARACTERS,
@@ -37,7 +39,6 @@ import {
   SIGNATURE_CHARACTERS,
   sha256,
   showDot,
-  VALUE_BYTES,
   type Value,
   type VersionVector,
   WAIT_MS,
@@ -93,10 +94,18 @@ export class Client {
   readonly #asked: Asked
   readonly #self: string
   readonly #quorum: Quorum
+  readonly #limits: ObjectLimits
   readonly #counters: Pick<Counters, 'add'>
 
   /** @param quorum N, R and W for puts that name only some of them */
-  constructor(asked: Asked, self: string, quorum: Quorum, counters: Pick<Counters, 'add'>) {
+  constructor(
+    asked: Asked,
+    self: string,
+    quorum: Quorum,
+    counters: Pick<Counters, 'add'>,
+    limits: ObjectLimits = OBJECT_LIMITS
+  ) {
+    this.#limits = limits
     this.#asked = asked
     this.#self = self
     this.#quorum = quorum
@@ -105,7 +114,9 @@ export class Client {
 
   async put(key: string, options: PutOptions): Promise<WriteResult> {
     this.#counters.add('puts')
-    const request = checked(() => putRequest(parseKey(key), options, this.#quorum, () => this.#asked.now()))
+    const request = checked(() =>
+      putRequest(parseKey(key), options, this.#quorum, this.#limits, () => this.#asked.now())
+    )
     return written(key, await this.#ask(request, options))
   }
 
@@ -114,7 +125,9 @@ export class Client {
     const request = checked(() => {
       const { ttl, ...others } = options
       const terms = ttl === 'keep' ? others : options
-      const put = putRequest(parseKey(key), { ...terms, value }, this.#quorum, () => this.#asked.now())
+      const put = putRequest(parseKey(key), { ...terms, value }, this.#quorum, this.#limits, () =>
+        this.#asked.now()
+      )
       return {
         conditions: {},
         ...put,
@@ -128,8 +141,8 @@ export class Client {
   async deploy(key: string, { dryRun = false, ...options }: DeployOptions): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() => {
-      checkCode(options.code)
-      const put = putRequest(parseKey(key), options, this.#quorum, () => this.#asked.now())
+      checkCode(options.code, this.#limits)
+      const put = putRequest(parseKey(key), options, this.#quorum, this.#limits, () => this.#asked.now())
       return { conditions: {}, ...put, over: dryRun ? ('rehearse' as const) : ('deploy' as const) }
     })
     return written(key, await this.#ask(request, options))
@@ -237,7 +250,15 @@ export class Client {
     const response = await this.#ask(checked(() => ({ op: 'inspect' as const, key: parseKey(key) })))
     if (response.op !== 'inspect') throw mismatch(response)
     const { coordinator, versions, replicas, quorum, spent, context } = response
-    return { coordinator, versions, replicas, quorum, spent, context: encodeContext(key, context) }
+    return {
+      coordinator,
+      versions,
+      replicas,
+      quorum,
+      spent,
+      limits: this.#limits,
+      context: encodeContext(key, context)
+    }
   }
 
   async source(key: string): Promise<ObjectSource[]> {
@@ -245,7 +266,7 @@ export class Client {
     const response = await this.#ask(checked(() => ({ op: 'get', key: parseKey(key), source: true })))
     if (response.op !== 'get') throw mismatch(response)
     return response.replies.map(({ value, dot }) => {
-      const source = String(decodeValue(value, 'the source'))
+      const source = String(decodeValue(value, 'the source', PLAIN_VALUE_BYTES))
       return { version: showDot(dot), hash: sha256(source), source }
     })
   }
@@ -330,6 +351,7 @@ function putRequest(
   key: Key,
   { code, signature, value, context, n, r, w, ttl, pin, update, ...conditions }: PutOptions,
   base: Quorum,
+  limits: ObjectLimits,
   now: () => Millis
 ): PutRequest {
   if (code === undefined && value === undefined)
@@ -339,7 +361,7 @@ function putRequest(
       'REQUEST_INVALID',
       'an update changes an object that is there; it cannot ask for none'
     )
-  if (code !== undefined) checkCode(code)
+  if (code !== undefined) checkCode(code, limits)
   if (signature !== undefined) checkSignature(code, signature)
   if (code !== undefined && value !== undefined && !isPlainObject(value)) {
     throw new HalleyError(
@@ -356,7 +378,9 @@ function putRequest(
     ...(signature === undefined ? {} : { signature }),
     ...(value === undefined
       ? {}
-      : { value: encodeValue(value, 'the value', code === undefined ? PLAIN_VALUE_BYTES : VALUE_BYTES) }),
+      : {
+          value: encodeValue(value, 'the value', code === undefined ? PLAIN_VALUE_BYTES : limits.stateBytes)
+        }),
     ...contextOf(key, context),
     ...pinOf(pin),
     ...(update === true ? { update } : {}),
@@ -366,17 +390,13 @@ function putRequest(
   }
 }
 
-function checkCode(code: unknown): void {
+function checkCode(code: unknown, limits: ObjectLimits): void {
   if (typeof code !== 'string')
     throw new HalleyError('CODE_INVALID', `code is the text of an ES module, not ${typeof code}`)
   if (!code.isWellFormed())
     throw new HalleyError('CODE_INVALID', 'the code has a lone surrogate, which UTF-8 cannot hold')
-  const used = Buffer.byteLength(code)
-  if (used <= CODE_BYTES) return
-  throw new HalleyError('CODE_TOO_LARGE', `the code has ${used} bytes; at most ${CODE_BYTES} are allowed`, {
-    used,
-    allowed: CODE_BYTES
-  })
+  const failure = codeTooLarge(code, limits)
+  if (failure !== undefined) throw new HalleyError(failure.code, failure.message, failure.details)
 }
 
 function checkSignature(code: unknown, signature: string): void {

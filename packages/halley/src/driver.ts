@@ -5,6 +5,8 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
+  CODE_BYTES,
+  carriesLargeObject,
   carriesLargeValue,
   DEFAULT_QUORUM,
   decodeMessage,
@@ -393,7 +395,9 @@ export class Driver {
     const before = this.#followed.sent(to, message, request, () => programs.formsOf([to]))
     this.#init.counters.add('messagesSent', before === undefined ? 1 : 2)
     if (before !== undefined) network.send(to, encodeMessage(before))
-    const isUnreadable = carriesLargeValue(message) && programs.lacks(to, FORMS.largeValues)
+    const isUnreadable =
+      (carriesLargeValue(message) && programs.lacks(to, FORMS.largeValues)) ||
+      (carriesLargeObject(message) && programs.lacks(to, FORMS.largeObjects))
     if (isUnreadable) this.#refuse(to, message, unreadableAt(to), network)
     else if (!network.send(to, ...encodeMessageInPieces(message)))
       this.#refuse(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` }, network)
@@ -413,7 +417,7 @@ export class Driver {
 }
 
 function unreadableAt(node: NodeId): Failure {
-  const message = `the value takes more than ${VALUE_BYTES} bytes encoded, which ${node} cannot read, because it runs an earlier version. Update that node`
+  const message = `the value takes more than ${VALUE_BYTES} bytes encoded, or the code more than ${CODE_BYTES}, which ${node} cannot read, because it runs an earlier version. Update that node`
   return { code: 'VALUE_TOO_LARGE', message, details: { allowed: VALUE_BYTES } }
 }
 

@@ -1,8 +1,11 @@
 // What the creator of a node may choose.
 import {
+  HIGHEST_OBJECT_LIMITS,
   MEMBER_WEIGHT,
   MEMBER_ZONE_CHARACTERS,
   ModelError,
+  OBJECT_LIMITS,
+  type ObjectLimits,
   parseQuorum,
   type Quorum,
   RING_PARTITIONS
@@ -73,6 +76,11 @@ export interface CreateNodeOptions {
   readonly w?: number
   /** Worker threads that run handlers. Default: one fewer than the cores, at least 1. */
   readonly workers?: number
+  /**
+   * Limits of objects with code. Give all nodes the same: the coordinator of an event applies its own. Default: 100,000 `instructions`,
+   * 100,000 `memoryBytes`, 102,400 `stateBytes` and 65,536 `codeBytes`.
+   */
+  readonly limits?: Partial<ObjectLimits>
   /** Public keys of operators: objects whose code one of them has signed may address other keys. Default: none. */
   readonly operatorKeys?: readonly string[]
   /** Public keys of operators whose signatures count no more. Default: none. */
@@ -80,7 +88,7 @@ export interface CreateNodeOptions {
   /** Is called with each event that an operator should know of, such as another node that is down. Default: nobody is told. */
   readonly log?: (event: LogEvent) => void
   /** Finer options of the node: docs/options.md lists them. */
-  readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict'>>
+  readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits'>>
 }
 
 const ADDRESS_LISTS = ['listen', 'announce', 'bootstrap'] as const
@@ -133,10 +141,29 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
   return {
     ...NODE_DEFAULTS,
     ...tuning,
+    limits: limitsOf(options.limits ?? {}),
     quorum: quorumOf({ n, r, w }),
     placement: placementOf(options),
     strict: options.strict === true
   }
+}
+
+function limitsOf(given: Partial<ObjectLimits>): ObjectLimits {
+  const chosen = Object.entries(given).filter(([, value]) => value !== undefined)
+  for (const [name, value] of chosen) {
+    if (!Object.hasOwn(OBJECT_LIMITS, name))
+      throw new HalleyError(
+        'TUNING_INVALID',
+        `there is no limit ${name}; the limits are ${Object.keys(OBJECT_LIMITS).join(', ')}`
+      )
+    const most = HIGHEST_OBJECT_LIMITS[name as keyof ObjectLimits]
+    if (!Number.isInteger(value) || value < 1 || value > most)
+      throw new HalleyError(
+        'TUNING_INVALID',
+        `the limit ${name} is ${String(value)}; a whole number from 1 to ${most} is allowed`
+      )
+  }
+  return { ...OBJECT_LIMITS, ...Object.fromEntries(chosen) }
 }
 
 function placementOf({ placement = 'xor', weight, zone, strict, rejoin }: CreateNodeOptions): Placement {

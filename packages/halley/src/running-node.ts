@@ -1,6 +1,13 @@
 // A running node as the library offers it (api.ts).
 import { steadyMs, wallMs } from '@halley/clock'
-import { type Coordinate, parseKey, type Quorum, REPLICAS, type Value } from '@halley/model'
+import {
+  type Coordinate,
+  type ObjectLimits,
+  parseKey,
+  type Quorum,
+  REPLICAS,
+  type Value
+} from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Input, Node } from '@halley/node'
 import type { Storage } from '@halley/storage'
@@ -53,6 +60,7 @@ export interface Parts {
   /** Gives the node an input. */
   readonly feed: (input: Input) => void
   readonly quorum: Quorum
+  readonly limits: ObjectLimits
   readonly close: () => Promise<void>
 }
 
@@ -147,7 +155,7 @@ export class RunningNode implements HalleyNode {
   }
 
   status(): Status {
-    const { network, storage, node, counters, quorum, health } = this.#parts
+    const { network, storage, node, counters, quorum, limits, health } = this.#parts
     const { underWay, leftovers } = node.copies.comparisons
     const coordinates = this.coordinates()
     const disk = health.disk.space
@@ -163,6 +171,7 @@ export class RunningNode implements HalleyNode {
       ...(audience.length === 0 ? {} : { audience }),
       ...(reach === undefined ? {} : { reach }),
       quorum,
+      limits,
       programs: programsView(node, network),
       peers: network.peers().filter(({ connected }) => connected).length,
       ...(coordinates === undefined ? {} : { coordinates }),

@@ -5,10 +5,16 @@ const KiB = 1024
 /** Longest key, in UTF-8 bytes. LMDB allows 1,978 bytes, and the node adds up to 512 of its own, such as the id of a node. */
 export const KEY_BYTES = 1024
 
-/** Longest source of an object's handlers, in UTF-8 bytes: about 1,500 lines. The largest application of the Comet paper has 43 lines. */
+/**
+ * Longest source of an object's handlers by default (object-limits.ts), in UTF-8 bytes: about 1,500 lines. The largest application of the
+ * Comet paper has 43 lines.
+ */
 export const CODE_BYTES = 64 * KiB
 
-/** Largest encoded value for handlers, in bytes: state, reply, local state. The Comet paper, too, allows 100 KB for an object. */
+/**
+ * Largest encoded value for handlers, in bytes. The Comet paper, too, allows 100 KB for an object. Operators can raise it for the state,
+ * `local` and the reply of a get (object-limits.ts).
+ */
 export const VALUE_BYTES = 100 * KiB
 
 /**

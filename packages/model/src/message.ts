@@ -4,6 +4,7 @@ import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'
 import { VALUE_BYTES } from './limits.ts'
 import type { Member } from './member.ts'
+import { isLargeObject } from './object-limits.ts'
 import type { Region } from './positions.ts'
 import { hasLargeValue, type Knowledge, type ObjectRecord } from './record/record.ts'
 import type { Dot, VersionVector } from './record/version.ts'
@@ -43,6 +44,16 @@ export function carriesLargeValue(message: Message): boolean {
     default:
       return false
   }
+}
+
+/** Whether only later versions can read the message (FORMS.largeObjects): it has an object with code that is above the default limits. */
+export function carriesLargeObject(message: Message): boolean {
+  const holds = (record: ObjectRecord | undefined): boolean =>
+    record?.siblings.some(({ code, state }) => isLargeObject(code?.source, state)) === true
+  if (message.type === 'record' || message.type === 'write') return holds(message.record)
+  if (message.type !== 'request' || message.request.op !== 'put') return false
+  const { code, value, restored } = message.request
+  return isLargeObject(code, value) || holds(restored)
 }
 
 /** What a node has durably of a key, in short: enough to see whether somebody has seen it. */

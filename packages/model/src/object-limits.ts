@@ -2,6 +2,7 @@
 //
 // The coordinator of an event applies its own. Every node stores, sends and loads up to the highest ones, so what one node has accepted stays
 // usable at all others, and after a limit was lowered.
+import type { Failure } from './failure.ts'
 import { CODE_BYTES, VALUE_BYTES } from './limits.ts'
 
 export interface ObjectLimits {
@@ -43,6 +44,19 @@ export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectL
 export function isLargeCode(source: string): boolean {
   // A character takes at most three bytes.
   return 3 * source.length > CODE_BYTES && Buffer.byteLength(source) > CODE_BYTES
+}
+
+/** Whether only nodes that read FORMS.largeObjects can have an object with this code and state. */
+export function isLargeObject(source: string | undefined, state: Uint8Array | undefined): boolean {
+  return source !== undefined && ((state?.length ?? 0) > VALUE_BYTES || isLargeCode(source))
+}
+
+/** Why new code is refused, if it is too large. */
+export function codeTooLarge(source: string, { codeBytes: allowed }: ObjectLimits): Failure | undefined {
+  const used = Buffer.byteLength(source)
+  if (used <= allowed) return undefined
+  const message = `the code has ${used} bytes; at most ${allowed} are allowed`
+  return { code: 'CODE_TOO_LARGE', message, details: { used, allowed } }
 }
 
 /** The limits of the sandbox for loading large code: four times the usual ones. They depend on no setting, so stored code always loads. */

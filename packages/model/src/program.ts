@@ -38,7 +38,9 @@ export const FORMS = {
   /** The flag `seconded` of a get, and the answer `alone`. */
   seconded: 11,
   /** With a request: its `attempt`, or `seconded` together with a proof. A `set` that keeps the lifetime. */
-  attempt: 12
+  attempt: 12,
+  /** Objects with more code than CODE_BYTES, or with code and more state than VALUE_BYTES, in records and requests. */
+  largeObjects: 13
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  CODE_BYTES,
   HANDLER_CHARACTERS,
   HANDLERS,
   KEY_BYTES,
@@ -15,6 +14,7 @@ import {
   VECTOR_COUNTER,
   VECTOR_ENTRIES
 } from '../src/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
 import {
   decodeMembership,
@@ -65,7 +65,10 @@ describe('a record is refused', () => {
     ],
     ['of no kind', with_({ kind: 'thing' })],
     ['with too large a state', with_({ state: new Uint8Array(PLAIN_VALUE_BYTES + 1) })],
-    ['with too much code', with_({ code: { source: 'x'.repeat(CODE_BYTES + 1), hash: '', handlers: [] } })],
+    [
+      'with too much code',
+      with_({ code: { source: 'x'.repeat(HIGHEST_OBJECT_LIMITS.codeBytes + 1), hash: '', handlers: [] } })
+    ],
     [
       'with too many handlers',
       with_({ code: { ...code('get'), handlers: Array(HANDLERS + 1).fill('onGet') } })
@@ -166,7 +169,7 @@ describe('a message is refused', () => {
     ],
     [
       'with too large a value beside code',
-      request({ op: 'put', key: 'k', code: 'x', value: new Uint8Array(VALUE_BYTES + 1) })
+      request({ op: 'put', key: 'k', code: 'x', value: new Uint8Array(HIGHEST_OBJECT_LIMITS.stateBytes + 1) })
     ],
     [
       'with too large an argument',

@@ -4,6 +4,7 @@ import { describe, it } from 'node:test'
 import { sha256 } from '../src/key.ts'
 import { LARGE_RECORD_BYTES, LARGE_SIBLINGS_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES } from '../src/limits.ts'
 import { carriesLargeValue, type Message } from '../src/message.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
 import { amend, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
 import { NO_USAGE } from '../src/request.ts'
@@ -37,12 +38,17 @@ describe('values without code may be larger', () => {
     })
   })
 
-  it('a value beside code has the limit of handlers', () => {
+  it('a value beside code has the highest limit of handlers', () => {
     const code = { source: 'x', hash: sha256('x'), handlers: ['onGet'] }
-    assert.doesNotThrow(() => decodeRecord(encodeRecord(holding({ ...plain(VALUE_BYTES), code }))))
-    assert.throws(() => decodeRecord(encodeRecord(holding({ ...plain(VALUE_BYTES + 1), code }))), {
-      code: 'RECORD_INVALID'
-    })
+    assert.doesNotThrow(() =>
+      decodeRecord(encodeRecord(holding({ ...plain(HIGHEST_OBJECT_LIMITS.stateBytes), code })))
+    )
+    assert.throws(
+      () => decodeRecord(encodeRecord(holding({ ...plain(HIGHEST_OBJECT_LIMITS.stateBytes + 1), code }))),
+      {
+        code: 'RECORD_INVALID'
+      }
+    )
   })
 
   it('a record has what both sides of a split network may accept, and fits into a frame', () => {

@@ -15,6 +15,7 @@ import {
   VECTOR_COUNTER,
   VECTOR_ENTRIES
 } from '../src/limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
 import { amend, EMPTY_RECORD, merge, type ObjectRecord, type Sibling } from '../src/record/record.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
@@ -193,7 +194,11 @@ describe('the largest messages', () => {
   })
 
   it('the length of code is counted in bytes, not in characters', () => {
-    const request = { op: 'put', key: 'k', code: '€'.repeat(CODE_BYTES / 3 + 1) } as const
+    const request = {
+      op: 'put',
+      key: 'k',
+      code: '€'.repeat(HIGHEST_OBJECT_LIMITS.codeBytes / 3 + 1)
+    } as const
     const bytes = encodeMessage({ type: 'request', id: 1, request, caller: { id: 'A' } })
     assert.throws(() => decodeMessage(bytes), { code: 'MESSAGE_INVALID' })
   })

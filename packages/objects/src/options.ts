@@ -1,5 +1,5 @@
 // What an operator can set about objects.
-import { REPLICAS, TTL_MS } from '@halley/model'
+import { OBJECT_LIMITS, type ObjectLimits, REPLICAS, TTL_MS } from '@halley/model'
 import type { SpendingOptions } from './budgets/spending.ts'
 import type { ChainsOptions } from './chains.ts'
 import type { TimersOptions } from './events/timers.ts'
@@ -10,11 +10,13 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly mailboxEvents: number
   /** Events that this node coordinates at a time, over all objects; beyond it BUSY. */
   readonly turns: number
+  readonly limits: ObjectLimits
 }
 
 export const OBJECTS_DEFAULTS: ObjectsOptions = {
   mailboxEvents: 256,
   turns: 4_096,
+  limits: OBJECT_LIMITS,
   timerLeastMs: 1_000,
   // Comet's rate.
   timerEveryMs: 600_000,

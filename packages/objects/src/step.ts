@@ -7,6 +7,7 @@ import {
   type ClientRequest,
   type Code,
   type Content,
+  codeTooLarge,
   covers,
   type Dot,
   dotsOfEquals,
@@ -19,6 +20,7 @@ import {
   type Millis,
   NO_USAGE,
   type NodeId,
+  type ObjectLimits,
   type ObjectRecord,
   packLocal,
   type Quorum,
@@ -85,7 +87,7 @@ export interface Scene<Request extends TurnRequest = TurnRequest> {
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
   readonly setting: Setting
-  readonly bounds: ReplicationBounds
+  readonly bounds: ReplicationBounds & { readonly limits: ObjectLimits }
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */
@@ -164,7 +166,7 @@ export function invoke(
   event: Invocation['event'],
   parts: Partial<Invocation>
 ): Step {
-  const failure = tooLargeForHandlers(parts.incoming ?? parts.state)
+  const failure = beyondLimits(scene, source, event, parts)
   if (failure !== undefined) return { do: 'fail', failure }
   const { request, caller, now, seed, outcomes } = scene
   const before = outcomes.length
@@ -189,12 +191,29 @@ export function invoke(
   return { do: 'invoke', invocation }
 }
 
+/** Why the code or the value that a put brings is refused. What is stored already runs whatever the limits are now. */
+function beyondLimits(
+  { request, bounds: { limits } }: Scene,
+  source: string,
+  event: Invocation['event'],
+  { state, incoming }: Partial<Invocation>
+): Failure | undefined {
+  if (request.op !== 'put') return undefined
+  if (event === 'update')
+    return tooLargeForHandlers(incoming, Math.max(limits.stateBytes, state?.length ?? 0))
+  if (event !== 'put' && event !== 'load') return undefined
+  return codeTooLarge(source, limits) ?? tooLargeForHandlers(request.value, limits.stateBytes)
+}
+
 /** Why handlers cannot have the value, if it is one that only objects without code may have. */
-export function tooLargeForHandlers(value: EncodedValue | undefined): Failure | undefined {
+export function tooLargeForHandlers(
+  value: EncodedValue | undefined,
+  allowed = VALUE_BYTES
+): Failure | undefined {
   const used = value?.length ?? 0
-  if (used <= VALUE_BYTES) return undefined
-  const message = `the value takes ${used} bytes encoded; an object with code takes at most ${VALUE_BYTES}`
-  return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed: VALUE_BYTES } }
+  if (used <= allowed) return undefined
+  const message = `the value takes ${used} bytes encoded; an object with code takes at most ${allowed}`
+  return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed } }
 }
 
 /** Whether the event runs for a watcher, so that all that its handlers change is discarded. */

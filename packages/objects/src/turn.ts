@@ -31,7 +31,6 @@ import {
   type Answer,
   type Answered,
   isForWatcher,
-  type ReplicationBounds,
   type Scene,
   type Step,
   type TurnRequest,
@@ -59,7 +58,7 @@ export interface Turn {
   readonly request: TurnRequest
   readonly caller: Caller
   readonly startedAt: Millis
-  readonly options: TimersOptions & ReplicationBounds
+  readonly options: TimersOptions & Scene['bounds']
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase

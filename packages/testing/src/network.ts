@@ -9,7 +9,17 @@
 //   assert.deepEqual((await there.get('cart')).value, …)
 //
 // All randomness comes from one seed, also that of handlers. So a test gives the same result each time.
-import { checkDuration, DEFAULT_QUORUM, parseDuration, parseQuorum, type Value } from '@halley/model'
+import {
+  checkDuration,
+  DEFAULT_QUORUM,
+  HIGHEST_OBJECT_LIMITS,
+  OBJECT_LIMITS,
+  type ObjectLimits,
+  parseDuration,
+  parseQuorum,
+  sandboxLimits,
+  type Value
+} from '@halley/model'
 import { createSandbox, type Limits } from '@halley/sandbox'
 import { createSimulation } from '@halley/simulator'
 import { evaluate, type LogLine, Logs, Operators } from 'halley'
@@ -47,8 +57,8 @@ export interface TestNetworkOptions {
   readonly loss?: number
   /** Whether all events are recorded for `story()`. Turn it off for runs of days, since it needs memory. Default: true. */
   readonly story?: boolean
-  /** Limits of the sandbox that differ from those of a real node. */
-  readonly limits?: Partial<Limits>
+  /** The `limits` of `createNode`, and other limits of the sandbox, where they differ from the defaults. */
+  readonly limits?: Partial<Limits & ObjectLimits>
   /** Public keys of operators. Code that they signed may address other objects: see `createOperatorKey` and `signCode`. Default: none. */
   readonly operatorKeys?: readonly string[]
 }
@@ -106,7 +116,9 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   if (strict && placement !== 'ring') throw new RangeError("strict needs placement: 'ring'")
   const operators = new Operators(options.operatorKeys ?? [], [])
   const quorum = parseQuorum(options, DEFAULT_QUORUM)
-  const sandbox = await createSandbox({ workers: 0, limits })
+  const { codeBytes: _, ...ofSandbox } = limits
+  const ofObjects = objectLimits(limits)
+  const sandbox = await createSandbox({ workers: 0, limits: { ...sandboxLimits(ofObjects), ...ofSandbox } })
   const names = Array.from({ length: count }, (_, at) => `n${at}`)
   const addressOf = (id: string): string => `10.0.0.${names.indexOf(id) + 1}`
   const time = new Time(async (id, invocation) => {
@@ -122,7 +134,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     return outcome
   })
   const { handle } = time
-  const nodeOptions = { quorum, placement, strict }
+  const nodeOptions = { quorum, placement, strict, limits: ofObjects }
   const simulation = createSimulation({
     seed,
     nodes: names,
@@ -146,7 +158,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   }
   const idsOf = (group: readonly Named[]) => group.map(({ id }) => id)
   return {
-    nodes: names.map((name) => testNode(name, simulation, time, quorum)),
+    nodes: names.map((name) => testNode(name, simulation, time, quorum, ofObjects)),
     get now() {
       return simulation.now
     },
@@ -181,6 +193,19 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
 
 /** How often `until` checks its condition, in simulated milliseconds. */
 const CHECK_MS = 100
+
+/** The sandbox checks the others. */
+function objectLimits({
+  instructions = OBJECT_LIMITS.instructions,
+  memoryBytes = OBJECT_LIMITS.memoryBytes,
+  stateBytes = OBJECT_LIMITS.stateBytes,
+  codeBytes = OBJECT_LIMITS.codeBytes
+}: Partial<ObjectLimits>): ObjectLimits {
+  const most = HIGHEST_OBJECT_LIMITS.codeBytes
+  if (Number.isInteger(codeBytes) && codeBytes >= 1 && codeBytes <= most)
+    return { instructions, memoryBytes, stateBytes, codeBytes }
+  throw new RangeError(`the limit codeBytes must be an integer from 1 to ${most}, not ${codeBytes}`)
+}
 
 function show(duration: string | number): string {
   return typeof duration === 'string' ? duration : `${duration} ms`

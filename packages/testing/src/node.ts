@@ -1,5 +1,5 @@
 // A node of the simulated network. It has the interface of a real node, and functions that crash, restart and pause it.
-import type { ClientRequest, ClientResponse, Quorum } from '@halley/model'
+import type { ClientRequest, ClientResponse, ObjectLimits, Quorum } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import { type Asked, Client, type HalleyNode } from 'halley'
 import type { Time } from './time.ts'
@@ -23,7 +23,13 @@ export interface TestNode
   pause(ms: number): void
 }
 
-export function testNode(id: string, simulation: Simulation, time: Time, quorum: Quorum): TestNode {
+export function testNode(
+  id: string,
+  simulation: Simulation,
+  time: Time,
+  quorum: Quorum,
+  limits?: ObjectLimits
+): TestNode {
   let awakeAt = 0
   const asked: Asked = {
     now: () => simulation.clock(id),
@@ -41,7 +47,7 @@ export function testNode(id: string, simulation: Simulation, time: Time, quorum:
       return watch.seen
     }
   }
-  const client = new Client(asked, id, quorum, { add: () => {} })
+  const client = new Client(asked, id, quorum, { add: () => {} }, limits)
   return {
     id,
     put: (key, options) => client.put(key, options),

@@ -82,3 +82,14 @@ test('an object grows to its limit, is refused more, and can then be read, shrun
   })
   assert.equal(await count(), 50)
 })
+
+test('a test network takes the limits of nodes', async () => {
+  await using network = await createTestNetwork({
+    limits: { stateBytes: 300_000, codeBytes: 100_000, memoryBytes: 1_000_000 }
+  })
+  const [here] = network.nodes as [TestNode]
+  const code = "export default { onPut() { this.text = 'x'.repeat(200000) } } //".padEnd(100_000, '.')
+  await here.put('k', { code })
+  assert.equal(((await here.get('k')).value as { text: string }).text.length, 200_000)
+  await assert.rejects(here.put('other', { code: `${code}.` }), { code: 'CODE_TOO_LARGE' })
+})

@@ -7,6 +7,7 @@ import { Readable } from 'node:stream'
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
+import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
 import { example } from '../options.ts'
 import { plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
@@ -18,6 +19,10 @@ const TICK_MS = 100
 
 const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 
+interface DevCommand extends LimitArguments {
+  readonly signed?: boolean
+}
+
 export function addDev(program: Command, terminal: Terminal): void {
   const command = program
     .command('dev')
@@ -26,11 +31,11 @@ export function addDev(program: Command, terminal: Terminal): void {
     )
     .argument('<file>', 'JavaScript or TypeScript module whose default export is the object')
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
-    .action((file: string, { signed = false }: { signed?: boolean }) => develop(file, signed, terminal))
-  example(command, 'halley dev counter.aso.ts', "echo 'get' | halley dev counter.aso.ts")
+    .action((file: string, options: DevCommand) => develop(file, options, terminal))
+  example(withLimits(command), 'halley dev counter.aso.ts', "echo 'get' | halley dev counter.aso.ts")
 }
 
-async function develop(file: string, signed: boolean, terminal: Terminal): Promise<void> {
+async function develop(file: string, options: DevCommand, terminal: Terminal): Promise<void> {
   const end = new AbortController()
   const versions = savedCode(file, end.signal)
   const first = await versions.next()
@@ -39,7 +44,7 @@ async function develop(file: string, signed: boolean, terminal: Terminal): Promi
   const prompt = new Prompt(terminal, WORDS)
   const tell = (text: string): void => prompt.tell(text)
   const key = basename(file).replace(/(?:\.aso)?\.\w+$/, '') || 'object'
-  const session = new Session({ file, key, signed, tell })
+  const session = new Session({ file, key, signed: options.signed === true, limits: limitsOf(options), tell })
   const take = async (version: string | CliError): Promise<void> => {
     try {
       if (version instanceof CliError) throw version

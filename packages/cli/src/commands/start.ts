@@ -20,6 +20,7 @@ import {
   withBittorrent
 } from '../bittorrent.ts'
 import { readSecret } from '../files.ts'
+import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
 import { LOG_FORMS, type LogForm } from '../log-line.ts'
 import { example, wholeOption, withJson, withQuorum } from '../options.ts'
 import { grouped } from '../print.ts'
@@ -29,6 +30,7 @@ import type { Terminal } from '../terminal.ts'
 interface StartCommand
   extends QuorumArguments,
     BittorrentArguments,
+    LimitArguments,
     Partial<Readonly<Record<keyof typeof TUNING, number>>> {
   readonly data: string
   readonly listen?: string[]
@@ -344,7 +346,7 @@ export function addStart(program: Command, terminal: Terminal): void {
       if (fault !== undefined) command.error(`error: ${fault}`)
       await start(options, terminal)
     })
-  withJson(withQuorum(withBittorrent(command)))
+  withJson(withQuorum(withBittorrent(withLimits(command))))
   example(
     command,
     'halley start',
@@ -376,6 +378,7 @@ async function start(options: StartCommand, terminal: Terminal): Promise<void> {
       data,
       gateway: { ...http, ...gatewayOptions(options) },
       placement,
+      limits: limitsOf(options),
       mdns,
       json,
       logForm: options.log ?? (json ? 'json' : 'text')

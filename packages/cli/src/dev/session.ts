@@ -2,7 +2,7 @@
 //
 // Commands, new code and the passing of time take turns, so that each sees what the one before has done.
 import { wallMs } from '@halley/clock'
-import { parseDuration, showDot, toJson, type Value } from '@halley/model'
+import { type ObjectLimits, parseDuration, showDot, toJson, type Value } from '@halley/model'
 import { createTestNetwork, type TestNetwork, type TestNode, type TestVersion } from '@halley/testing'
 import { createOperatorKey, signCode } from 'halley'
 import { showLogged } from '../commands/logs.ts'
@@ -40,6 +40,7 @@ export interface SessionOptions {
   readonly key: string
   /** Whether the object may address other keys, as if an operator had signed its code. */
   readonly signed: boolean
+  readonly limits: ObjectLimits
   /** Prints what is no answer: what has happened, lines of the log, and new states. */
   readonly tell: (text: string) => void
 }
@@ -313,6 +314,7 @@ export class Session {
   async #begin(code: string): Promise<void> {
     const network = await createTestNetwork({
       story: false,
+      limits: this.#options.limits,
       time: this.#network?.time ?? wallMs(),
       operatorKeys: this.#options.signed ? [this.#operator.publicKey] : []
     })

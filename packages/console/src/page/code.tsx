@@ -13,6 +13,17 @@ import { bytes, jsonText, printable } from './text.ts'
 /** Runs events in a web worker of this page (worker/trials.ts). */
 const sandbox = new Courier<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
 
+let limits: Promise<TrialRequest['limits']> | undefined
+
+/** Undefined where the node does not tell its status, as at an address that serves only objects. Trials then have the defaults. */
+function limitsOfNode(): Promise<TrialRequest['limits']> {
+  limits ??= ask('GET', '/v1/status').then(
+    ({ body }) => body.limits,
+    () => undefined
+  )
+  return limits
+}
+
 /** Of each event: its handler, what can be given, and what happens without the handler. */
 const EVENTS: Readonly<
   Record<string, { handler: string; takes?: readonly [string, string]; without: string }>
@@ -78,7 +89,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
     sessionStorage.setItem(DRAFT, JSON.stringify({ code, key }))
     let isLate = false
     const timer = setTimeout(async () => {
-      const answer = await sandbox.ask({ code, event: 'load', values: {} })
+      const answer = await sandbox.ask({ code, event: 'load', values: {}, limits: await limitsOfNode() })
       if (!isLate) setChecked(answer)
     }, CHECK_MS)
     return () => {
@@ -199,7 +210,7 @@ function Trials(props: {
       ...(tried.local !== undefined && { local: tried.local }),
       ...(takes !== undefined && given.trim() !== '' && { [takes[0]]: given })
     }
-    const answer = await sandbox.ask({ code, event, values })
+    const answer = await sandbox.ask({ code, event, values, limits: await limitsOfNode() })
     onFailed(answer.error)
     setLast({ event, answer, before: tried.state === undefined ? loaded?.state : JSON.parse(tried.state) })
     const outcome = answer.outcome as Json

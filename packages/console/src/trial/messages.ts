@@ -1,10 +1,13 @@
 // What the page and its web worker say to each other about trials.
+import type { ObjectLimits } from '@halley/model'
 
 export interface TrialRequest {
   readonly id: number
   readonly code: string
   /** One of EVENTS, or `load`, which runs no handler. */
   readonly event: string
+  /** Those of the node. Absent: the defaults. */
+  readonly limits?: ObjectLimits | undefined
   /** The other properties of a trial, each as JSON. */
   readonly values: Readonly<Record<string, string>>
 }

@@ -1,6 +1,6 @@
 // The web worker of the section Code: runs events of objects in the sandbox of nodes. So no node runs code that is not saved, and the page
 // answers while a handler runs.
-import { ModelError, OBJECT_LIMITS, parseJson } from '@halley/model'
+import { ModelError, OBJECT_LIMITS, parseJson, sandboxLimits } from '@halley/model'
 import { createSandbox, DEFAULT_LIMITS, type Sandbox } from '@halley/sandbox'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
 import { runEvent, sharesOf, type Trial, trialJson, warningsAbout } from '../trial/run-event.ts'
@@ -26,13 +26,17 @@ self.onmessage = async ({ data }) => {
 
 async function answer(
   sandbox: Sandbox,
-  { code, event, values }: TrialRequest
+  { code, event, values, limits = OBJECT_LIMITS }: TrialRequest
 ): Promise<Omit<TrialAnswer, 'id'>> {
   const given = Object.entries(values).map(([name, text]) => [name, parseJson(text, `"${name}"`)])
   const trial = { ...Object.fromEntries(given), event } as Trial
-  const { outcome, calls } = await runEvent(sandbox, code, 'object.aso.js', trial)
-  const shares = sharesOf(outcome, code, OBJECT_LIMITS)
+  const { outcome, calls } = await runEvent(sandbox, code, 'object.aso.js', trial, limits)
+  const shares = sharesOf(outcome, code, limits)
   if (!outcome.ok) return { error: outcome.error, shares }
   const warnings = event === 'load' ? await warningsAbout(code, outcome) : []
-  return { outcome: trialJson(outcome, calls, DEFAULT_LIMITS), shares, warnings }
+  return {
+    outcome: trialJson(outcome, calls, { ...DEFAULT_LIMITS, ...sandboxLimits(limits) }),
+    shares,
+    warnings
+  }
 }

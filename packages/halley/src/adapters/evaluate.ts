@@ -1,6 +1,15 @@
 // Runs handlers: translates the cores' invocations to the sandbox and back, with the cache of gets in front of it.
 import { steadyMs } from '@halley/clock'
-import { type Coordinate, decodeValue, NO_USAGE, PAYLOAD_BYTES, type Value } from '@halley/model'
+import {
+  type Coordinate,
+  decodeValue,
+  isLargeCode,
+  LARGE_CODE_LIMITS,
+  NO_USAGE,
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  type Value
+} from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Effect, Input, Node } from '@halley/node'
 import {
@@ -115,9 +124,10 @@ function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocatio
   const { source, state, local, withholdLocal, key } = invocation
   return {
     code: source,
+    ...(isLargeCode(source) ? { limits: LARGE_CODE_LIMITS } : {}),
     event: eventOf(invocation, node),
-    ...(state === undefined ? {} : { state: decodeValue(state, 'the state') }),
-    ...(local === undefined ? {} : { local: decodeValue(local, 'the local state') }),
+    ...(state === undefined ? {} : { state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES) }),
+    ...(local === undefined ? {} : { local: decodeValue(local, 'the local state', PLAIN_VALUE_BYTES) }),
     ...(withholdLocal === true ? { withholdLocal } : {}),
     key,
     node,
@@ -205,7 +215,9 @@ function eventOf(
       ...known,
       ...(payload === undefined ? {} : { payload: decodeValue(payload, 'the payload', PAYLOAD_BYTES) })
     },
-    ...(incoming === undefined ? {} : { incoming: decodeValue(incoming, 'the incoming state') }),
+    ...(incoming === undefined
+      ? {}
+      : { incoming: decodeValue(incoming, 'the incoming state', PLAIN_VALUE_BYTES) }),
     ...(siblings === undefined ? {} : { siblings: siblings.map(siblingOf) }),
     ...(neighbors === undefined ? {} : { neighbors: toldNodes(neighbors, whereabouts) }),
     ...(timer === undefined ? {} : { timer: { ...timer } }),
@@ -215,5 +227,5 @@ function eventOf(
 }
 
 function siblingOf({ state, version, writtenAt }: MergedVersion): Value {
-  return { state: decodeValue(state, 'a sibling'), version, writtenAt }
+  return { state: decodeValue(state, 'a sibling', PLAIN_VALUE_BYTES), version, writtenAt }
 }

@@ -7,8 +7,10 @@ import {
   type Failure,
   type Millis,
   ModelError,
+  PLAIN_VALUE_BYTES,
   parseDuration,
-  type Usage
+  type Usage,
+  VALUE_BYTES
 } from '@halley/model'
 import type { Invocation, LateReply, Outcome, TimerAction, Yielded } from '@halley/objects'
 import type { Action, Failed, Finished } from '@halley/sandbox'
@@ -26,16 +28,21 @@ export function outcomeOf(outcome: Finished | Failed, invocation: Invocation): O
   }
 }
 
-function yieldedBy(outcome: Finished, usage: Usage, given: Pick<Invocation, 'state' | 'local'>): Yielded {
+function yieldedBy(outcome: Finished, usage: Usage, given: Invocation): Yielded {
+  // The sandbox has checked the node's limits. The answer to a write travels in a field that does not grow with them.
+  const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
   const { decision, stateChanged, localChanged, handlers, reply, actions } = outcome
   return {
     ok: true,
     decision,
-    state: (stateChanged ? undefined : given.state) ?? encodeValue(outcome.state, 'the state'),
+    state:
+      (stateChanged ? undefined : given.state) ?? encodeValue(outcome.state, 'the state', PLAIN_VALUE_BYTES),
     stateChanged,
-    local: localChanged ? encodeValue(outcome.local, 'the local state') : (given.local ?? NO_LOCAL),
+    local: localChanged
+      ? encodeValue(outcome.local, 'the local state', PLAIN_VALUE_BYTES)
+      : (given.local ?? NO_LOCAL),
     localChanged,
-    ...(reply === undefined ? {} : { reply: encodeValue(reply, 'the reply') }),
+    ...(reply === undefined ? {} : { reply: encodeValue(reply, 'the reply', replyBytes) }),
     ...repliesOf(actions),
     deleteSelf: actions.some(({ type }) => type === 'deleteSelf'),
     ...timersOf(actions),

@@ -4,6 +4,7 @@
 // `merge` joins the knowledge of two records. It is associative, commutative and idempotent. So replicas may receive versions in any order
 // and any number of times, and still end with the same record.
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
+import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
 import type { Millis } from '../time.ts'
 import { isLater, joinTimes, prune, touch } from './pruning.ts'
@@ -70,9 +71,10 @@ export interface ObjectRecord {
   readonly siblings: readonly Sibling[]
 }
 
-/** Whether only later versions can read the record (FORMS.largeValues): it has a value that is larger than handlers may have. */
-export function hasLargeValue({ siblings }: Pick<ObjectRecord, 'siblings'>): boolean {
-  for (const { state } of siblings) if (state.length > VALUE_BYTES) return true
+/** Whether only later versions can read the record (FORMS.largeValues): it has a value or code above the default limits of handlers. */
+export function hasLargeValue({ siblings }: { readonly siblings: readonly Content[] }): boolean {
+  for (const { state, code } of siblings)
+    if (state.length > VALUE_BYTES || isLargeObject(code?.source, state)) return true
   return false
 }
 

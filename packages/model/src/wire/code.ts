@@ -1,7 +1,8 @@
 // The code of objects as bytes. Many objects have the same code, so there is a cache: objects with the same code share one text, and its
 // hash is computed only once. The hash is never sent. So it cannot be wrong.
 import { sha256 } from '../key.ts'
-import { CODE_BYTES, HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
+import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import type { Code } from '../record/record.ts'
 import type { Draft } from './parts.ts'
 import type { Reader } from './reader.ts'
@@ -21,7 +22,7 @@ export function writeCode(to: Writer, { source, handlers, signature }: Code): vo
 export function readCode(from: Reader): Code {
   const flags = from.flags('the code', SIGNATURE)
   const code: Draft<Code> = {
-    ...sourceOf(from.view('the source', CODE_BYTES)),
+    ...sourceOf(from.view('the source', HIGHEST_OBJECT_LIMITS.codeBytes)),
     handlers: from.list('handlers', HANDLERS, readHandler)
   }
   if (flags & SIGNATURE) code.signature = readSignature(from)
@@ -42,7 +43,7 @@ interface Known {
   readonly hash: string
 }
 
-/** The size of the cache. If all sources have the greatest length, it takes 6 MB. */
+/** The size of the cache. If all sources have the greatest length, it takes 25 MB. */
 const SLOTS = 32
 const slots: (Known | undefined)[] = Array(SLOTS)
 

@@ -6,10 +6,10 @@ import {
   NODE_ID_CHARACTERS,
   PLAIN_VALUE_BYTES,
   RECORD_SIBLINGS,
-  VALUE_BYTES,
   VECTOR_COUNTER,
   VECTOR_ENTRIES
 } from '../limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import type { ObjectRecord, Sibling } from '../record/record.ts'
 import { type Actor, compareDots, covers, type EntryTimes, type VersionVector } from '../record/version.ts'
 import { readCode, writeCode } from './code.ts'
@@ -112,7 +112,7 @@ function readSibling(from: Reader): Sibling {
     kind,
     born: from.hex(LIFE_DIGITS / 2),
     writtenAt: from.whole('writtenAt'),
-    state: from.bytes('the state', flags & CODE ? VALUE_BYTES : PLAIN_VALUE_BYTES)
+    state: from.bytes('the state', flags & CODE ? HIGHEST_OBJECT_LIMITS.stateBytes : PLAIN_VALUE_BYTES)
   }
   if (flags & CODE) sibling.code = readCode(from)
   if (flags & TIMERS) sibling.timers = readTimers(from)

@@ -4,15 +4,14 @@
 import type { Key } from '../key.ts'
 import {
   CAPABILITY_CHARACTERS,
-  CODE_BYTES,
   CONDITION_CONTEXTS,
   IDEMPOTENCY_KEY_CHARACTERS,
   LARGE_RECORD_BYTES,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
-  PROOF_CHARACTERS,
-  VALUE_BYTES
+  PROOF_CHARACTERS
 } from '../limits.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import { type ObjectRecord, ownQuorum } from '../record/record.ts'
 import type {
   Attempt,
@@ -217,7 +216,7 @@ function writePut(to: Writer, put: PutRequest): void {
 
 function readPut(from: Reader, put: Draft<PutRequest>): PutRequest {
   const flags = from.byte()
-  if (flags & PUT.code) put.code = from.utf8('the code', CODE_BYTES)
+  if (flags & PUT.code) put.code = from.utf8('the code', HIGHEST_OBJECT_LIMITS.codeBytes)
   if (flags & PUT.signature) put.signature = readSignature(from)
   if (flags & PUT.value)
     put.value = from.bytes('the value', flags & PUT.pin ? LARGE_RECORD_BYTES : PLAIN_VALUE_BYTES)
@@ -227,7 +226,7 @@ function readPut(from: Reader, put: Draft<PutRequest>): PutRequest {
   if (flags & PUT.pin) put.pin = from.hex(PIN_DIGITS / 2)
   if (flags & PUT.update) put.update = true
   const bytes = put.value?.length ?? 0
-  const allowed = put.code === undefined ? PLAIN_VALUE_BYTES : VALUE_BYTES
+  const allowed = put.code === undefined ? PLAIN_VALUE_BYTES : HIGHEST_OBJECT_LIMITS.stateBytes
   // Only a wrapped request may be longer: it has code, a value and conditions.
   if (bytes > allowed && put.pin !== CONDITIONAL_PIN)
     throw new WireError(`the value is ${bytes}; at most ${allowed} bytes are allowed`)

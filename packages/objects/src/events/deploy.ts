@@ -16,6 +16,7 @@ import {
   EMPTY_VECTOR,
   type Failure,
   isPlainObject,
+  PLAIN_VALUE_BYTES,
   type PutRequest,
   type Sibling
 } from '@halley/model'
@@ -91,10 +92,11 @@ function upgrade(
 ): Step {
   // Only the signature is new.
   const isSame = former?.hash === code.hash
-  const failure = tooLargeForHandlers(state)
+  const failure =
+    former === undefined ? tooLargeForHandlers(state, scene.bounds.limits.stateBytes) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
   if (handlers.includes('onUpgrade') && !isSame) return invoke(scene, code, 'upgrade', { incoming: state })
-  if (former === undefined && !isPlainObject(decodeValue(state, 'the state')))
+  if (former === undefined && !isPlainObject(decodeValue(state, 'the state', PLAIN_VALUE_BYTES)))
     return { do: 'fail', failure: NO_OBJECT }
   return invoke(scene, code, 'load', { state })
 }

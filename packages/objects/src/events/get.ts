@@ -11,6 +11,7 @@ import {
   type GetRequest,
   HEDGE_DECLINED,
   LARGE_RECORD_BYTES,
+  PLAIN_VALUE_BYTES,
   RECORD_BYTES,
   type Reply,
   type Sibling,
@@ -114,11 +115,16 @@ export function sourceStep({ live, record, quorum }: Scene<GetRequest>): Step {
     const message = "the object keeps its source to itself: its state does not say source: 'public'"
     return { do: 'fail', failure: { code: 'REFUSED', message } }
   }
-  const replies = active.map(({ code, dot }): Reply => ({ value: encodeValue(code?.source ?? ''), dot }))
+  const replies = active.map(
+    ({ code, dot }): Reply => ({
+      value: encodeValue(code?.source ?? '', 'the source', PLAIN_VALUE_BYTES),
+      dot
+    })
+  )
   return { do: 'commit', edits: [], quorum, answer: () => ({ context: record.context, replies }) }
 }
 
 function isPublic({ state }: Sibling): boolean {
-  const value: Value = decodeValue(state, 'the state')
+  const value: Value = decodeValue(state, 'the state', PLAIN_VALUE_BYTES)
   return typeof value === 'object' && value !== null && 'source' in value && value.source === 'public'
 }

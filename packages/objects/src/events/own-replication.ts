@@ -15,6 +15,7 @@ import {
   type Edit,
   type Failure,
   ModelError,
+  PLAIN_VALUE_BYTES,
   parseDuration,
   parseQuorum,
   type Quorum,
@@ -78,7 +79,7 @@ type Choice = Readonly<Record<string, Value>>
 // property.
 function choiceOf({ state }: Content): Choice | undefined {
   if (!Buffer.from(state.buffer, state.byteOffset, state.length).includes(PROPERTY)) return undefined
-  const value: Value = decodeValue(state, 'the state')
+  const value: Value = decodeValue(state, 'the state', PLAIN_VALUE_BYTES)
   const choice = isChoice(value) ? value[PROPERTY] : undefined
   if (choice === undefined || choice === null) return undefined
   if (!isChoice(choice))

@@ -8,13 +8,16 @@
 // than the grace time, nodes without a copy do not take it in, because the object may have been deleted since (replica/grace.ts).
 import {
   type Cancel,
+  CODE_BYTES,
   type Commit,
+  type Content,
   type Deadline,
   Deadlines,
   type Dot,
   earliest,
   type Failure,
   FORMS,
+  hasLargeValue,
   type Key,
   type Millis,
   type NodeId,
@@ -183,10 +186,13 @@ export class Writes {
 
   /** Why the new version may not be written yet, because one of the nodes that may get a copy runs an earlier program. */
   #unreadable({ edits }: Commit, list: PreferenceList): Failure | undefined {
-    const used = Math.max(...edits.map(({ content }) => content?.state.length ?? 0))
-    if (used <= VALUE_BYTES) return undefined
-    const earlier = list.filter((node) => this.#init.lacks(node, FORMS.largeValues))
-    return earlier.length === 0 ? undefined : tooLargeFor(used, earlier)
+    for (const { content } of edits) {
+      if (content === undefined || !hasLargeValue({ siblings: [content] })) continue
+      const form = content.code === undefined ? FORMS.largeValues : FORMS.largeObjects
+      const earlier = list.filter((node) => this.#init.lacks(node, form))
+      if (earlier.length > 0) return tooLargeFor(content, earlier)
+    }
+    return undefined
   }
 
   #begin(write: Write, recipients: readonly Recipient[]): void {
@@ -291,9 +297,18 @@ const OUTDATED: Failure = {
 
 const IGNORED = { stored: () => {}, failed: () => {} }
 
-function tooLargeFor(used: number, earlier: readonly NodeId[]): Failure {
-  const message = `the value takes ${used} bytes encoded; ${VALUE_BYTES} are allowed as long as nodes that may hold the object run an earlier version. Update ${earlier.join(', ')}`
-  return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed: VALUE_BYTES } }
+function tooLargeFor({ state, code }: Content, earlier: readonly NodeId[]): Failure {
+  const reason = `are allowed as long as nodes that may hold the object run an earlier version. Update ${earlier.join(', ')}`
+  if (state.length > VALUE_BYTES) {
+    const message = `the value takes ${state.length} bytes encoded; ${VALUE_BYTES} ${reason}`
+    return { code: 'VALUE_TOO_LARGE', message, details: { used: state.length, allowed: VALUE_BYTES } }
+  }
+  const used = Buffer.byteLength(code?.source ?? '')
+  return {
+    code: 'CODE_TOO_LARGE',
+    message: `the code has ${used} bytes; ${CODE_BYTES} ${reason}`,
+    details: { used, allowed: CODE_BYTES }
+  }
 }
 
 function unmet({ need, got }: { need: number; got: number }): Failure {

@@ -20,6 +20,7 @@ import {
   type NodeId,
   type ObjectRecord,
   ownQuorum,
+  RECORD_BYTES,
   siblingBytes
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
@@ -197,7 +198,7 @@ export class ExtraCopies {
     questions.ask(
       node,
       now() + options.replicaTimeoutMs,
-      (id) => ({ type: 'lease', id, key, forMs, bytes: bytesOf(record) }),
+      (id) => ({ type: 'lease', id, key, forMs, bytes: Math.min(RECORD_BYTES, bytesOf(record)) }),
       {
         background,
         answered: (answer) => {
