@@ -16,6 +16,8 @@ const LIMITS = {
 
 /** @throws HalleyError KEY_INVALID, KEY_TOO_LARGE */
 export function checkKey(key: unknown): void {
+  // A whole number stands for its digits: programs without types pass ids as they are.
+  if (Number.isSafeInteger(key) || typeof key === 'bigint') return
   if (typeof key !== 'string')
     throw new HalleyError('KEY_INVALID', `a key is text, not ${key === null ? key : typeof key}`)
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for

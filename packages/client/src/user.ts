@@ -108,7 +108,7 @@ function textOf({
   const contextsOf = (match: Signed['ifMatch']) =>
     typeof match === 'string' && match !== '*' ? [match] : match
   return JSON.stringify([
-    ...[op, key, value === undefined ? value : [value], code, signature],
+    ...[op, String(key), value === undefined ? value : [value], code, signature],
     ...[payload === undefined ? payload : [payload], context],
     ...[contextsOf(conditions.ifMatch), contextsOf(conditions.ifNoneMatch), pin, update || undefined, over]
   ])

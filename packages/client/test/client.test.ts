@@ -152,10 +152,17 @@ test('an update changes the value and what its options name, and nothing else', 
   )
 })
 
+test('a whole number as a key stands for its digits, also in a signed request', async (t) => {
+  const client = createClient({ nodes: gateway.url, user: await createUser() })
+  t.after(() => client.close())
+  await client.set(4711 as never, 'by its id')
+  assert.equal((await client.get('4711')).value, 'by its id')
+})
+
 test('keys and sizes are checked before anything is sent', async (t) => {
   const client = createClient({ nodes: gateway.url })
   client.close()
-  for (const key of [undefined, null, 1, { id: 1 }, '', 'a\nb', '\ud800'] as string[])
+  for (const key of [undefined, null, Number.NaN, 2 ** 60, { id: 1 }, '', 'a\nb', '\ud800'] as string[])
     for (const call of [
       client.get(key),
       client.set(key, 1),
