@@ -48,7 +48,7 @@ const CONDITIONS = {
 }
 const CONDITION_HEADERS = {
   'If-Match':
-    'an `ETag`: write only if the object is still as it was in that answer. `*`: write only if the object exists',
+    'an `ETag`: write only if the object is still as it was in that answer. `*`: write only if the object exists. While nodes fail, [two such writes can both succeed](consistency.md#no-single-winner)',
   'If-None-Match':
     '`*`: write only if there is no object. An `ETag`: write only if the object has changed since that answer'
 }
