@@ -47,6 +47,7 @@ test('values are read as people type them', async (t) => {
     "'it is'": 'it is',
     'hello there': 'hello there',
     '2026-01-01': '2026-01-01',
+    'one\u2028line': 'one\u2028line',
     '{a: [1, "x, b: 2"], }': { a: [1, 'x, b: 2'] },
     '{"$bytes": "aGk="}': { $bytes: 'aGk=' },
     null: null,

@@ -123,3 +123,15 @@ describe('replica: writing', () => {
     assert.deepEqual(log.take(), ['w2 stored {a1} a1=y as [a1]'])
   })
 })
+
+describe('replica: a copy with local', () => {
+  it('tells other nodes of a version only when it is durable', () => {
+    for (const state of [null, local('7')]) {
+      const { log, replica } = setUp()
+      let isTold = false
+      replica.write('k', { edits: [put('x')] }, { ...log.writer('w1'), made: () => (isTold = true) })
+      replica.loaded('k', { record: record('{b1} b1=y'), local: state })
+      assert.equal(isTold, state === null)
+    }
+  })
+})

@@ -8,6 +8,7 @@ import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
+import { isNotText, linesOf } from '../lines.ts'
 import { example } from '../options.ts'
 import { plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
@@ -109,22 +110,20 @@ class Prompt {
 
   /** Resolves at the end of the input, at `exit` and at Ctrl-C. @throws CliError COMMANDS_FAILED if commands of a script failed */
   async read(typed: Typed): Promise<void> {
-    const complete = (line: string) => [this.#words.filter((word) => word.startsWith(line)), line]
-    const lines = createInterface({
-      input: this.#terminal.input ?? Readable.from([]),
-      ...(this.#isAttended ? { output: process.stdout, completer: complete } : {})
-    })
+    const input = this.#terminal.input ?? Readable.from([])
+    if (!this.#isAttended) return this.#carryOut(scriptLines(input), typed)
+    const completer = (line: string) => [this.#words.filter((word) => word.startsWith(line)), line]
+    const lines = createInterface({ input, output: process.stdout, completer })
     const interrupted = new Promise<void>((resolve) => lines.once('SIGINT', resolve))
-    await Promise.race([this.#carryOut(lines, typed), interrupted]).finally(() => lines.close())
+    await Promise.race([this.#carryOut(lines, typed, lines), interrupted]).finally(() => lines.close())
   }
 
-  async #carryOut(lines: Interface, { prompt, type }: Typed): Promise<void> {
+  async #carryOut(lines: AsyncIterable<string>, { prompt, type }: Typed, editor?: Interface): Promise<void> {
     let failed = 0
     const next = (): void => {
-      if (!this.#isAttended) return
-      this.#typing = lines
-      lines.setPrompt(prompt())
-      lines.prompt()
+      this.#typing = editor
+      editor?.setPrompt(prompt())
+      editor?.prompt()
     }
     next()
     for await (const line of lines) {
@@ -142,5 +141,13 @@ class Prompt {
     this.#typing = undefined
     if (failed > 0 && !this.#isAttended)
       throw new CliError('COMMANDS_FAILED', `${plural(failed, 'command')} failed`, { failed })
+  }
+}
+
+async function* scriptLines(input: Readable): AsyncGenerator<string> {
+  try {
+    yield* linesOf(input.map((part) => Buffer.from(part)))
+  } catch (error) {
+    throw isNotText(error) ? new CliError('FILE_INVALID', 'the input is not UTF-8', { file: '-' }) : error
   }
 }
