@@ -28,12 +28,12 @@ function amongOthers(others: number, frozen?: string) {
     }
   }
   const libp2p = {
-    getPeers: () => ids.map(peer),
     peerId: peer('self'),
     logger: { forComponent: () => () => {} }
   }
   let nowMs = 0
   const contact = {
+    connected: () => ids,
     reach: async (id: PeerId, { signal }: AbortOptions) => {
       if (id.toString() === frozen) await once(signal as AbortSignal, 'abort')
       signal?.throwIfAborted()

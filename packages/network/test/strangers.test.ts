@@ -1,13 +1,14 @@
 // Peers that greet like nodes but store nothing. They have no say in a node's settings, its id or the placement of keys.
 import assert from 'node:assert/strict'
 import { after, describe, it, type TestContext } from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { Exchange } from '../src/cluster/exchange.ts'
 import type { ClusterOptions } from '../src/cluster/terms.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { encodeFrames, readFrames } from '../src/links/frames.ts'
 import type { Network } from '../src/port.ts'
-import { HALLEY_PROTOCOL, MEETING_PROTOCOL } from '../src/protocol.ts'
+import { HALLEY_PROTOCOL, KAD_PROTOCOL, MEETING_PROTOCOL } from '../src/protocol.ts'
 import { bytes, eventually, Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
 
@@ -48,7 +49,10 @@ async function greet(host: Host, node: Network, greeting: object): Promise<void>
 
 async function start(): Promise<[Network, Recorder]> {
   const recorder = new Recorder()
-  return [await startNode(recorder, { cluster: CLUSTER, dialTimeoutMs: 60_000 }), recorder]
+  return [
+    await startNode(recorder, { cluster: CLUSTER, dialTimeoutMs: 60_000, lookupTimeoutMs: 120_000 }),
+    recorder
+  ]
 }
 
 describe('two peers with another quorum', () => {
@@ -87,6 +91,14 @@ describe('a stranger', () => {
       await greet(await stranger(t, greeting, answer), node, greeting)
       assert.equal(node.cluster?.().id, 'own')
     })
+
+  it('does not make a node on its own wait for lookups', async (t) => {
+    const [node] = await start()
+    const host = await stranger(t, {})
+    await host.unhandle(KAD_PROTOCOL)
+    await greet(host, node, {})
+    assert.deepEqual(await Promise.race([node.closest('key', 3), nextTurn('it waits')]), [node.self])
+  })
 
   it('that gets itself dialled and refuses the node does not take it out of service', async (t) => {
     const [node, recorder] = await start()

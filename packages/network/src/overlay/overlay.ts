@@ -48,6 +48,8 @@ const JOIN_AGAIN_MS = [1_000, 4_000, 16_000]
 const AT_ONCE = { isSelfQuery: true }
 
 export interface Contact {
+  /** The connected nodes, without other programs. */
+  connected(): readonly NodeId[]
   /** Resolves when the peer is connected and has told its protocols. Rejects if that fails. */
   reach(peer: PeerId, options: AbortOptions): Promise<void>
 }
@@ -96,7 +98,8 @@ export class Overlay {
     const position = keyPosition(key)
     const exact = Math.min(count, EXACT)
     const knowledge = this.#knowledge(position, exact)
-    if (knowledge !== 'fresh' && this.#libp2p.getPeers().length > 0) {
+    // With only strangers connected, kad-dht would wait for a node to ask until the time is up.
+    if (knowledge !== 'fresh' && this.#contact.connected().length > 0) {
       if (knowledge === 'none') await this.#lookupUntilKnown(key, position, exact)
       // One lookup renews a region for all its keys, so a few in the background are enough.
       else if (this.#lookups.size < BACKGROUND_LOOKUPS) void this.#lookupNear(key, position, exact)
