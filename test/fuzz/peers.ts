@@ -126,10 +126,6 @@ export class Peers {
     this.#isAway = false
   }
 
-  async stop(): Promise<void> {
-    await Promise.all(this.members.map((host) => host.stop()))
-  }
-
   async #handle(host: Host, protocol: string): Promise<void> {
     // Only steady members store objects. With more homes, few requests of clients would ever be served by the node itself.
     const isStoring = protocol === HALLEY_PROTOCOL || protocol === LARGE_PROTOCOL

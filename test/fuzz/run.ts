@@ -72,7 +72,7 @@ export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
     )
     return false
   } finally {
-    await Promise.all([processes.close(), peers.stop()])
+    await processes.close()
   }
 }
 
