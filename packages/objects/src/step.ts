@@ -10,18 +10,22 @@ import {
   codeTooLarge,
   covers,
   type Dot,
+  decodeValue,
   dotsOfEquals,
   type Edit,
   type EncodedValue,
   type Failure,
   hasLargeValue,
+  isPlainObject,
   type Key,
   LARGE_SIBLINGS_BYTES,
   type Millis,
+  ModelError,
   NO_USAGE,
   type NodeId,
   type ObjectLimits,
   type ObjectRecord,
+  PLAIN_VALUE_BYTES,
   packLocal,
   type Quorum,
   type Reply,
@@ -377,4 +381,17 @@ const NOBODY = '0000000000000000'
 
 function bytesOf(siblings: readonly Sibling[]): number {
   return siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
+}
+
+/** The named properties of a version's state. Undefined if it has none, or is malformed: states from peers are stored undecoded. */
+export function propertiesOf({
+  state
+}: Pick<Content, 'state'>): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const value = decodeValue(state, 'the state', PLAIN_VALUE_BYTES)
+    return isPlainObject(value) ? value : undefined
+  } catch (error) {
+    if (error instanceof ModelError) return undefined
+    throw error
+  }
 }

@@ -11,12 +11,9 @@
 // - No onMerge runs, because it may be what is repaired. Versions with the same new code are merged by the next event.
 import {
   type Content,
-  decodeValue,
   type Edit,
   EMPTY_VECTOR,
   type Failure,
-  isPlainObject,
-  PLAIN_VALUE_BYTES,
   type PutRequest,
   type Sibling
 } from '@halley/model'
@@ -27,6 +24,7 @@ import {
   handles,
   invoke,
   localChange,
+  propertiesOf,
   type Scene,
   type Step,
   siblingsFull,
@@ -96,8 +94,7 @@ function upgrade(
     former === undefined ? tooLargeForHandlers(state, scene.bounds.limits.stateBytes) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
   if (handlers.includes('onUpgrade') && !isSame) return invoke(scene, code, 'upgrade', { incoming: state })
-  if (former === undefined && !isPlainObject(decodeValue(state, 'the state', PLAIN_VALUE_BYTES)))
-    return { do: 'fail', failure: NO_OBJECT }
+  if (former === undefined && propertiesOf({ state }) === undefined) return { do: 'fail', failure: NO_OBJECT }
   return invoke(scene, code, 'load', { state })
 }
 

@@ -3,7 +3,6 @@
 // If onGet changed the state, or onMerge made one version of several, the result is written through the write quorum before the reply
 // leaves. A replica that is asked alone does not change the object, only its own `local`. A get for a watcher changes nothing.
 import {
-  decodeValue,
   type Edit,
   encodeValue,
   type FailedResponse,
@@ -15,8 +14,7 @@ import {
   RECORD_BYTES,
   type Reply,
   type Sibling,
-  VALUE_BYTES,
-  type Value
+  VALUE_BYTES
 } from '@halley/model'
 import {
   contextAfter,
@@ -26,6 +24,7 @@ import {
   localChange,
   mergeEdit,
   ownEdit,
+  propertiesOf,
   type Scene,
   type Step,
   siblingsFull
@@ -124,7 +123,6 @@ export function sourceStep({ live, record, quorum }: Scene<GetRequest>): Step {
   return { do: 'commit', edits: [], quorum, answer: () => ({ context: record.context, replies }) }
 }
 
-function isPublic({ state }: Sibling): boolean {
-  const value: Value = decodeValue(state, 'the state', PLAIN_VALUE_BYTES)
-  return typeof value === 'object' && value !== null && 'source' in value && value.source === 'public'
+function isPublic(version: Sibling): boolean {
+  return propertiesOf(version)?.source === 'public'
 }
