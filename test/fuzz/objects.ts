@@ -10,7 +10,9 @@ export const SOURCES = [
   'export default { n: 0, onGet(caller) { this.n++; return caller.payload ?? this.n } }',
   'export default { onUpdate(other) { return other }, onMerge([first]) { return first } }',
   'export default { onGet(caller) { comet.log(caller); return caller }, onDelete() { throw new Error("no") } }',
-  'export default { source: "public", onTimer() { this.at = Date.now() } }'
+  'export default { source: "public", onTimer() { this.at = Date.now() } }',
+  'export default { async onGet() { return comet.get(comet.getASOKey(), (await comet.lookup()).map(({ id }) => id)) } }',
+  'export default { replication: { n: 2, lifetime: "1m" }, selectReplicas(nodes) { return nodes } }'
 ]
 
 export const VALUES: readonly unknown[] = [

@@ -4,7 +4,7 @@ import type { Prng } from '@halley/model'
 
 const NUMBERS = [
   ...[0, 1, 2, 3, 7, 20, 21, 127, 128, 255, 256, 1_000, 4_096, 65_535, 65_536, 1e6, 86_400_000, 1.9e12],
-  ...[31, 32, 40, 53].flatMap((bits) => [2 ** bits - 1, 2 ** bits]),
+  ...[31, 32, 40, 48, 53].flatMap((bits) => [2 ** bits - 1, 2 ** bits]),
   ...[8.64e15 + 1, 2 ** 63, 2 ** 64, 1e308, -1, -0, -(2 ** 31), -(2 ** 53), 0.5, 1e-320],
   ...[Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
 ]

@@ -3,6 +3,7 @@
 import { wallMs } from '@halley/clock'
 import { decodeMessage, encodeMessage, type Member, type Message, ModelError, sha256 } from '@halley/model'
 import { MESSAGES } from '../../../packages/model/test/messages.ts'
+import { record } from '../../../packages/model/test/words.ts'
 import { HALLEY_PROTOCOL, LARGE_PROTOCOL } from '../../../packages/network/src/protocol.ts'
 import { keyIn, SOURCES } from '../objects.ts'
 import { bytes, damaged, isRecord, odd } from '../odd.ts'
@@ -13,8 +14,13 @@ import { proofOf } from './http.ts'
 
 type Type = Message['type']
 
-/** The codec's tests have a message of each type and form. */
-const SAMPLES = MESSAGES.map(([, message]) => message)
+/** The codec's tests have a message of each type and form. Writes are added, because what they store is met again by later requests. */
+const SAMPLES: readonly Message[] = [
+  ...MESSAGES.map(([, message]) => message),
+  ...['{a1} a1=x!get', '{b2} b2=x!get/3.2.2', '{a2 b1} a2=x!get b1=y!get', '{a3 c1@900} a3=x c1=†'].flatMap(
+    (text) => Array<Message>(3).fill({ type: 'write', id: 1, key: 'k', record: record(text) })
+  )
+]
 
 const ANSWERS: Partial<Record<Type, Type>> = {
   request: 'response',
@@ -110,6 +116,14 @@ export const node: Prepare = async (session, peers) => {
   function fitted(turn: Turn, sample: Message, host: Host, key: string): Message {
     const { random } = turn
     const source = random.pick(SOURCES)
+    const timers = [
+      {
+        name: random.pick(['tick', 'replicas']),
+        due: wallMs(),
+        every: 5_000,
+        on: random.pick(['primary', 'replica'])
+      }
+    ]
     const anyId = () => random.pick([...memberIds, nodeId || GHOST, GHOST])
     const members = peers.steady.map((member) => ({
       ...{ id: member.peerId.toString(), status: random.chance(0.9) ? 'joined' : 'left', weight: 1 },
@@ -122,10 +136,19 @@ export const node: Prepare = async (session, peers) => {
       proof: () => proofOf(random, key),
       code: (code) =>
         isRecord(code)
-          ? { ...code, source, hash: sha256(source) }
+          ? {
+              ...code,
+              source,
+              hash: sha256(source),
+              handlers: source.match(/\b(on[A-Z]\w+|selectReplicas)/g)
+            }
           : /^\/\//.test(String(code))
             ? source
             : code,
+      siblings: (siblings) =>
+        (fit(siblings) as object[]).map((one) =>
+          'code' in one && random.chance(0.5) ? { ...one, timers, expiresAt: wallMs() + 60_000 } : one
+        ),
       hint: anyId,
       coordinator: anyId,
       partitions: () => 4_096,
