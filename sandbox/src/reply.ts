@@ -76,7 +76,7 @@ export function finished(
   }
 }
 
-const ACTION_BYTES = 2 * MAXIMAL_LIMITS.stateBytes
+const ACTION_BYTES = 1_000_000
 
 /**
  * Reads the next item, which may take `limit` bytes, or as many as `granted` returns if that is more.

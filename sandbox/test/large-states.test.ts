@@ -114,6 +114,12 @@ test('a state above a lowered limit can be read and shrunk, but not grown', asyn
   }
 })
 
+test('initial data that expand far beyond the limit are refused without being written out', async () => {
+  const code = 'export default { items: Array(300).fill(Array(300).fill({})) }'
+  const outcome = await sandbox.invoke({ code, event: event('load'), limits: { stateBytes: 1_000 } })
+  assert.ok(!outcome.ok && outcome.error.code === 'STATE_TOO_LARGE' && (outcome.error.used ?? 0) < 1_010)
+})
+
 test('names that collide are refused before the state can no longer be loaded', async () => {
   const code = `export default { onUpdate ({ from, drop }) {
     if (drop) delete this[65536]

@@ -21,6 +21,7 @@ const CODE = `export default {
   text: '',
   onUpdate({ size, rounds = 0 }) {
     while (rounds-- > 0);
+    if (size >= 1_000_000) local.copy = 'y'.repeat(1000).repeat(1000)
     this.text = size <= this.text.length ? this.text.slice(0, size) : this.text.padEnd(size, this.text || 'x'.repeat(1000))
   },
   onGet() { return this.text }

@@ -11,7 +11,7 @@ import type { Value } from '../values/value.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
 import { digests } from './digests.ts'
 import { disarm } from './exhaustion.ts'
-import { chainLost, changeLost, pending, unreadable } from './failures.ts'
+import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
 import { joinMessages, splitMessages } from './frame.ts'
 import { HANDLERS, handlerName, judge, MAKING, WITHOUT_HANDLER } from './handlers.ts'
 import { Images } from './image.ts'
@@ -148,7 +148,7 @@ export class Machine {
     const { first, second } = splitMessages(request.frame)
     const { first: event, second: coordinates } = splitMessages(second)
     const initial = MAKING.has(type)
-    const object = initial ? overlay(program, first) : first
+    const object = initial ? overlay(program, first, request) : first
     const method = type === 'load' ? undefined : program.methods.get(HANDLERS[type])
     if (method !== undefined)
       return this.#handle(program, request, { object, event, coordinates }, method, meter)
@@ -324,12 +324,17 @@ const NONE: ReadonlySet<number> = new Set()
 const NO_BYTES = new Uint8Array()
 const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
-/** The object's message with its state laid over the code's own data. */
-function overlay(program: Program, message: Uint8Array): Uint8Array {
+/** The object's message with its state laid over the code's own data. @throws InvocationFailure when those data are too large */
+function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {
   const reader = new ValueReader(openMessage(message))
-  const items = OBJECT.map((name) => reader.next(name))
-  items[0] = { ...program.data, ...(items[0] as Record<string, Value> | undefined) }
-  return encode(OBJECT, items)
+  const state = { ...program.data, ...(reader.next(OBJECT[0]) as Record<string, Value> | undefined) }
+  // A stored state may be above the limit. The caller's side checks the exact size.
+  const maxBytes = reader.spent + limits.stateBytes
+  try {
+    return encode(OBJECT, [state, reader.next(OBJECT[1]), reader.next(OBJECT[2])], maxBytes)
+  } catch (error) {
+    throw valueFailure(error)
+  }
 }
 
 /** The state of an object's message, as a message of its own. */
@@ -345,8 +350,10 @@ function restAlone(event: Uint8Array): Uint8Array {
 
 const OBJECT = ['the state', "the node's id", "the node's address"] as const
 
-/** The items come from messages, so they are values and of bounded size. */
-function encode(names: readonly string[], items: readonly (Value | undefined)[]): Uint8Array {
-  const maxBytes = Number.POSITIVE_INFINITY
+function encode(
+  names: readonly string[],
+  items: readonly (Value | undefined)[],
+  maxBytes = Number.POSITIVE_INFINITY
+): Uint8Array {
   return encodeParts(items.map((value, index) => ({ name: names[index]!, value, maxBytes }))).bytes
 }

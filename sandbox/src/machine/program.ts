@@ -3,7 +3,7 @@
 //
 // Loading has budgets of its own, so it does not count for the handler. What it used is stored with the image and checked against the
 // limits of each invocation. So it does not matter which invocation loaded the code.
-import { DEFAULT_LIMITS, type Limits } from '../limits.ts'
+import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
@@ -194,7 +194,10 @@ function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } 
     const reader = new ValueReader(message)
     if (message.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
     // Names and shared parts count each time. They may make the data as large as a state, or four times as large as its message.
-    const maxBytes = Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
+    const maxBytes = Math.min(
+      MAXIMAL_LIMITS.stateBytes,
+      Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)
+    )
     const data = reader.next('the default export', maxBytes) as PlainObject
     const handlers = reader.next('handlers', DEFAULT_LIMITS.loadMemoryBytes) as Value as string[]
     return { data, handlers }

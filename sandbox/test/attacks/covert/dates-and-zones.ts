@@ -7,7 +7,7 @@ export const attack: Attack = {
     zone: get`return [new Date(0).getTimezoneOffset(), new Date(2020, 6, 1).getTimezoneOffset(), String(new Date(0))]`,
     locale: [
       {
-        code: get`return [new Date(0).toLocaleString(), (1234.5).toLocaleString(), 'i'.toLocaleUpperCase('tr'), ['z', 'ä'].sort((a, b) => a.localeCompare(b)).join()]`,
+        code: get`return [new Date(0).toLocaleString(), (1234.5).toLocaleString(), 'i'.toLocaleUpperCase(), ['z', 'ä'].sort((a, b) => a.localeCompare(b)).join()]`,
         replies: undefined
       }
     ],

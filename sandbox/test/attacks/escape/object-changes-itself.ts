@@ -16,7 +16,8 @@ export const attack: Attack = {
       }
     ],
     'default export': [1, 2].map(() => ({
-      code: module`const it = { n: 0, onGet () { it.n++; it.onGet = () => 'changed'; return it.n } }; export default it`,
+      code: module`const it = { n: 0, onGet () { it.n++; Object.getPrototypeOf(it).onGet = () => 'changed'; return it.n } }; export default it`,
+      state: { n: 0 },
       replies: 1
     })),
     'prototype of this replaced': get`Object.setPrototypeOf(this, { onGet () {} }); return 1`,
