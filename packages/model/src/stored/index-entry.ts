@@ -34,6 +34,8 @@ export interface IndexEntry extends IndexMark {
 const HEAD_BYTES = 9
 const VALUE_BYTES = 17
 const HOLDING_BYTES = 12
+/** In the year 2106. A peer or an import can name a later expiry, which four bytes cannot hold. */
+const LAST_SECOND = 2 ** 32 - 1
 
 /** The stored key of an entry. */
 export function indexKey(n: number, key: Key): Uint8Array {
@@ -71,7 +73,7 @@ export function indexValue({ digest, epoch, goneAt, apart, held }: IndexMark): U
   value.writeUInt32BE(digest.high, 0)
   value.writeUInt32BE(digest.low, 4)
   value.writeUInt32BE(epoch, 8)
-  value.writeUInt32BE(goneAt, 12)
+  value.writeUInt32BE(Math.min(goneAt, LAST_SECOND), 12)
   value[16] = apart ? 1 : 0
   let at = VALUE_BYTES
   for (const { owner, bytes } of held) {
