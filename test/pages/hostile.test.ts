@@ -111,6 +111,16 @@ const TARGETS: Record<string, Target> = {
       sees: { jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }], done: 0, waiting: 0 }
     }
   },
+  leaderboard: {
+    source: 'leaderboard/leaderboard.aso.js',
+    begin: (maker) => maker.put({ name: 'Ann', score: 100 }),
+    puts: [{ name: 'Ann', score: 1 }, { top: [] }],
+    fill: [12, (eve, at) => eve.put({ name: `${at}`.padEnd(40, '漢'), score: at })],
+    async check(maker) {
+      await maker.put({ name: 'Ben', score: 200 })
+      assert.deepEqual((await maker.get()).top[0], { name: 'Ben', score: 200 })
+    }
+  },
   lease: {
     source: 'lease/lease.aso.js',
     // A long lease, so that it does not end on a slow machine.

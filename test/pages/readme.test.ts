@@ -1,14 +1,25 @@
-// Runs the commands of the README that start a node, put an object and get it. `npm ci`, `npm start` and `npm test` are tested elsewhere.
+// Follows the README: its object, its commands and its session. `npm ci`, `npm start` and `npm test` are tested elsewhere.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { commandsOf, pageOf } from './blocks.ts'
+import { commandsOf, pageOf, ROOT } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
-test('the README works word for word', { skip: NO_SHELL }, async (t) => {
+const readme = pageOf('README.md')
+const DEV = 'npx halley dev '
+const PROMPT = 'n0> '
+
+test('the README shows the file of the example', () => {
+  const shown = readme.blocks.find(({ language }) => language === 'js')
+  assert.equal(shown?.text, readFileSync(join(ROOT, 'examples/leaderboard/leaderboard.aso.js'), 'utf8'))
+})
+
+test('the commands of the README work word for word', { skip: NO_SHELL }, async (t) => {
   const node: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
   const checkout = await openCheckout(t, node)
-  const [start, ...others] = commandsOf(pageOf('README.md'), 'Halley').filter((line) =>
-    line.startsWith('npx')
+  const [start, ...others] = commandsOf(readme, 'Halley').filter(
+    (line) => line.startsWith('npx') && !line.startsWith(DEV)
   )
   const [, url] = await checkout.runOn(`exec ${start}`, /HTTP +(http:\S+)/)
   node.HALLEY_NODE = url!
@@ -18,5 +29,19 @@ test('the README works word for word', { skip: NO_SHELL }, async (t) => {
     assert.equal(code, 0, `${command}\n${out}\n${err}`)
     said = out
   }
-  assert.match(said, /Hello world!/)
+  assert.match(said, /"name": "Ada",\s+"score": 120/)
+})
+
+test('the session of the README prints what it shows', { skip: NO_SHELL }, async (t) => {
+  const checkout = await openCheckout(t, { NO_COLOR: '1' })
+  const session = readme.blocks.find(({ text }) => text.startsWith(DEV))!
+  const [command, ...lines] = session.text.trim().split('\n')
+  const typed = lines
+    .filter((line) => line.startsWith(PROMPT))
+    .map((line) => `'${line.slice(PROMPT.length)}'`)
+  const { out } = await checkout.run(`printf '%s\\n' ${typed.join(' ')} | ${command}`)
+  assert.deepEqual(
+    out.trim().split('\n'),
+    lines.filter((line) => !line.startsWith(PROMPT))
+  )
 })
