@@ -1,5 +1,6 @@
 // Fuzzes one node, in rounds. In a round all protocols talk at the same time, because some make the node ask questions in others.
-import { setTimeout } from 'node:timers/promises'
+import { setImmediate, setTimeout } from 'node:timers/promises'
+import { inspect } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../force/processes.ts'
 import { addressOf, Peers } from './peers.ts'
@@ -18,7 +19,17 @@ import type { Prepare, Protocol, Session } from './session.ts'
 import { checkMemory, checkPulse, checkService, startTarget, type Target, Verdict } from './target.ts'
 
 export const PROTOCOLS: Readonly<Record<string, Prepare>> = {
-  ...{ http, websocket, node, greeting, libp2p, relay, 'dial-back': dialBack, punch, upnp, tracker, mainline }
+  http,
+  websocket,
+  node,
+  greeting,
+  libp2p,
+  relay,
+  'dial-back': dialBack,
+  punch,
+  upnp,
+  tracker,
+  mainline
 }
 
 export interface Plan {
@@ -55,12 +66,14 @@ export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
     await Promise.race([
       rounds(session, protocols, peers, target, { ...plan, say }),
       pulse(session, target),
-      target.failed
+      target.failed,
+      session.failed
     ])
     for (const name of protocols.keys()) say(summary(session, name))
     return true
   } catch (error) {
-    if (!(error instanceof Verdict)) throw error
+    // Other errors are answers that the fuzzer cannot read, or its own bugs.
+    const reason = error instanceof Verdict ? error.message : inspect(error)
     const messages = session.lastMessages()
     // The stack of a crash is still on its way.
     await setTimeout(1_000)
@@ -68,7 +81,7 @@ export async function fuzz(session: Session, plan: Plan): Promise<boolean> {
     const details = ['the last messages:', ...messages, 'the end of the log:', ...(target?.log ?? [])]
     say(details.join('\n  '))
     say(
-      `FAILED with seed ${seed} in round ${session.round}: ${code === undefined ? error.message : `the node exited with ${code}`}`
+      `FAILED with seed ${seed} in round ${session.round}: ${code === undefined ? reason : `the node exited with ${code}`}`
     )
     return false
   } finally {
@@ -136,6 +149,8 @@ async function round(
         const isOwed = begun++ < protocol.turns
         await session.begin(name, (turn, number) => protocol.talk(turn, target, number))
         if (isOwed) owed--
+        // A turn may end without any I/O.
+        await setImmediate()
       }
     })
   })

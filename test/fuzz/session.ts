@@ -59,6 +59,9 @@ export class Session {
   readonly #turns = new Map<string, number>()
   /** By the beat at which they end. */
   readonly #waits = new Map<number, AbortController[]>()
+  readonly #failure = Promise.withResolvers<never>()
+  /** Rejects if a conversation that the node has begun throws. */
+  readonly failed = this.#failure.promise
   #beats = 0
   #messages = 0
 
@@ -107,9 +110,10 @@ export class Session {
     return this.turn(protocol, `${number}`, (turn) => talk(turn, number))
   }
 
-  /** Runs a conversation that the node has begun. A bug of the fuzzer ends the process as an unhandled rejection. */
+  /** Runs a conversation that the node has begun. */
   answer(protocol: string, talk: (turn: Turn) => Promise<void>): void {
-    void this.turn(protocol, `answer ${count(this.#turns, `${protocol} answer`)}`, talk)
+    const number = count(this.#turns, `${protocol} answer`)
+    this.turn(protocol, `answer ${number}`, talk).catch(this.#failure.reject)
   }
 
   /**

@@ -130,6 +130,7 @@ export const node: Prepare = async (session, peers) => {
       ...{ stamp: session.round + 1, zone: 'a', addresses: [addressOf(member)] }
     }))
     const fits: Readonly<Record<string, (value: unknown) => unknown>> = {
+      failure: (failure) => failure,
       key: () => key,
       keys: (keys) => (keys as string[]).map(() => keyIn(turn)).sort(),
       caller: (caller) => ({ ...(fit(caller) as object), id: host.peerId.toString() }),
