@@ -117,7 +117,7 @@ export const HEAPS = {
   small: 16 * 2 ** 20,
   /** What of it is free for an event. */
   smallRoom: 9_000_000,
-  /** Room for a merge of four states of 1 MiB that consist of empty objects. */
+  /** The highest limit of a state, 1 MiB, allows a million empty objects, which take 92 MB. */
   large: 512 * 2 ** 20,
   /** A large machine that has used more is dropped. */
   retained: 64 * 2 ** 20,

@@ -56,7 +56,8 @@ test('built-ins are the shipped ones, but for shared memory and two globals', as
     instructions: 10_000_000,
     steps: 100_000_000,
     memoryBytes: 4_000_000,
-    stateBytes: 1_000_000
+    stateBytes: 1_000_000,
+    wallClockMs: 60_000
   }
   const here = String(await reply(sandboxes[0]!, SHAPE, { limits })).split('\n')
   const there = String(await shipped(SHAPE)).split('\n')

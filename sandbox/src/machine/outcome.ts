@@ -16,7 +16,8 @@ export type EventType =
 export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
     means: 'a handler executed more bytecode instructions than it may; details: limit, used, allowed',
-    advice: 'Do less in one event: the message has the handler and the figures.',
+    advice:
+      'Do less in one event: the message has the handler and the figures. An operator can raise `--max-instructions`.',
     retry: false
   },
   STEPS_EXCEEDED: {
@@ -26,7 +27,8 @@ export const SANDBOX_ERRORS = {
   },
   MEMORY_EXCEEDED: {
     means: 'a handler needed more memory than it may; details: limit, used, allowed (bytes)',
-    advice: 'Hold less at a time. The state and the arguments do not count.',
+    advice:
+      'Hold less at a time. The state and the arguments do not count. An operator can raise `--max-memory`.',
     retry: false
   },
   STACK_EXCEEDED: {
@@ -36,7 +38,7 @@ export const SANDBOX_ERRORS = {
   },
   STATE_TOO_LARGE: {
     means: 'the state, `local` or the reply is larger than the limit; details: limit, used, allowed (bytes)',
-    advice: 'Keep less, or spread it over several objects.',
+    advice: 'Keep less, or spread it over several objects. An operator can raise `--max-state`.',
     retry: false
   },
   HANDLER_THREW: {
