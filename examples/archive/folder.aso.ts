@@ -22,7 +22,7 @@ export interface Change {
   upload: string
 }
 
-// Two versions of a full folder have to fit into the memory of onMerge. They share most names.
+// The merge of two full folders has to stay within the limits of one event. They share most names.
 const FILES = 200
 const REMOVED = 100
 const REMEMBERED_MS = 7 * 24 * 3_600_000

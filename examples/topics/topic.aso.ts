@@ -39,7 +39,7 @@ export type Change =
   | { shelf: string }
   | { cancel: string; later: Later[] }
 
-// Two versions of a full topic have to fit into the memory of onMerge.
+// The merge of two full topics has to stay within the limits of one event.
 const CHARACTERS = 12_000
 const CHARACTERS_OF_ENTRY = 100
 const LATER = 100

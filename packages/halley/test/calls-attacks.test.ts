@@ -23,8 +23,8 @@ before(async () => {
 
 after(() => sandbox.close())
 
-function cluster(t: TestContext, chainMs = 2_000): Cluster {
-  const net = createCluster(NODES, sandbox, { chainMs }, new Operators([OPERATOR.publicKey], []))
+function cluster(t: TestContext, tuning = {}): Cluster {
+  const net = createCluster(NODES, sandbox, tuning, new Operators([OPERATOR.publicKey], []))
   t.after(() => net.stop())
   return net
 }
@@ -109,7 +109,7 @@ test('an amplifier asks as many nodes as its budget has operations, and who is a
 })
 
 test('a tree of signed objects, each asking two others, stays within the budgets', async (t) => {
-  const net = cluster(t, 100)
+  const net = cluster(t, { chainMs: 100 })
   const { client } = net.member(0)
   const code = `export default {
     level: 0,
@@ -132,7 +132,7 @@ test('a tree of signed objects, each asking two others, stays within the budgets
 })
 
 test('a pair that plays ping-pong ends after eight balls', async (t) => {
-  const net = cluster(t, 100)
+  const net = cluster(t, { chainMs: 100 })
   const { client } = net.member(0)
   const code = `export default {
     other: '', balls: 0,

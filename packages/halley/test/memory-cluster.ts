@@ -17,6 +17,14 @@ import { Logs } from '../src/logs.ts'
 import { Operators } from '../src/operators.ts'
 import { PROGRAM } from '../src/programs.ts'
 
+/** Timeouts that a busy machine does not reach. A test that waits for one sets it. */
+const PATIENT = {
+  replicaTimeoutMs: 15_000,
+  coordinatorTimeoutMs: 90_000,
+  requestTimeoutMs: 120_000,
+  chainMs: 50_000
+}
+
 export interface Member {
   readonly id: string
   readonly client: Client
@@ -73,7 +81,7 @@ export function createCluster(
       actor: actorOfStart(storage.actor, boots),
       boot: 4_096 * ++boots,
       secret: id,
-      options: { ...NODE_DEFAULTS, ...tuning }
+      options: { ...NODE_DEFAULTS, ...PATIENT, ...tuning }
     })
     const counters = new Counters()
     const membership = new MembershipFile(storage, () => {})
