@@ -4,6 +4,7 @@
 //   node packages/simulator/src/main.ts --plan FILE [--trace]   one run of a plan from a file
 //   node packages/simulator/src/main.ts --shrink 7              the smallest plan that fails as the seed does
 //   node packages/simulator/src/main.ts --seeds 1..200          many runs; the exit code is 1 if any failed
+//   … --seeds 1..200 --digest                                   also a hash of each run, to compare before and after a refactoring
 //   node packages/simulator/src/main.ts --minutes 10            new seeds until the time is up; failures are kept as tests
 //   node packages/simulator/src/main.ts --measure NAME          a measurement, as JSON (see measure/)
 import { readFileSync } from 'node:fs'
@@ -69,11 +70,11 @@ function figures({ name, rest }: Command & { what: 'measure' }): number {
   return 0
 }
 
-async function seeds({ from, to, fair, workers }: Command & { what: 'seeds' }): Promise<number> {
+async function seeds({ from, to, digest, fair, workers }: Command & { what: 'seeds' }): Promise<number> {
   let at = from
   const next = (): string | undefined => (at <= to ? String(at++) : undefined)
   const tally = new Tally(fair)
-  await runAll(next, { fair, workers, about: to - from + 1 }, (digest) => tally.note(digest))
+  await runAll(next, { fair, digest, workers, about: to - from + 1 }, (run) => tally.note(run))
   return tally.conclude()
 }
 
@@ -82,7 +83,7 @@ async function hunt({ minutes, fair, workers }: Command & { what: 'hunt' }): Pro
   let at = Math.floor(Math.random() * 1_000_000_000)
   const next = (): string | undefined => (Date.now() < until ? String(at++) : undefined)
   const tally = new Tally(fair)
-  await runAll(next, { fair, workers, about: Number.POSITIVE_INFINITY }, (digest) => tally.note(digest))
+  await runAll(next, { fair, digest: false, workers, about: Number.POSITIVE_INFINITY }, (run) => tally.note(run))
   for (const seed of tally.failed.slice(0, KEPT))
     console.log(`seed ${seed} is kept in ${keep(drawPlan(seed, { fair }))}`)
   return tally.conclude()

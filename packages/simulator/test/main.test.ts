@@ -20,6 +20,13 @@ test('many seeds print one line if all pass', () => {
   assert.match(lines[0] ?? '', /^3 seeds, \d+ requests, \d+ writes acknowledged, 0 failed$/)
 })
 
+test('--digest prints a hash for each seed, which depends on nothing but the seed', () => {
+  const [one, two] = run('--seeds', '1..2', '--digest').lines
+  assert.match(one ?? '', /^1 [0-9a-f]{16}$/)
+  assert.notEqual(one?.slice(2), two?.slice(2))
+  assert.equal(run('--seeds', '2..2', '--digest').lines[0], two)
+})
+
 test('one seed prints a summary, and with --trace all events before it', () => {
   const { status, lines } = run('--seed', '1', '--trace')
   assert.equal(status, 0)
@@ -58,6 +65,7 @@ test('wrong arguments are refused with one line', () => {
     ['--minutes', '-1'],
     ['--seed', '1', '--seeds', '1..2'],
     ['--plan', 'x', '--seed', '1'],
+    ['--seed', '1', '--digest'],
     ['--measure']
   ])
     assert.throws(() => readCommand(args, 2), Error, args.join(' '))

@@ -1,12 +1,12 @@
 // A few worlds without faults. `npm test` also runs a thousand worlds with faults.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { digest, failure } from '../src/cli/report.ts'
+import { failure, report } from '../src/cli/report.ts'
 import { runSeed } from '../src/run/run.ts'
 
 test('all checks hold in a world without faults', () => {
   for (let seed = 1; seed <= 6; seed++) {
     const result = runSeed(String(seed), { fair: true })
-    assert.equal(result.violations.length, 0, failure(digest(result), true))
+    assert.equal(result.violations.length, 0, failure(report(result), true))
   }
 })

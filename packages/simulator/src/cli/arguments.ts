@@ -2,7 +2,7 @@
 import { parseArgs } from 'node:util'
 
 export const USAGE =
-  'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B, --minutes M or --measure NAME; --fair runs without faults; --workers N sets the number of threads'
+  'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --workers N sets the number of threads'
 
 export type Command =
   | { readonly what: 'seed'; readonly seed: string; readonly trace: boolean; readonly fair: boolean }
@@ -12,6 +12,7 @@ export type Command =
       readonly what: 'seeds'
       readonly from: number
       readonly to: number
+      readonly digest: boolean
       readonly fair: boolean
       readonly workers: number
     }
@@ -38,18 +39,20 @@ export function readCommand(args: string[], threads: number): Command {
       minutes: { type: 'string' },
       workers: { type: 'string', default: String(threads) },
       trace: { type: 'boolean', default: false },
+      digest: { type: 'boolean', default: false },
       fair: { type: 'boolean', default: false }
     }
   })
-  const { seed, plan, shrink, seeds, minutes, trace, fair } = values
+  const { seed, plan, shrink, seeds, minutes, trace, digest, fair } = values
   if ([seed, plan, shrink, seeds, minutes].filter((value) => value !== undefined).length !== 1)
     throw new Error('name exactly one thing to run')
   if (trace && seed === undefined && plan === undefined) throw new Error('--trace goes with --seed or --plan')
+  if (digest && seeds === undefined) throw new Error('--digest goes with --seeds')
   if (seed !== undefined) return { what: 'seed', seed: String(whole('--seed', seed)), trace, fair }
   if (plan !== undefined) return { what: 'plan', file: plan, trace }
   if (shrink !== undefined) return { what: 'shrink', seed: String(whole('--shrink', shrink)), fair }
   const workers = Math.max(1, whole('--workers', values.workers))
-  if (minutes === undefined) return { what: 'seeds', ...range(seeds ?? ''), fair, workers }
+  if (minutes === undefined) return { what: 'seeds', ...range(seeds ?? ''), digest, fair, workers }
   if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes takes a number, not "${minutes}"`)
   return { what: 'hunt', minutes: Number(minutes), fair, workers }
 }

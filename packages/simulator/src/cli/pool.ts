@@ -1,7 +1,6 @@
 // Runs many seeds on several threads. Each thread asks for a few seeds at a time.
 import { Worker } from 'node:worker_threads'
-import { runSeed } from '../run/run.ts'
-import { type Digest, digest } from './report.ts'
+import { type Mode, type Report, reportSeed } from './report.ts'
 
 /** Seeds that a thread gets at a time: enough for few messages, and so few that all threads end at about the same time. */
 const BATCH = 8
@@ -10,27 +9,27 @@ const BATCH = 8
 const WORTH_A_THREAD = 2 * BATCH
 
 /**
- * Runs the seeds, and calls `note` with the digest of each run.
+ * Runs the seeds, and calls `note` with the report of each run.
  * @param next returns the next seed, or undefined if there are no more
  */
 export async function runAll(
   next: () => string | undefined,
-  { fair, workers, about }: { readonly fair: boolean; readonly workers: number; readonly about: number },
-  note: (digest: Digest) => void
+  { workers, about, ...mode }: Mode & { readonly workers: number; readonly about: number },
+  note: (report: Report) => void
 ): Promise<void> {
   if (workers === 1 || about < WORTH_A_THREAD) {
-    for (let seed = next(); seed !== undefined; seed = next()) note(digest(runSeed(seed, { fair })))
+    for (let seed = next(); seed !== undefined; seed = next()) note(reportSeed(seed, mode))
     return
   }
-  await Promise.all(Array.from({ length: workers }, () => runOnThread(next, fair, note)))
+  await Promise.all(Array.from({ length: workers }, () => runOnThread(next, mode, note)))
 }
 
 async function runOnThread(
   next: () => string | undefined,
-  fair: boolean,
-  note: (digest: Digest) => void
+  mode: Mode,
+  note: (report: Report) => void
 ): Promise<void> {
-  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: { fair } })
+  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: mode })
   try {
     for (let seeds = take(next); seeds.length > 0; seeds = take(next)) {
       for (const found of await answerOf(worker, seeds)) note(found)
@@ -50,15 +49,15 @@ function take(next: () => string | undefined): string[] {
   return seeds
 }
 
-function answerOf(worker: Worker, seeds: readonly string[]): Promise<readonly Digest[]> {
+function answerOf(worker: Worker, seeds: readonly string[]): Promise<readonly Report[]> {
   return new Promise((resolve, reject) => {
     const settle = (): void => {
       worker.off('message', answered)
       worker.off('error', failed)
     }
-    const answered = (digests: readonly Digest[]): void => {
+    const answered = (reports: readonly Report[]): void => {
       settle()
-      resolve(digests)
+      resolve(reports)
     }
     const failed = (error: unknown): void => {
       settle()

@@ -1,10 +1,11 @@
 // What the command line prints about runs: a summary of one run, or the failures and the totals of many.
 import type { NodeId } from '@halley/model'
-import type { RunResult } from '../run/run.ts'
+import { type RunResult, runSeed } from '../run/run.ts'
+import { digestRun } from '../world/digest.ts'
 import { hashOf } from '../world/trace-text.ts'
 
 /** The result of a run, small enough to be sent from one thread to another. */
-export interface Digest {
+export interface Report {
   readonly seed: string
   /** The checks that failed, each once. */
   readonly failed: readonly string[]
@@ -14,9 +15,22 @@ export interface Digest {
   readonly requests: number
   /** Acknowledged puts and deletes. */
   readonly writes: number
+  /** Present if it was asked for (world/digest.ts). */
+  readonly digest?: string
 }
 
-export function digest({ plan, trace, violations }: RunResult): Digest {
+/** How seeds are run. */
+export interface Mode {
+  readonly fair: boolean
+  readonly digest: boolean
+}
+
+export function reportSeed(seed: string, { fair, digest }: Mode): Report {
+  const result = runSeed(seed, { fair })
+  return { ...report(result), ...(digest ? { digest: digestRun(result.trace.events) } : {}) }
+}
+
+export function report({ plan, trace, violations }: RunResult): Report {
   let requests = 0
   let writes = 0
   for (const event of trace.events) {
@@ -63,7 +77,7 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
 }
 
 /** A failed seed: the first violation, and the command that repeats the run. */
-export function failure({ seed, failed, first }: Digest, fair: boolean): string {
+export function failure({ seed, failed, first }: Report, fair: boolean): string {
   const again = `npm run sim -- --seed ${seed}${fair ? ' --fair' : ''} --trace`
   return `seed ${seed} failed: ${failed.join(', ')}\n  ${first}\n  ${again}`
 }
@@ -72,6 +86,7 @@ export function failure({ seed, failed, first }: Digest, fair: boolean): string 
 export class Tally {
   readonly #fair: boolean
   readonly #failed: string[] = []
+  readonly #digests: string[] = []
   #runs = 0
   #requests = 0
   #writes = 0
@@ -85,18 +100,21 @@ export class Tally {
     return this.#failed.sort((a, b) => Number(a) - Number(b))
   }
 
-  note(digest: Digest): void {
+  note(run: Report): void {
     this.#runs++
-    this.#requests += digest.requests
-    this.#writes += digest.writes
-    if (digest.failed.length === 0) return
-    this.#failed.push(digest.seed)
-    console.log(failure(digest, this.#fair))
+    this.#requests += run.requests
+    this.#writes += run.writes
+    if (run.digest !== undefined) this.#digests.push(`${run.seed} ${run.digest}`)
+    if (run.failed.length === 0) return
+    this.#failed.push(run.seed)
+    console.log(failure(run, this.#fair))
   }
 
   /** Prints the totals, and returns the exit code. */
   conclude(): number {
     const { failed } = this
+    for (const line of this.#digests.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)))
+      console.log(line)
     const which = failed.length === 0 ? '' : `: ${failed.join(' ')}`
     console.log(
       `${this.#runs} ${this.#runs === 1 ? 'seed' : 'seeds'}, ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
