@@ -83,7 +83,9 @@ async function hunt({ minutes, fair, workers }: Command & { what: 'hunt' }): Pro
   let at = Math.floor(Math.random() * 1_000_000_000)
   const next = (): string | undefined => (Date.now() < until ? String(at++) : undefined)
   const tally = new Tally(fair)
-  await runAll(next, { fair, digest: false, workers, about: Number.POSITIVE_INFINITY }, (run) => tally.note(run))
+  await runAll(next, { fair, digest: false, workers, about: Number.POSITIVE_INFINITY }, (run) =>
+    tally.note(run)
+  )
   for (const seed of tally.failed.slice(0, KEPT))
     console.log(`seed ${seed} is kept in ${keep(drawPlan(seed, { fair }))}`)
   return tally.conclude()

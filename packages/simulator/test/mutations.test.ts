@@ -14,6 +14,7 @@ const QUICK: Readonly<Record<string, number>> = {
   'lets a put supersede what its client has not seen': 1,
   'answers a context that covers what the client has not seen': 1,
   'uses a dot twice': 1,
+  'forgets the answers that it keeps for retries': 1,
   'shows values that have expired': 10
 }
 

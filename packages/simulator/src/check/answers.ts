@@ -1,4 +1,5 @@
 // What clients are told is true: they get one answer, no needless error, and only values that a client wrote.
+import { LEDGER } from '../plan/draw/retries.ts'
 import { isCalm, quorumOf } from '../plan/plan.ts'
 import { liveNodes, ringFoundedAt } from './homes.ts'
 import type { Checker, Violation } from './story.ts'
@@ -8,12 +9,12 @@ import { TagHistory, tagOf, tagsIn } from './tags.ts'
 const SLACK_MS = 50
 
 /** Each request is answered once, in time, and by an answer to the same operation, unless its node crashed. */
-export const answers: Checker = ({ events, operations }, plan) => {
+export const answers: Checker = ({ events, byCall }, plan) => {
   const violations: Violation[] = []
   const report = (message: string, at: number): number => violations.push({ check: 'answers', message, at })
   const end = events.at(-1)?.at ?? 0
   const allowed = plan.world.node.requestTimeoutMs * 1.01 + SLACK_MS
-  for (const { call, request, askedAt, answers, crashedAt, stalledMs } of operations) {
+  for (const { call, request, askedAt, answers, crashedAt, stalledMs } of byCall.values()) {
     const [first, second] = answers
     if (first?.response.ok === true && first.response.op !== request.op)
       report(`call ${call} is a ${request.op} and was answered with a ${first.response.op}`, first.at)
@@ -71,8 +72,10 @@ export const available: Checker = (story, plan) => {
     const [first] = answers
     if (first === undefined || first.response.ok) return []
     if (phase !== 'last look' && (!calm || askedAt < foundedAt)) return []
-    const { code } = first.response.failure
+    const { code, details } = first.response.failure
     if (!NETWORK_ERRORS.has(code)) return []
+    // A retry is in doubt if another node has written the object, which any home may do with a plain value.
+    if (details?.outcome === 'unknown' && request.key !== LEDGER) return []
     const { n, r, w } = quorumOf(plan, request.key)
     // Too few nodes are left for a quorum.
     if (live < Math.max(r, w)) return []

@@ -16,6 +16,7 @@ import { growth } from './growth.ts'
 import { hints } from './hints.ts'
 import { leases } from './leases.ts'
 import { leftovers } from './leftovers.ts'
+import { once } from './once.ts'
 import { late, permission, serial } from './permission.ts'
 import { residue } from './residue.ts'
 import { ring } from './ring.ts'
@@ -40,6 +41,7 @@ const CHECKERS: readonly Checker[] = [
   causality,
   serial,
   counted,
+  once,
   budgets,
   room,
   permission,

@@ -114,7 +114,8 @@ export const single: Checker = (story, plan) =>
 
 /** Whether the object has to end with a single version. */
 function isOne({ key, program = '' }: KeyPlan, story: Story, plan: Plan): boolean {
-  if (program === 'cart') return !isScarce(plan) || story.operations.some((one) => isLastLook(one, key))
+  if (program === 'cart' || program === 'ledger')
+    return !isScarce(plan) || story.operations.some((one) => isLastLook(one, key))
   if (!COLLECTING.has(program) || !isCalm(plan)) return false
   const foundedAt = ringFoundedAt(story)
   return story.operations.every(({ request, askedAt }) => request.key !== key || askedAt >= foundedAt)

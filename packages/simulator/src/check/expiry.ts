@@ -27,7 +27,8 @@ export const expiry: Checker = ({ events, operations, byCall }, plan) => {
       settings.set(node, [...(settings.get(node) ?? []), { at, clock: event.clock }])
     if (event.type !== 'answered' || !event.response.ok || event.response.op !== 'get') continue
     const operation = byCall.get(event.call)
-    if (operation === undefined) continue
+    // A retry may get the answer to an earlier attempt.
+    if (operation === undefined || operation.isRetry) continue
     const { coordinator, replies } = event.response
     const { key } = operation.request
     const least = earliestReading(settings.get(coordinator) ?? [], operation.askedAt, at)

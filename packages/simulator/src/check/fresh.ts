@@ -55,7 +55,8 @@ export const fresh: Checker = (story, plan) => {
       if (operation === undefined || !response.ok) continue
       violations.push(...forgetful(operation, response.context))
       const known = before.get(event.call)
-      if (response.op !== 'get' || known === undefined) continue
+      // A retry may get the answer to an earlier attempt.
+      if (response.op !== 'get' || known === undefined || operation.isRetry) continue
       const { key } = operation.request
       const during = (reads.get(`${response.coordinator} ${key}`) ?? []).filter(
         ({ at }) => at >= operation.askedAt

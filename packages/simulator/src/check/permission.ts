@@ -13,7 +13,7 @@ import { Makers, nameOf } from './versions.ts'
  * 2. From then on, no other coordinator is asked.
  * 3. A delete without a context needs permission, unless the coordinator is also the client's node.
  */
-export const permission: Checker = ({ events, operations }, plan) => {
+export const permission: Checker = ({ events, byCall }, plan) => {
   // Requests are compared by identity, which is lost when messages are encoded.
   if (plan.world.bytes) return []
   const violations: Violation[] = []
@@ -44,8 +44,10 @@ export const permission: Checker = ({ events, operations }, plan) => {
       if (request !== undefined) granted.set(request, to)
     }
   }
-  for (const operation of operations) {
-    const { request, node, call, askedAt } = operation
+  for (const operation of byCall.values()) {
+    const { request, node, call, askedAt, isRetry } = operation
+    // A retry may get the answer to an earlier attempt.
+    if (isRetry) continue
     const success = successOf(operation)
     if (success?.op !== 'delete' || success.dots.length === 0 || success.coordinator === node) continue
     if (!('context' in request) && !granted.has(request))

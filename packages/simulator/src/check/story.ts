@@ -21,8 +21,9 @@ export interface Violation {
 
 export interface Story {
   readonly events: readonly TraceEvent[]
-  /** All requests, in the order in which they were made. */
+  /** All calls, in the order in which they were made. A call that was retried lasts from its first attempt to the answer to its last. */
   readonly operations: readonly Operation[]
+  /** Every attempt at a call, by its number. */
   readonly byCall: ReadonlyMap<number, Operation>
   /** All nodes of the run, in the order in which they first started. */
   readonly nodes: ReadonlySet<NodeId>
@@ -91,7 +92,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
     }
   }
   for (const clock of clocks.values()) look(events.at(-1)?.at ?? 0, clock)
-  const operations = [...byCall.values()]
+  const operations = joinAttempts(byCall.values())
   return {
     events,
     operations,
@@ -113,6 +114,9 @@ export interface Operation {
   readonly client: string
   readonly node: NodeId
   readonly request: ClientRequest
+  /** The request's id, which its retries share. */
+  readonly id: string | undefined
+  readonly isRetry: boolean
   readonly phase: Phase | undefined
   readonly askedAt: Millis
   readonly answers: { readonly at: Millis; readonly response: ClientResponse }[]
@@ -127,6 +131,7 @@ function gatherOperations(events: readonly TraceEvent[]): Map<number, Operation>
   const operations = new Map<number, Operation>()
   const open = new Map<NodeId, Set<Operation>>()
   const stalledUntil = new Map<NodeId, Millis>()
+  const ids = new Set<string | undefined>()
   let phase: Phase | undefined
   for (const event of events) {
     switch (event.type) {
@@ -134,9 +139,22 @@ function gatherOperations(events: readonly TraceEvent[]): Map<number, Operation>
         phase = event.name
         break
       case 'asked': {
-        const { call, client, node, request, at } = event
+        const { call, client, node, request, id, at } = event
         const stalledMs = Math.max(0, (stalledUntil.get(node) ?? 0) - at)
-        const operation = { call, client, node, request, phase, askedAt: at, answers: [], stalledMs }
+        const isRetry = id !== undefined && ids.has(id)
+        ids.add(id)
+        const operation = {
+          call,
+          client,
+          node,
+          request,
+          id,
+          isRetry,
+          phase,
+          askedAt: at,
+          answers: [],
+          stalledMs
+        }
         operations.set(call, operation)
         open.set(node, (open.get(node) ?? new Set()).add(operation))
         break
@@ -162,6 +180,19 @@ function gatherOperations(events: readonly TraceEvent[]): Map<number, Operation>
     }
   }
   return operations
+}
+
+function joinAttempts(attempts: Iterable<Operation>): Operation[] {
+  const calls = new Map<string | number, Operation>()
+  for (const attempt of attempts) {
+    const name = attempt.id ?? attempt.call
+    const first = calls.get(name)
+    calls.set(
+      name,
+      first === undefined ? attempt : { ...attempt, askedAt: first.askedAt, phase: first.phase }
+    )
+  }
+  return [...calls.values()]
 }
 
 /** The first answer, if it reports success. */

@@ -29,7 +29,7 @@ const MESSAGES_PER_EXCHANGE = 10
 /** The most probes in the quiet time, for each pair of a live and a dead node. */
 const PROBES_OF_THE_GONE = 0.4
 
-export const traffic: Checker = ({ events, operations, nodes, gone }, plan) => {
+export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   const violations: Violation[] = []
   const report = (message: string): number => violations.push({ check: 'traffic', message })
   const healedUntil = phaseEnd(events)
@@ -52,13 +52,13 @@ export const traffic: Checker = ({ events, operations, nodes, gone }, plan) => {
   const leasing = (2 * choosing.length * (live - 1)) / plan.world.node.selectEveryMs
   // A watched key is checked with a question and an answer for each home. After a write, a watcher causes a get and notices.
   const watching = (2 * n * plan.watchers.length) / WATCH_EVERY_MS
-  const asked = operations.length * (1 + plan.watchers.length)
+  const asked = byCall.size * (1 + plan.watchers.length)
   // In a calm run: 2 for the hand-over, 2 for permission, 4N for a read that is widened, 2N for a write, and 2N for repairs.
   const allowed = isCalm(plan)
     ? 200 + asked * (4 + 8 * n) + (leasing + watching) * (events.at(-1)?.at ?? 0)
     : MESSAGES_BESIDE + asked * MESSAGES_PER_REQUEST
   if (messages > allowed)
-    report(`${messages} messages for ${operations.length} requests; ${allowed.toFixed()} are allowed`)
+    report(`${messages} messages for ${byCall.size} requests; ${allowed.toFixed()} are allowed`)
   // The last node keeps copies for all the others, so it asks each of them. In a small network, chance makes a difference of one or two.
   if (probes > Math.max(gone.size, 2 + PROBES_OF_THE_GONE * live * gone.size))
     report(`${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms`)

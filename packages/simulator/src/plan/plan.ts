@@ -52,7 +52,7 @@ export interface ClientStep {
   readonly key: Key
   /** Whether the request carries the context that the client last received for the key. */
   readonly knowing: boolean
-  /** For a put: the text that it writes, which no other put writes. */
+  /** For a put: the text that it writes, which no other put writes. A get sends it as its payload. */
   readonly tag?: string
   /** For a put to a key without code: how many bytes its value has besides the tag. */
   readonly padding?: number
@@ -62,6 +62,12 @@ export interface ClientStep {
   readonly absent?: boolean
   /** For a put: how long its value lasts, by the clock of the client's node. */
   readonly ttlMs?: Millis
+  /** Present if the request has an id: how often the client retries it at most. */
+  readonly retries?: number
+  /** The connection breaks this long after the first attempt was sent. No answer to that attempt reaches the client. */
+  readonly lostMs?: Millis
+  /** The node does not notice that the connection broke. */
+  readonly unnoticed?: boolean
 }
 
 /** The time between the start of the first nodes and the first request. */

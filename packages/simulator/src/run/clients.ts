@@ -13,6 +13,7 @@ import type { Seen } from '@halley/node'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan/plan.ts'
 import { COLLECTING, OPENS, sourceOf } from '../world/programs.ts'
 import type { World } from '../world/world.ts'
+import { callWithRetries } from './retries.ts'
 
 export class Client {
   readonly #plan: ClientPlan
@@ -47,26 +48,23 @@ export class Client {
     if (this.#plan.steps[this.#next] !== step) return
     this.#next++
     this.#busy = true
-    const taken = this.#world.ask(step.node, this.#plan.name, this.#request(step), {
-      answered: (response) => this.#answered(step.key, response),
-      broken: () => this.#rest()
-    })
-    if (!taken) this.#rest()
+    const client = this.#plan.name
+    const request = this.#request(step)
+    const done = (response?: ClientResponse): void => this.#done(step.key, response)
+    if (step.retries !== undefined)
+      callWithRetries(this.#world, { client, id: `${client}#${this.#next}`, step, request, done })
+    else if (!this.#world.ask(step.node, client, request, { answered: done, broken: done })) done()
   }
 
-  #answered(key: Key, response: ClientResponse): void {
-    if (response.ok) this.#contexts.set(key, response.context)
-    this.#rest()
-  }
-
-  #rest(): void {
+  #done(key: Key, response: ClientResponse | undefined): void {
+    if (response?.ok) this.#contexts.set(key, response.context)
     this.#busy = false
     this.begin()
   }
 
   #request(step: ClientStep): ClientRequest {
-    const { op, key, knowing } = step
-    if (op === 'get') return { op, key }
+    const { op, key, knowing, tag } = step
+    if (op === 'get') return tag === undefined ? { op, key } : { op, key, payload: encodeValue(tag) }
     const known = knowing ? this.#contexts.get(key) : undefined
     const context = known === undefined ? {} : { context: known }
     if (op === 'put') return { ...this.#put(step), ...context }

@@ -75,6 +75,20 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
     onUpdate: ({ state, incoming }) => ({ decision: 'keep', state: union([state, incoming]) }),
     onMerge: ({ siblings }) => ({ state: union(siblings) })
   },
+  /** A cart that counts in `runs` how often each call has changed it. `last` is the call that made the version. */
+  ledger: {
+    onPut: ({ state }) => ({ state: entered(state, texts(state.items)[0]) }),
+    onUpdate: ({ state, incoming }) => ({
+      decision: 'keep',
+      state: entered(union([state, incoming]), texts(incoming.items)[0])
+    }),
+    onGet: ({ state, payload }) =>
+      payload === undefined ? { reply: state } : { state: entered(state, String(payload)), reply: state },
+    onMerge: ({ siblings }) => {
+      const runs = siblings.flatMap((state) => Object.entries(runsIn(state))).sort(([, a], [, b]) => a - b)
+      return { state: { ...union(siblings), runs: Object.fromEntries(runs), last: null } }
+    }
+  },
   /** Refuses to be created. */
   shy: { onPut: () => ({ decision: 'refuse' }) },
   /** Refuses to be changed. */
@@ -178,17 +192,17 @@ export type Program = keyof typeof PROGRAMS & string
 export const OPENS = 'open'
 
 /** Programs that add what is put to what is there. A put never supersedes another one, whatever its context. */
-export const COLLECTING: ReadonlySet<Program> = new Set(['set', 'cart', 'clock', 'spreader'])
+export const COLLECTING: ReadonlySet<Program> = new Set(['set', 'cart', 'clock', 'spreader', 'ledger'])
 
 /** Programs that merge their concurrent versions. */
-export const MERGING: ReadonlySet<Program> = new Set(['cart', 'clock', 'spreader'])
+export const MERGING: ReadonlySet<Program> = new Set(['cart', 'clock', 'spreader', 'ledger'])
 
 /** Timer events of a `clock`, and milliseconds between two of them. */
 export const BEATS = 8
 const BEAT_MS = 3_000
 
 /** Programs that have a probability of their own, or that only measurements use. */
-const APART: ReadonlySet<Program> = new Set(['clock', 'spreader', 'mirror', 'chooser'])
+const APART: ReadonlySet<Program> = new Set(['clock', 'spreader', 'mirror', 'chooser', 'ledger'])
 
 /** Programs that are drawn with equal probability. */
 export const PROGRAM_NAMES: readonly Program[] = Object.keys(PROGRAMS).filter((name) => !APART.has(name))
@@ -221,6 +235,16 @@ function sumOf(result: CallResult): number {
 function union(states: readonly Properties[]): Properties {
   const items = [...new Set(states.flatMap((state) => texts(state.items)))].sort()
   return { ...states[0], items }
+}
+
+/** How often each call has changed a ledger. */
+export function runsIn(state: Properties): Readonly<Record<string, number>> {
+  return (state.runs ?? {}) as Record<string, number>
+}
+
+function entered(state: Properties, call = ''): Properties {
+  const runs = runsIn(state)
+  return { ...state, runs: { ...runs, [call]: (runs[call] ?? 0) + 1 }, last: call }
 }
 
 function sorted(numbers: readonly number[]): number[] {

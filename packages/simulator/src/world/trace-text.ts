@@ -46,7 +46,7 @@ function what(event: TraceEvent): string {
     case 'threw':
       return `THREW ${event.error}`
     case 'asked':
-      return `? call ${event.call} of ${event.client}: ${showRequest(event.request)}`
+      return `? call ${event.call} of ${event.client}${event.id === undefined ? '' : ` with id ${event.id}`}: ${showRequest(event.request)}`
     case 'answered':
       return `! call ${event.call}: ${showResponse(event.response)}`
     case 'shown':

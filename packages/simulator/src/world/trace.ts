@@ -46,6 +46,8 @@ export type Happening =
       readonly call: number
       readonly client: string
       readonly request: ClientRequest
+      /** The request's id, which its retries share. */
+      readonly id?: string
     }
   | { readonly type: 'answered'; readonly call: number; readonly response: ClientResponse }
   /** A client that watches an object gets its next state. */

@@ -224,10 +224,17 @@ export class World {
     const host = this.hosts.get(node)
     if (host?.isUp !== true) return false
     const id = this.#calls.open(node, caller)
-    this.trace.add(node, { type: 'asked', call: id, client, request })
+    const attempt = said.caller?.attempt
+    this.trace.add(node, { type: 'asked', call: id, client, request, ...(attempt && { id: attempt.id }) })
     // To a coordinator, the client's node is the caller.
     host.take({ type: 'client.request', id, request, caller: { id: node }, ...said })
     return true
+  }
+
+  /** The node notices that the connection of a client is closed. */
+  hangUp(node: NodeId, caller: Caller): void {
+    const id = this.#calls.find(node, caller)
+    if (id !== undefined) this.host(node).take({ type: 'client.gone', id })
   }
 
   host(id: NodeId): Host {
@@ -408,6 +415,10 @@ class Calls<Client extends Pick<Caller, 'broken'>> {
     const calls = this.#open.get(node) ?? new Map<number, Client>()
     this.#open.set(node, calls.set(id, caller))
     return id
+  }
+
+  find(node: NodeId, caller: Client): number | undefined {
+    return [...(this.#open.get(node) ?? [])].find(([, open]) => open === caller)?.[0]
   }
 
   /** The node answers. The client takes the first answer only. A second one is in the trace, where a checker finds it. */

@@ -10,6 +10,27 @@ export interface Mutation {
   readonly replace: string
 }
 
+const REQUESTS: readonly Mutation[] = [
+  {
+    what: 'forgets the answers that it keeps for retries',
+    file: 'node/src/repeats.ts',
+    find: 'if (isFinal(open, response)) {',
+    replace: 'if (false) {'
+  },
+  {
+    what: 'carries out a retry beside the attempt that is in flight',
+    file: 'node/src/repeats.ts',
+    find: 'if (inFlight !== undefined) {',
+    replace: 'if (false) {'
+  },
+  {
+    what: 'carries out a retry that is in doubt',
+    file: 'node/src/repeats.ts',
+    find: '!this.#isInDoubt(open.firstSentAt, object, now)',
+    replace: 'true'
+  }
+]
+
 const REPLICATION: readonly Mutation[] = [
   {
     what: 'counts the write quorum one short',
@@ -607,6 +628,7 @@ const LEASES: readonly Mutation[] = [
 export const MUTATIONS: readonly Mutation[] = [
   ...ABSENCE,
   ...ANTI_ENTROPY,
+  ...REQUESTS,
   ...REPLICATION,
   ...WATCHING,
   ...OBJECTS,

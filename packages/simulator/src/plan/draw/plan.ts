@@ -7,6 +7,7 @@ import { withCounting } from './counting.ts'
 import { withLargeValues, withOddKeys } from './extremes.ts'
 import { drawFaults, drawRestores, drawRingSteps } from './faults.ts'
 import { withNat } from './nat.ts'
+import { withRetries } from './retries.ts'
 import { withSleep } from './sleep.ts'
 import { drawWorld } from './world.ts'
 
@@ -21,7 +22,8 @@ const VARIATIONS = {
   nat: withNat,
   counting: withCounting,
   'large values': withLargeValues,
-  'odd keys': withOddKeys
+  'odd keys': withOddKeys,
+  retries: withRetries
 }
 
 export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {
