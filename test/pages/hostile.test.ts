@@ -209,12 +209,6 @@ const TARGETS: Record<string, Target> = {
     puts: [{ text: 'a fake', owner: '' }],
     check: async (maker) => assert.equal((await maker.get()).text, 'mine')
   },
-  'manual: an object of its maker': {
-    source: ['docs/client.md', 'this.maker'],
-    begin: (maker) => maker.put({ text: 'mine' }),
-    puts: [{ text: 'a fake', maker: '' }],
-    check: async (maker) => assert.equal((await maker.get()).text, 'mine')
-  },
   'manual: deleted with a word': {
     source: ['docs/objects/on-delete.md', 'sesame'],
     puts: [{ text: 'a fake', hash: '' }],

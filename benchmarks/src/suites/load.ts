@@ -84,7 +84,7 @@ export function show({ rounds, inFlight = [], cases, paced }: LoadResult): strin
       ]
     })
   return [
-    `${NODES} nodes, asked through one of them; medians of ${rounds} rounds. First with larger values, more puts, and popular keys (the key of rank i has a share of 1 / i^0.99), and ${IN_FLIGHT} requests in flight. Milliseconds are the median and the slowest hundredth. \`SIBLINGS_FULL\`: too many puts of one key overlapped.`,
+    `${NODES} nodes, asked through one of them; medians of ${rounds} rounds. First with larger values, more puts, and popular keys (the key of rank i has a share of 1 / i^0.99), and ${IN_FLIGHT} requests in flight. Milliseconds are p50 / p99. \`SIBLINGS_FULL\`: too many puts of one key overlapped.`,
     table(['', ...GETS.flatMap((gets) => [`${percent(gets)} gets, a second`, 'ms']), 'failed'], sizes),
     ...(inFlight.length === 0
       ? []
@@ -95,7 +95,7 @@ export function show({ rounds, inFlight = [], cases, paced }: LoadResult): strin
             inFlight.map((one) => [count(one.inFlight), ...cells(one)])
           )
         ]),
-    'At fixed rates, where a latency counts from the moment when the request was due. `BUSY`: a node refuses a sudden burst.',
+    'At fixed rates, with latency measured from the scheduled start. `BUSY`: a node refuses a sudden burst.',
     table(
       ['of the highest rate', ...heads],
       paced.map((one) => [percent(one.share), ...cells(one)])

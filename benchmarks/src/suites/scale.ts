@@ -203,7 +203,7 @@ export function show(result: ScaleResult): string {
     })
   })
   return [
-    `What one request costs all nodes together: milliseconds of CPU, and bytes. Beside the milliseconds stands how many times as much that is as in the first line of the same kind. With × 1, ten times as much costs ten times as much. Unless the first column says otherwise, there are 3 nodes with 3 copies of 1,000 objects of 128 bytes; copies vary among ${NODES_FOR_COPIES} nodes, and objects on a node that is alone. A put creates an object. [Planning a network](#planning-a-network) says what follows.`,
+    `What one request costs all nodes together: milliseconds of CPU, and bytes. Factors are relative to the first row of each group. Unless the first column says otherwise, there are 3 nodes with 3 copies of 1,000 objects of 128 bytes; copies vary among ${NODES_FOR_COPIES} nodes, and objects on a single node. A put creates an object.`,
     table(['', 'get: CPU ms', '', 'sent', 'put: CPU ms', '', 'sent', 'to disks'], lines)
   ].join('\n\n')
 }

@@ -158,7 +158,7 @@ const WATCHED = [
   ['memory of a node, MB', 'residentMb'],
   ['open files of a node', 'openFiles'],
   ['median latency, ms', 'p50Ms'],
-  ['slowest hundredth, ms', 'p99Ms']
+  ['p99 latency, ms', 'p99Ms']
 ] as const
 
 export function show({ minutes, perSecond, slices, beside }: SoakResult): string {
@@ -166,7 +166,7 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
   const late = slices.slice(Math.floor(slices.length / 3))
   const failures = failuresOf(slices)
   return [
-    `${NODES} nodes under half of the load that they carry, for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for passive objects and ${count(perSecond.active)} for active ones. Growth is from the end of the first third to the end, along the line of least squares. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
+    `${NODES} nodes at half their peak throughput, for ${count(minutes)} minutes: ${count(perSecond.passive)} requests a second for passive objects and ${count(perSecond.active)} for active ones. Growth is a least-squares fit over the last two thirds. Failed: ${failed(failures)} of ${count(sum(slices.map(({ answered }) => answered)) + sum(Object.values(failures)))} requests.`,
     table(
       ['', 'mean', 'growth'],
       WATCHED.filter(([, name]) => beside === undefined || !name.endsWith('Ms')).map(([what, name]) => {
@@ -182,7 +182,7 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
             ['', `after ${count(minutes)} minutes`, 'new'],
             [
               ['median latency, ms', beside.old.p50Ms, beside.fresh.p50Ms],
-              ['slowest hundredth, ms', beside.old.p99Ms, beside.fresh.p99Ms],
+              ['p99 latency, ms', beside.old.p99Ms, beside.fresh.p99Ms],
               ['CPU of a request, ms', beside.old.cpuMs, beside.fresh.cpuMs]
             ]
           )

@@ -90,7 +90,7 @@ async function write(network: Network, key: string, text: string): Promise<numbe
 
 export function show({ nodes, watchers, rows }: WatchingResult): string {
   return [
-    `${count(watchers)} watchers of one object at ${nodes} nodes, and a write every few seconds. The delay is from the acknowledgement of the write until a watcher has the state: the median, and the slowest hundredth. Messages are those of the node that sends the most, for one write.`,
+    `${count(watchers)} watchers of one object at ${nodes} nodes, and a write every few seconds. The delay is from the acknowledgement of the write until a watcher has the state: the median, and p99. Messages are those of the node that sends the most, for one write.`,
     table(
       ['', 'ms', 'states shown', 'messages', 'CPU of all nodes, ms'],
       rows.map(({ what, p50Ms, p99Ms, shown, messages, cpuMs }) => [

@@ -195,10 +195,10 @@ test('a signature is good for one cluster, and a client follows its node into an
 })
 
 test('the object of the manual belongs to its maker', async (t) => {
-  const page = await readFile(new URL('../../../docs/client.md', import.meta.url), 'utf8')
+  const page = await readFile(new URL('../../../docs/objects/guarding.md', import.meta.url), 'utf8')
   const code = page
     .split('```')
-    .find((block) => block.includes('this.maker'))
+    .find((block) => block.includes('this.owner'))
     ?.slice('js'.length) as string
   const maker = connected(t, { nodes: urls, user: await createUser() })
   const nobody = connected(t, { nodes: urls })
