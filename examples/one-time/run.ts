@@ -12,7 +12,7 @@ export async function tell(say: Say): Promise<void> {
       return (await Promise.all(asked)).filter(({ value }) => value !== null).length
     }
     await nodes[0]!.put('once', { code, value: { value: 'burn after reading' } })
-    say(`nine ask at once, through all nodes; so many are answered: ${await ask('once')}`)
+    say(`nine ask at once, through all nodes; answered: ${await ask('once')}`)
     say(`nine more: ${await ask('once')}`)
     await nodes[1]!.put('thrice', { code, value: { value: 'for three', limit: 3 } })
     say(`nine ask for a value with a limit of three: ${await ask('thrice')}`)

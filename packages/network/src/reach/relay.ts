@@ -7,6 +7,9 @@
 // Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`, or beyond
 // the share of one peer or address (shares.ts). If more bytes arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays
 // frames and never loses them. Each connection then still gets its equal part of the bytes.
+//
+// libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
+// throttle all connections to one rate.
 import { steadyMs } from '@halley/clock'
 import type { Connection, Stream } from '@libp2p/interface'
 import { passedOn } from '../faults.ts'

@@ -7,6 +7,9 @@
 // The router forgets the port after an hour, so it is asked again in time. Every mapping that may exist is noted before it is asked for, and
 // removed when it is not needed any more: at a stop, if only one of TCP and UDP was granted, or if the node has got another port.
 //
+// libp2p's UPnP module is not used. It finds only routers that implement version 2 of the standard, and forwards only the ports of libp2p's
+// listeners, not the UDP port for hole punching.
+//
 // libp2p's module is not used, because it finds only routers of version 2 of the standard, and does not forward the UDP port of punch.ts.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
