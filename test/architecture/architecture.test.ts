@@ -3,11 +3,19 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, LIST } from './dependencies.ts'
-import { checkLinks, checkPaths } from './documents.ts'
+import { checkComments, checkLinks, checkPaths } from './documents.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { assertNone } from './packages.ts'
 import { checkClocks, checkPurity } from './purity.ts'
-import { documents, exists, read, readAllManifests, readAllSources, readOuterTests } from './repository.ts'
+import {
+  documents,
+  exists,
+  namedFiles,
+  read,
+  readAllManifests,
+  readAllSources,
+  readOuterTests
+} from './repository.ts'
 import { checkUnusedExports } from './unused-exports.ts'
 
 describe('the architecture', () => {
@@ -26,6 +34,10 @@ describe('the architecture', () => {
   it('has no unused exports', () => assertNone(checkUnusedExports(sources, readOuterTests())))
   it('names only existing paths in its documents', () => {
     assertNone(documents().flatMap((path) => checkPaths(path, read(path), exists)))
+  })
+  it('names only existing files in its comments', () => {
+    const files = namedFiles()
+    assertNone(sources.flatMap(({ path }) => checkComments(path, read(path), files)))
   })
   it('has no broken links in its documents', () => {
     const found = (path: string) => (exists(path) ? (path.endsWith('.md') ? read(path) : '') : undefined)

@@ -1,4 +1,5 @@
-// Checks the documents: every path between backticks exists, and every link leads to an existing file and heading.
+// Checks the documents: every path between backticks exists, and every link leads to an existing file and heading. Also checks the
+// files that comments name.
 import { type Complaint, resolve } from './packages.ts'
 
 const PATH = /^(?:packages|sandbox|test|examples|benchmarks|docs)\/[\w@./-]+$/
@@ -14,6 +15,37 @@ export function checkPaths(path: string, text: string, exists: (path: string) =>
         line: at + 1,
         rule: 'paths',
         found: `\`${quoted}\` does not exist`,
+        instead: 'name the present path, or remove it'
+      }))
+  )
+}
+
+const COMMENT = /^\s*(?:\/\/|\/?\*).*| \/\/ .*/
+/** A source file or a page. A name after a placeholder or a wildcard, as in `NAME.aso.ts` or `*.test.ts`, is not one. */
+const FILE = /(?<![\w@./*-])(?:\.\.?\/)*((?:[a-z][a-z\d-]*\/)*[a-z][a-z\d-]*(?:\.test)?\.(?:tsx?|md))\b/g
+
+/**
+ * Comments abbreviate paths: `objects/chains.ts` stands for packages/objects/src/chains.ts. So a name counts as existing if some file has that
+ * name, and has the named folders in its path.
+ *
+ * @param files all paths from the root of the repository
+ */
+export function checkComments(path: string, text: string, files: readonly string[]): Complaint[] {
+  const exists = (named: string): boolean => {
+    const folders = named.split('/')
+    const name = `/${folders.pop()}`
+    return files.some(
+      (file) => `/${file}`.endsWith(name) && folders.every((folder) => file.split('/').includes(folder))
+    )
+  }
+  return text.split('\n').flatMap((content, at) =>
+    [...(COMMENT.exec(content)?.[0] ?? '').matchAll(FILE)]
+      .filter(([, named]) => !exists(named!))
+      .map(([, named]) => ({
+        path,
+        line: at + 1,
+        rule: 'paths',
+        found: `${named} does not exist`,
         instead: 'name the present path, or remove it'
       }))
   )

@@ -42,5 +42,10 @@ export function readAllManifests(): Manifest[] {
 }
 
 export function documents(): string[] {
-  return [...find('README.md'), ...find('docs/**/*.md')]
+  return find('{README.md,docs/**/*.md,{sandbox,examples/*}/README.md}')
+}
+
+/** All sources and pages, which comments may name. */
+export function namedFiles(): string[] {
+  return find('**/*.{ts,tsx,md}')
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'
 import { checkDeclared, checkReasons, readManifest } from './dependencies.ts'
-import { checkLinks, checkPaths } from './documents.ts'
+import { checkComments, checkLinks, checkPaths } from './documents.ts'
 import { exportsOf, importsOf } from './imports.ts'
 import { checkIndexImports, checkLayers } from './layers.ts'
 import { type Complaint, format, PACKAGES, readSources, type Source } from './packages.ts'
@@ -259,6 +259,19 @@ describe('documents and dependencies', () => {
     assert.deepEqual(
       checkPaths('README.md', text, exists).map(({ line, found }) => `${line} ${found}`),
       ['1 `packages/node/src/a.ts` does not exist', '2 `docs/gone.md` does not exist']
+    )
+  })
+  it('a file that a comment names has to exist', () => {
+    const text = [
+      '// See chains.ts, ../src/chains.ts, objects/chains.ts, *.test.ts and NAME.aso.ts.',
+      "const file = 'code.ts' // gone.ts",
+      ' * (node/chains.ts, docs/gone.md)'
+    ].join('\n')
+    assert.deepEqual(
+      checkComments('a.ts', text, ['packages/objects/src/chains.ts']).map(
+        ({ line, found }) => `${line} ${found}`
+      ),
+      ['2 gone.ts does not exist', '3 node/chains.ts does not exist', '3 docs/gone.md does not exist']
     )
   })
   it('a link has to lead to an existing document and heading', () => {

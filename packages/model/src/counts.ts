@@ -1,9 +1,9 @@
 // Counters for the status and the metrics of a node. Each package has one table of counters, with a sentence for operators to each name.
 // Only what is in the table can be counted, and all of it is shown, also counters that are 0.
 //
-//   export const REPLICATION_COUNTS = { hedges: 'gets that a second coordinator was asked for', … }
+//   export const REPLICATION_COUNTS = { handedOver: 'requests handed to other nodes to coordinate', … }
 //   const counts = new Counts(REPLICATION_COUNTS)
-//   counts.add('hedges')
+//   counts.add('handedOver')
 
 export class Counts<Name extends string> {
   readonly #counts: Record<Name, number>

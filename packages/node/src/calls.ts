@@ -4,7 +4,7 @@
 //   the object itself       its replicas, each of which answers for its own copy, or nodes that are to keep a copy
 //   another object          a request through its coordinator, as a client of this node would send it
 //
-// Whether the handler may make the call was decided before (objects/call-rules.ts). If the answer is late, the objects core has given the
+// Whether the handler may make the call was decided before (objects/calls.ts). If the answer is late, the objects core has given the
 // call up already, and ignores it.
 import {
   type Caller,

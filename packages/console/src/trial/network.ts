@@ -1,5 +1,5 @@
 // Answers the calls of a handler that is tried, like a network with a single node. The rules for calls are those of a real node
-// (objects/call-rules.ts). Other keys are empty until the handler puts something there.
+// (objects/calls.ts). Other keys are empty until the handler puts something there.
 import type { Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
 import type { Call, CallResult, Failed, Finished, Invocation, Sandbox } from '@halley/sandbox'

@@ -1,4 +1,4 @@
-// A process with some of the real nodes of a run (network.ts). It ends when the runner does.
+// A process with some of the real nodes of a run (processes.ts). It ends when the runner does.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createPrng } from '@halley/model'
