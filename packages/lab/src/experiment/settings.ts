@@ -255,7 +255,7 @@ export const FIELDS = {
       0,
       0,
       1_000,
-      'Besides, so many adversaries right beside the key of each object, before it is stored: a Sybil or eclipse attack.'
+      'This many extra adversaries right beside the key of each object, before it is stored: a Sybil or eclipse attack.'
     ),
     answer: choice(
       ['adversaries', 'forged', 'nothing'],
@@ -327,7 +327,7 @@ export const FIELDS = {
     routing: choice(
       ['iterative', 'recursive'],
       'iterative',
-      '`iterative`: the asking node asks one node after the other. `recursive`: each node passes the request on.',
+      '`iterative`: the asking node contacts each node itself. `recursive`: each node passes the request on.',
       { per: { pastry: 'recursive' } }
     ),
     detours: yesNo(
@@ -335,14 +335,14 @@ export const FIELDS = {
       'Whether a node tries its other contacts if the best one does not answer. With `no`, the lookup is lost with the request.',
       { only: ['overlay.routing', 'recursive'] }
     ),
-    alpha: count(3, 1, 100, 'Requests of a lookup under way at the same time (α).', {
+    alpha: count(3, 1, 100, 'Requests of a lookup in flight (α).', {
       per: { 'kad-dht': 10, chord: 1, pastry: 1, ring: 1 },
       only: ['overlay.routing', 'iterative']
     }),
     parallel: choice(
       ['bounded', 'loose', 'rounds', 'first'],
       'bounded',
-      '`bounded`: a new request leaves when one has ended. `loose`: α new ones when an answer names nearer nodes, however many are under way. `rounds`: α new ones when all have ended. `first`: α new ones when the first has answered, and what the others name is ignored (OverSim).',
+      '`bounded`: a new request leaves when one has ended. `loose`: α new ones when an answer names nearer nodes, however many are in flight. `rounds`: α new ones when all have ended. `first`: α new ones when the first has answered, and what the others name is ignored (OverSim).',
       { only: ['overlay.routing', 'iterative'] }
     ),
     paths: count(1, 1, 32, 'Disjoint paths of a lookup, each with α requests.', {
@@ -400,7 +400,7 @@ export const FIELDS = {
     tables: choice(
       ['random', 'balanced', 'joined', 'hypercube'],
       'random',
-      'The tables at the start. `random`: buckets filled from all nodes; `balanced`: evenly spread in each bucket; `joined`: nodes join one after the other; `hypercube`: contacts that differ from the node in one digit alone, or nearly.',
+      'The tables at the start. `random`: buckets filled from all nodes; `balanced`: evenly spread in each bucket; `joined`: nodes join one at a time; `hypercube`: contacts that differ from the node in one digit alone, or nearly.',
       { only: XOR }
     ),
     proximity: choice(
