@@ -5,7 +5,7 @@
 //      └── not begun, or safe to retry ┴── connection lost, or a transient error
 //
 // A retry is safe if running the request twice does no harm, or if every attempt has carried its id: the nodes then give it at most one
-// effect (packages/node/src/repeats.ts). Any other request whose answer is lost ends with TIMEOUT.
+// effect (packages/node/src/request/repeats.ts). Any other request whose answer is lost ends with TIMEOUT.
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError } from './errors.ts'
 import { checkText } from './limits.ts'

@@ -1,4 +1,4 @@
-// The user of a client: an Ed25519 key, which signs each request. packages/halley/src/users.ts describes the proofs, and checks them.
+// The user of a client: an Ed25519 key, which signs each request. packages/node/src/request/proofs.ts describes the proofs, and checks them.
 import { wallMs } from '@halley/clock'
 import { HalleyError } from './errors.ts'
 

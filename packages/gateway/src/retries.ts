@@ -1,4 +1,4 @@
-// Reads the headers by which a client names a request for retries (packages/node/src/repeats.ts).
+// Reads the headers by which a client names a request for retries (packages/node/src/request/repeats.ts).
 import { LruMap, ModelError, sha256 } from '@halley/model'
 import type { FastifyRequest } from 'fastify'
 import type { GetOptions } from 'halley'

@@ -29,6 +29,7 @@ import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
 import { acquainted, checkStanding, portsInRing, ringStart } from './adapters/ring.ts'
 import { SandboxOnDemand } from './adapters/sandbox-on-demand.ts'
+import { isSigned } from './adapters/signatures.ts'
 import type { HalleyNode } from './api.ts'
 import { Audience } from './audience.ts'
 import { GetCache } from './caches/get-cache.ts'
@@ -85,7 +86,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     attendance: attendanceOf(storage),
-    options: chosen
+    options: chosen,
+    verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
   const requests = new OperatorRequests()
   const address = addressOf(options.listen?.[0])
@@ -103,8 +105,6 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     operators,
     logs,
     getCache,
-    audience,
-    quorum: chosen.quorum,
     refusals: health.refusals,
     say: health.say
   }

@@ -63,6 +63,13 @@ import { errorOf, HalleyError, publicError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './exports.ts'
 import type { RequestName } from './health/followed.ts'
 
+/** Programs written for earlier versions may name these flags. They are never set, and nodes ignore them. */
+interface AskedGet extends GetRequest {
+  readonly direct?: true
+  readonly hedged?: true
+  readonly seconded?: true
+}
+
 /** The node of a client. */
 export interface Asked {
   /**
@@ -73,7 +80,7 @@ export interface Asked {
    * @param signal aborts when the caller waits no longer
    */
   request(
-    request: ClientRequest,
+    request: AskedGet | Exclude<ClientRequest, GetRequest>,
     caller: Caller,
     waitMs?: number,
     name?: RequestName,
@@ -85,7 +92,7 @@ export interface Asked {
    * @param seen what this returned last. Absent: nothing, so that it returns the present state
    * @returns undefined if the node stops, or if the signal aborts
    */
-  next?(request: GetRequest, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
+  next?(request: AskedGet, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
   /** The node's time in milliseconds since the epoch. */
   now(): Millis
 }

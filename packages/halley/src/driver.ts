@@ -5,29 +5,21 @@ import {
   type Caller,
   type ClientRequest,
   type ClientResponse,
-  CODE_BYTES,
-  carriesLargeObject,
-  carriesLargeValue,
-  DEFAULT_QUORUM,
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
-  type Failure,
-  FORMS,
   type GetRequest,
   type Key,
   LruMap,
   type Message,
   type MessageId,
   ModelError,
-  type Quorum,
   REPLICAS,
   readProgram,
-  TransitMap,
-  VALUE_BYTES
+  TransitMap
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
-import { type Effect, forOlderPeer, type Input, type Seen } from '@halley/node'
+import { type Effect, type Input, type Seen, undeliverable } from '@halley/node'
 import type { Storage } from '@halley/storage'
 import { Alarm, Standstill, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { owe } from './adapters/debts.ts'
@@ -37,22 +29,15 @@ import { type Running, run } from './adapters/evaluate.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { faultLog } from './adapters/peer-faults.ts'
-import type { Audience } from './audience.ts'
 import { STOPPING } from './errors.ts'
 import { Followed, isWaitedFor, type RequestName } from './health/followed.ts'
 import type { Refusals } from './health/refusals.ts'
 import type { Said } from './health/watch.ts'
-import { LargeWrites } from './large-writes.ts'
-import { Users } from './users.ts'
 
 export interface DriverInit extends Running {
   readonly storage: Storage
   readonly membership: MembershipFile
   readonly requests: OperatorRequests
-  /** N, R and W of the nodes. Absent: the usual ones. */
-  readonly quorum?: Quorum
-  /** The cluster that users sign for. Absent: proofs that name a cluster are refused. */
-  readonly audience?: Pick<Audience, 'includes'>
   /** Gets lines for the log. Absent: there is none. */
   readonly say?: (event: Said) => void
   /** Tracks which nodes refuse writes. */
@@ -79,8 +64,6 @@ export class Driver {
   readonly #logFault = faultLog((said) => this.#init.say?.(said), steadyMs)
   readonly #unwatch: () => void
   readonly #followed: Followed
-  readonly #users: Users
-  readonly #largeWrites = new LargeWrites()
   /** When the node was last told that a large message is on its way between it and a peer. */
   readonly #progressAt = new LruMap<NodeId, number>(PEERS)
   /** Questions that requests wait for, and when they were asked. */
@@ -88,7 +71,6 @@ export class Driver {
 
   constructor(init: DriverInit) {
     this.#init = init
-    this.#users = new Users(init.quorum ?? DEFAULT_QUORUM, (name) => init.audience?.includes(name) === true)
     this.#followed = new Followed(init.say ?? (() => {}))
     this.#alarm = new Alarm(init.node, () => this.feed({ type: 'time.reached' }))
     this.#unwatch = watchWallClock(() => this.feed({ type: 'time.reached' }))
@@ -132,19 +114,7 @@ export class Driver {
     name?: RequestName,
     signal?: AbortSignal
   ): Promise<ClientResponse> {
-    return this.#largeWrites.make(request, () => this.#ask(request, caller, waitMs, name, signal), signal)
-  }
-
-  #ask(
-    request: ClientRequest,
-    caller: Caller,
-    waitMs: number | undefined,
-    name: RequestName | undefined,
-    signal: AbortSignal | undefined
-  ): Promise<ClientResponse> {
     if (this.#stopped) return Promise.resolve(STOPPING)
-    const proven = this.#users.prove(request, caller, wallMs())
-    if ('code' in proven) return Promise.resolve({ ok: false, failure: proven })
     const since = steadyNow()
     const isFollowed = name !== undefined && this.#followed.begins(name)
     return new Promise((resolve) => {
@@ -156,7 +126,7 @@ export class Driver {
         if (name !== undefined) this.#followed.ended(name, isFollowed, request, response, since)
         resolve(response)
       })
-      const input: Input = { type: 'client.request', id, request, caller: proven, waitMs }
+      const input: Input = { type: 'client.request', id, request, caller, waitMs }
       this.feed(input, isFollowed ? name.id : undefined)
     })
   }
@@ -168,11 +138,6 @@ export class Driver {
    */
   next(request: GetRequest, caller: Caller, seen?: Seen, signal?: AbortSignal): Promise<Seen | undefined> {
     if (this.#stopped || signal?.aborted) return Promise.resolve(undefined)
-    const proven = this.#users.prove(request, caller, wallMs())
-    if ('code' in proven) {
-      const response: ClientResponse = { ok: false, failure: proven }
-      return Promise.resolve({ context: {}, response, isRefused: true })
-    }
     return new Promise((resolve) => {
       const id = this.#nextClient++
       const gone = (): void => {
@@ -185,7 +150,7 @@ export class Driver {
         signal?.removeEventListener('abort', gone)
         resolve(next)
       })
-      this.feed({ type: 'client.watch', id, request, caller: proven, seen })
+      this.feed({ type: 'client.watch', id, request, caller, seen })
     })
   }
 
@@ -210,28 +175,12 @@ export class Driver {
       this.#init.counters.add('malformedMessages')
       return
     }
-    if (message.type === 'request' && message.caller.proof !== undefined) {
-      const proven = this.#proven(from, message)
-      if (proven === undefined) return
-      message = proven
-    }
     this.#answered(message)
     const notice = this.#init.refusals?.received(from, message)
     if (notice !== undefined && this.#network !== undefined)
       this.#send(from, notice, this.#network, undefined)
     const request = this.#followed.received(from, message)
     if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
-  }
-
-  /** A signed request of another node's client, with its user. Undefined if the proof is bad: the request is answered already. */
-  #proven(from: NodeId, message: Asking): Message | undefined {
-    const { id, request, caller } = message
-    const proven = this.#users.prove(request, caller, wallMs())
-    if (!('code' in proven)) return { ...message, caller: proven }
-    const response = { ok: false, failure: proven } as const
-    if (this.#network !== undefined)
-      this.#send(from, { type: 'response', id, response }, this.#network, undefined)
-    return undefined
   }
 
   #answered({ id }: Message): void {
@@ -387,43 +336,17 @@ export class Driver {
   #send(to: NodeId, message: Message, network: Network, request: string | undefined): void {
     if (isWaitedFor(message)) this.#asked.set(message.id, { type: message.type, at: steadyMs() })
     const { programs } = this.#init.node.peers
-    if (message.type === 'request') {
-      const readable = forOlderPeer(message, (form) => programs.lacks(to, form))
-      if ('code' in readable) return this.#refuse(to, message, readable, network)
-      message = readable
-    }
     const before = this.#followed.sent(to, message, request, () => programs.formsOf([to]))
     this.#init.counters.add('messagesSent', before === undefined ? 1 : 2)
     if (before !== undefined) network.send(to, encodeMessage(before))
-    const isUnreadable =
-      (carriesLargeValue(message) && programs.lacks(to, FORMS.largeValues)) ||
-      (carriesLargeObject(message) && programs.lacks(to, FORMS.largeObjects))
-    if (isUnreadable) this.#refuse(to, message, unreadableAt(to), network)
-    else if (!network.send(to, ...encodeMessageInPieces(message)))
-      this.#refuse(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` }, network)
+    if (network.send(to, ...encodeMessageInPieces(message))) return
+    const instead = undeliverable(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` })
+    if (instead.type === 'message.send') network.send(to, encodeMessage(instead.message))
+    else this.feed(instead)
   }
-
-  /** The message cannot be sent. Whoever waits for its effect gets the failure instead of waiting in vain. */
-  #refuse(to: NodeId, { type, id }: Message, failure: Failure, network: Network): void {
-    const answer: Message =
-      type === 'response' || type === 'request'
-        ? { type: 'response', id, response: { ok: false, failure } }
-        : { type: 'failed', id, failure }
-    if (type === 'response' || type === 'record') network.send(to, encodeMessage(answer))
-    else if (type === 'request' || type === 'write')
-      this.feed({ type: 'message.received', from: to, message: answer })
-    else this.feed({ type: 'peer.lost', peer: to })
-  }
-}
-
-function unreadableAt(node: NodeId): Failure {
-  const message = `the value takes more than ${VALUE_BYTES} bytes encoded, or the code more than ${CODE_BYTES}, which ${node} cannot read, because it runs an earlier version. Update that node`
-  return { code: 'VALUE_TOO_LARGE', message, details: { allowed: VALUE_BYTES } }
 }
 
 type Run = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
-
-type Asking = Extract<Message, { readonly type: 'request' }>
 
 /** The node is told so often of a large message on its way. */
 const PROGRESS_MS = 200

@@ -1,10 +1,9 @@
 // Objects without code may have values of 1 MiB. Handlers may not, and nodes of earlier versions cannot read them.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { type ClientResponse, encodeValue, FORMS, PLAIN_VALUE_BYTES, VALUE_BYTES } from '@halley/model'
+import { FORMS, PLAIN_VALUE_BYTES, VALUE_BYTES } from '@halley/model'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import type { HalleyError } from '../src/index.ts'
-import { LargeWrites } from '../src/large-writes.ts'
 import { createOperatorKey, Operators, signCode } from '../src/operators.ts'
 import { type Cluster, createCluster } from './memory-cluster.ts'
 
@@ -125,45 +124,4 @@ test('as long as a node near the object runs an earlier version, larger values a
   earlier(FORMS.largeValues)
   await client.put('k', { value, context: (await client.get('k')).context })
   assert.ok(same((await cluster.member(2).client.get('k')).value, value))
-})
-
-test('few large writes are made at a time, in their order, and too many are refused', async () => {
-  const writes = new LargeWrites()
-  const begun: number[] = []
-  const ends: (() => void)[] = []
-  const request = {
-    op: 'put',
-    key: 'k',
-    value: encodeValue(bytesOf(PLAIN_VALUE_BYTES), 'it', PLAIN_VALUE_BYTES)
-  } as const
-  const done: ClientResponse = { ok: false, failure: { code: 'NOT_FOUND', message: '' } }
-  const make = (at: number, signal?: AbortSignal): Promise<ClientResponse> =>
-    writes.make(
-      request,
-      () => {
-        begun.push(at)
-        return new Promise((resolve) => ends.push(() => resolve(done)))
-      },
-      signal
-    )
-  const gone = new AbortController()
-  const made = Array.from({ length: 80 }, (_, at) => make(at, at === 8 ? gone.signal : undefined))
-  const atOnce = begun.length
-  assert.ok(atOnce >= 2 && atOnce <= 4, `${atOnce} at once`)
-  const small = await writes.make({ op: 'put', key: 'k', value: encodeValue(1) }, async () => done)
-  assert.equal(small, done)
-  gone.abort()
-  for (let at = 0; at < ends.length; at++) {
-    ends[at]?.()
-    await new Promise((resolve) => setImmediate(resolve))
-    assert.ok(begun.length - at - 1 <= atOnce)
-  }
-  const codes = (await Promise.all(made)).map((response) => (response.ok ? '' : response.failure.code))
-  const refused = codes.filter((code) => code === 'BUSY').length
-  assert.ok(refused > 0 && refused < 20, `${refused} were refused`)
-  assert.equal(codes[8], 'TIMEOUT')
-  assert.deepEqual(
-    begun,
-    codes.flatMap((code, at) => (code === 'NOT_FOUND' ? [at] : []))
-  )
 })

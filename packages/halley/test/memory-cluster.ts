@@ -8,6 +8,7 @@ import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from '@halley/storage'
 import { MembershipFile } from '../src/adapters/membership-file.ts'
 import { OperatorRequests } from '../src/adapters/operator-requests.ts'
+import { isSigned } from '../src/adapters/signatures.ts'
 import { GetCache } from '../src/caches/get-cache.ts'
 import { Client } from '../src/client.ts'
 import { Counters } from '../src/counters.ts'
@@ -81,7 +82,8 @@ export function createCluster(
       actor: actorOfStart(storage.actor, boots),
       boot: 4_096 * ++boots,
       secret: id,
-      options: { ...NODE_DEFAULTS, ...PATIENT, ...tuning }
+      options: { ...NODE_DEFAULTS, ...PATIENT, ...tuning },
+      verifier: { isSigned, isOwnCluster: () => false }
     })
     const counters = new Counters()
     const membership = new MembershipFile(storage, () => {})

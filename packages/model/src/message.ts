@@ -77,6 +77,8 @@ export type Message =
       readonly request: ClientRequest
       readonly caller: Caller
       readonly knows?: Knowledge
+      /** The way of a get, if the coordinator has to know it (packages/node/src/request/plan.ts). */
+      readonly via?: 'checked' | 'old-hedge'
     }
   | { readonly type: 'response'; readonly id: MessageId; readonly response: ClientResponse }
   /**

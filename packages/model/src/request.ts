@@ -1,4 +1,4 @@
-// The requests of clients and their responses. Nodes pass them on to each other in messages.
+// The requests of clients and their responses. A request says what its caller wants, and not how nodes deliver it (packages/node/src/request/plan.ts).
 import type { Coordinate } from './coordinate.ts'
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
@@ -28,13 +28,13 @@ export interface Caller {
   readonly depth?: number
   /** With this the object can answer the client later, once; see `capabilityOf`. */
   readonly capability?: string
-  /** Signed by the user of the client. Each node that gets a request checks the proof, and then sets `user` (packages/halley/src/users.ts). */
+  /** Signed by the user of the client. Each node that gets a request checks the proof, and then sets `user` (packages/node/src/request/proofs.ts). */
   readonly proof?: string
   /** The public key of the user, proven here. It is never sent. */
   readonly user?: string
   /** For a write of a user: the id in the proof. */
   readonly request?: string
-  /** Names the request, so that its coordinator recognizes a retry (packages/node/src/repeats.ts). Handlers do not see it. */
+  /** Names the request, so that its coordinator recognizes a retry (packages/node/src/request/repeats.ts). Handlers do not see it. */
   readonly attempt?: Attempt
   /** For a handler that runs for a watcher: what it changes is discarded. Requests have this as GetRequest.watching. */
   readonly watching?: true
@@ -50,14 +50,6 @@ export interface Attempt {
   readonly elapsedMs?: Millis
   /** The lifetime that a put asks for. Its `expiresAt` differs from attempt to attempt. */
   readonly ttlMs?: Millis
-}
-
-/**
- * Whether only the coordinator may answer a request, because it remembers the answers for retries. The first attempt at a get may take any
- * way: if it changes something, it ends up at the coordinator anyway.
- */
-export function isForCoordinator({ op }: ClientRequest, { attempt }: Caller): boolean {
-  return attempt !== undefined && (op !== 'get' || attempt.elapsedMs !== 0)
 }
 
 /**
@@ -97,11 +89,6 @@ export interface PutRequest {
   readonly restored?: ObjectRecord
   /** What becomes of the versions that are there. Absent: the object decides, and the context. Such a put always has conditions, too. */
   readonly over?: Over
-  /**
-   * This node carries out the put, even if another one is the coordinator. It does so only if it is a home and the object has no code. A
-   * node says this to itself, never to others.
-   */
-  readonly direct?: true
 }
 
 /**
@@ -123,21 +110,6 @@ export interface GetRequest {
   readonly source?: true
   /** The get is for a watcher that has had an answer before. Its onGet runs, and what that changes is discarded. */
   readonly watching?: true
-  /**
-   * Another coordinator was asked first, and is late. This node answers only if no handler has to run (see HEDGE_DECLINED). Only nodes of
-   * earlier versions send this.
-   */
-  readonly hedged?: true
-  /**
-   * The client's node asks another home meanwhile what it knows of the object. So the coordinator may answer from its own copy at once, if
-   * nothing but a reply comes of it. It says so in the response (`alone`).
-   */
-  readonly seconded?: true
-  /**
-   * This node answers, even if another one is the coordinator. Handlers run only if it is a home of the object, and they may not change
-   * anything (see HEDGE_DECLINED). A node says this to itself, never to others.
-   */
-  readonly direct?: true
 }
 
 export interface DeleteRequest {
@@ -209,7 +181,7 @@ export interface GotResponse extends Answered {
   readonly op: 'get'
   /** One for each concurrent version. Empty if there is no object. */
   readonly replies: readonly Reply[]
-  /** The answer to a get that was `seconded`: it comes from the coordinator's own copy. */
+  /** The answer to a checked get (packages/node/src/request/plan.ts): it comes from the coordinator's own copy. */
   readonly alone?: true
 }
 

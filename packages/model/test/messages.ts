@@ -82,16 +82,13 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
   ],
   [
     'a get besides another',
-    { type: 'request', id: 2, request: { op: 'get', key: 'k', hedged: true }, caller }
+    { type: 'request', id: 2, request: { op: 'get', key: 'k' }, via: 'old-hedge', caller }
   ],
   [
     'a get for a watcher',
     { type: 'request', id: 2, request: { op: 'get', key: 'k', watching: true }, caller }
   ],
-  [
-    'a get with a second',
-    { type: 'request', id: 2, request: { op: 'get', key: 'k', seconded: true }, caller }
-  ],
+  ['a checked get', { type: 'request', id: 2, request: { op: 'get', key: 'k' }, via: 'checked', caller }],
   [
     'an answer from the coordinator’s own copy',
     {

@@ -27,10 +27,12 @@ import {
   tooLargeForHandlers
 } from '@halley/objects'
 import type { ExtraCopies, Replication } from '@halley/replication'
+import type { Origin } from './request/origin.ts'
 
 export interface CallsInit {
   readonly self: NodeId
-  readonly replication: Pick<Replication, 'request' | 'nodesOf' | 'copies'>
+  readonly replication: Pick<Replication, 'nodesOf' | 'copies'>
+  readonly origin: Pick<Origin, 'start'>
   /** So many bytes of the object were sent to nodes that its handlers named. */
   readonly sent: (key: Key, bytes: number) => void
   /** The handler gets its result. */
@@ -61,7 +63,7 @@ export class Calls {
     if (call.key === key) return replication.nodesOf(key, now, (list) => this.#askNodes(effect, list, now))
     const id = this.#next--
     this.#open.set(id, effect)
-    replication.request(id, requestOf(effect), this.#callerOf(effect), now)
+    this.#init.origin.start(id, requestOf(effect), this.#callerOf(effect))
   }
 
   /** A response to a request. Returns false if no handler made it. */

@@ -1,13 +1,14 @@
 // One node, as a switchboard. It decides nothing. It hands each input to a core, and each effect of a core to another core or to the world.
 //
-//   client.request, message.received ──► replication ──coordinate──► objects ──read, commit──► replication
-//                                            │                          └──invoke, resume──► the sandbox;  call──► replication
-//                                            ├──silent──► peers ──up, down──► replication
-//                                            ├──news──► watchers ──get──► replication
-//                                            └──locate──► membership (if there is a ring) ──moved──► replication
+//   client.request ──► intake ──► origin ──► coordinator, here or at a peer ──► objects ──read, commit──► replication
+//                                   ▲        (request/plan.ts has the ways)      │ └──invoke, resume──► the sandbox
+//                                   ├──────────────────call──────────────────────┘
+//                                   └──get── watchers ◄──news── replication ──silent──► peers ──up, down──► replication
+//                                                                    └──locate──► membership (if there is a ring) ──moved──► replication
 import { isGossip, Membership, type MembershipEffect, Peers, type PeersEffect } from '@halley/membership'
 import {
   type Actor,
+  type ClientResponse,
   type Coordinate,
   createPrng,
   type Deadline,
@@ -27,12 +28,20 @@ import {
   type ReplicationEffect,
   type StorageState
 } from '@halley/replication'
+import { BackgroundEvents } from './background-events.ts'
 import { Calls } from './calls.ts'
 import { countsOf, type NodeCount } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
+import { adapt, type PeerForms, undeliverable } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
-import { Turns } from './turns.ts'
+import { Coordinator } from './request/coordinator.ts'
+import { Intake } from './request/intake.ts'
+import { KeyHints } from './request/key-hints.ts'
+import { Origin } from './request/origin.ts'
+import { answerPermission, type PermissionLink } from './request/permission.ts'
+import type { Way } from './request/plan.ts'
+import { Proofs, type Verifier } from './request/proofs.ts'
 import { Watchers } from './watchers.ts'
 
 export interface NodeInit {
@@ -50,6 +59,8 @@ export interface NodeInit {
   /** When this node was running, as the disk remembers it. Undefined for an empty disk. */
   readonly attendance?: Attendance | undefined
   readonly options: NodeOptions
+  /** Absent: signed requests are refused. */
+  readonly verifier?: Verifier
 }
 
 /** A coordinator keeps a copy of what it writes, and a node that leaves is about to hand over its last copies. */
@@ -66,17 +77,28 @@ export class Node {
   readonly peers: Peers
   /** Undefined if keys are placed in the overlay. */
   readonly membership: Membership | undefined
-  readonly #turns: Turns
+  /** The ways that requests have taken here since the start. The simulator checks that it covers all of them. */
+  readonly waysTaken = new Set<Way>()
+  readonly #intake: Intake
+  readonly #origin: Origin
+  readonly #coordinator: Coordinator
+  readonly #events: BackgroundEvents
+  readonly #proofs: Proofs
+  readonly #permissionLink: PermissionLink
+  readonly #forms: PeerForms
   readonly #calls: Calls
   readonly #watchers: Watchers
   /** Why this node does not fit into its cluster. */
   #misfit: string | undefined
   #effects: Effect[] = []
+  /** Inputs that this step has caused. They are taken when the cores have finished with the present one. */
+  readonly #followUps: Input[] = []
+  #nextTurn = 1
   #startedAt: Millis | undefined
   #now: Millis = 0
   #wall: Millis = 0
 
-  constructor({ self, actor, database, boot, secret, epoch = 0, attendance, options }: NodeInit) {
+  constructor({ self, actor, database, boot, secret, epoch = 0, attendance, options, verifier }: NodeInit) {
     const wall = (): Millis => this.#wall
     const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
     const reads = (node: NodeId, form: number): boolean => this.peers.programs.formsOf([node]) >= form
@@ -106,28 +128,52 @@ export class Node {
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)
     })
-    this.#calls = new Calls({
-      self,
-      replication: this.#replication,
-      called: (turn, result) => this.#objects.called(turn, result),
-      sent: (key, bytes) => this.#objects.sent(key, bytes, this.#now)
-    })
-    this.#turns = new Turns({
+    const parts = {
       self,
       options,
       objects: this.#objects,
       replication: this.#replication,
-      declines: () => (this.membership?.leaving === undefined ? misfitOf(this.#misfit) : LEAVING),
+      hints: new KeyHints(),
+      proofs: new Proofs(options.quorum, wall, verifier),
+      now: () => this.#now,
       wall,
-      isDown: (node) => this.isDown(node),
       reads,
       coordinates,
-      send: (to, message) => this.#out({ type: 'message.send', to, message }),
+      nextTurn: () => this.#nextTurn++,
+      declines: () => (this.membership?.leaving === undefined ? misfitOf(this.#misfit) : LEAVING),
+      firstUp: (list: readonly NodeId[]) => list.find((node) => node === self || !this.isDown(node)),
+      permits: (client: number) => this.#origin.permits(client, self),
+      took: (way: Way) => void this.waysTaken.add(way),
+      send: (to: NodeId, message: Message) => this.#send(to, message)
+    }
+    const origin = new Origin({
+      ...parts,
+      serve: (id, request, caller, via) => this.#coordinator.fromClient(id, request, caller, via),
+      answer: (id, response) => this.#answered(id, response)
+    })
+    this.#forms = { reads, lacks }
+    this.#proofs = parts.proofs
+    this.#permissionLink = parts
+    this.#origin = origin
+    this.#intake = new Intake({
+      ...parts,
+      origin,
       answer: (id, response) => this.#out({ type: 'client.respond', id, response })
     })
+    this.#coordinator = new Coordinator({
+      ...parts,
+      answer: (id, response) => origin.answered(id, self, response)
+    })
+    this.#events = new BackgroundEvents(parts)
+    this.#calls = new Calls({
+      ...parts,
+      origin,
+      called: (turn, result) => this.#objects.called(turn, result),
+      sent: (key, bytes) => this.#objects.sent(key, bytes, this.#now)
+    })
     this.#watchers = new Watchers({
-      replication: this.#replication,
-      coordinates,
+      ...parts,
+      origin,
       answer: (id, seen) => this.#out({ type: 'client.changed', id, seen })
     })
     this.peers = new Peers({ self, boot, options, wall, emit: (effect) => this.#onPeers(effect) })
@@ -150,12 +196,13 @@ export class Node {
   step(input: Input, now: Millis, wall = now): Effect[] {
     if (this.#startedAt === undefined) {
       this.#startedAt = now
-      this.#turns.repeats.missedUntil(now)
+      this.#coordinator.repeats.missedUntil(now)
     }
     this.#now = now
     this.#wall = wall
     this.#effects = []
-    this.#take(input, now)
+    for (let next: Input | undefined = input; next !== undefined; next = this.#followUps.shift())
+      this.#take(next, now)
     return this.#effects
   }
 
@@ -170,7 +217,8 @@ export class Node {
       this.peers,
       this.membership,
       this.#objects,
-      this.#turns.replies,
+      this.#intake.replies,
+      this.#origin,
       this.#replication,
       this.#watchers
     ]
@@ -186,9 +234,9 @@ export class Node {
     return this.peers.clocks.aheadBy(now, wall)
   }
 
-  /** What is under way: for metrics. */
-  get load(): Replication['load'] & { turns: number } {
-    return { ...this.#replication.load, turns: this.#objects.size }
+  /** What is in flight: for metrics. */
+  get load(): Replication['load'] & { routes: number; turns: number } {
+    return { ...this.#replication.load, routes: this.#origin.size, turns: this.#objects.size }
   }
 
   /** Clients that wait for changes of objects. */
@@ -210,7 +258,14 @@ export class Node {
   get counts(): Readonly<Record<NodeCount, number>> {
     const { liveness, coordinates } = this.peers
     return countsOf(
-      ...[this.#turns, this.#turns.repeats, this.#watchers, this.#replication, this.#objects],
+      ...[
+        this.#intake,
+        this.#coordinator,
+        this.#coordinator.repeats,
+        this.#watchers,
+        this.#replication,
+        this.#objects
+      ],
       ...[liveness, coordinates, this.membership]
     )
   }
@@ -219,12 +274,12 @@ export class Node {
     const replication = this.#replication
     switch (input.type) {
       case 'client.request':
-        return this.#turns.clientAsked(input.id, input.request, input.caller, input.waitMs, now)
+        return this.#intake.request(input.id, input.request, input.caller, input.waitMs)
       case 'client.watch':
-        return this.#watchers.watch(input.id, input.request, input.caller, input.seen, now)
+        return this.#watch(input)
       case 'client.gone':
         this.#watchers.gone(input.id, now)
-        return replication.abandon(input.id, now)
+        return this.#intake.abandon(input.id)
       case 'message.received':
         return this.#receive(input.from, input.message, now)
       case 'peer.connected':
@@ -232,7 +287,7 @@ export class Node {
         this.membership?.connected(input.peer, now)
         return replication.up(input.peer, now)
       case 'peer.lost':
-        if (!this.isDown(input.peer)) this.#turns.repeats.missedUntil(now)
+        if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
         this.membership?.lost(input.peer)
         return replication.lost(input.peer, now)
@@ -277,7 +332,7 @@ export class Node {
       case 'sandbox.finished':
         return this.#objects.finished(input.turn, input.outcome, now)
       case 'time.resumed':
-        this.#turns.permissions.resumed()
+        this.#coordinator.permissions.resumed()
         return this.#objects.resumed(now)
       case 'time.reached':
         for (const core of this.#timed) core?.tick(now)
@@ -286,10 +341,24 @@ export class Node {
 
   #receive(from: NodeId, message: Message, now: Millis): void {
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
-    if (message.type === 'request') this.#turns.peerAsked(from, message, now)
-    else if (message.type === 'reply') this.#turns.replies.received(from, message, now)
+    if (message.type === 'request') this.#coordinator.fromPeer(from, message)
+    else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
+    else if (message.type === 'reply') this.#intake.replies.received(from, message, now)
     else if (isGossip(message)) this.membership?.receive(from, message, now)
     else this.#replication.receive(from, message, now)
+  }
+
+  #watch({ id, request, caller: claimed, seen }: Input & { type: 'client.watch' }): void {
+    const caller = this.#proofs.prove(request, claimed)
+    if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen, this.#now)
+    const response = { ok: false, failure: caller } as const
+    this.#out({ type: 'client.changed', id, seen: { context: {}, response, isRefused: true } })
+  }
+
+  /** The origin has the response to a request of a handler, a watcher or a client. */
+  #answered(id: number, response: ClientResponse): void {
+    if (this.#calls.answered(id, response) || this.#watchers.answered(id, response, this.#now)) return
+    this.#intake.answered(id, response)
   }
 
   #locate(key: Key): void {
@@ -299,21 +368,17 @@ export class Node {
 
   #onReplication(effect: ReplicationEffect): void {
     switch (effect.type) {
-      case 'coordinate':
-        return this.#turns.coordinate(effect.id, effect.request, effect.caller, this.#now)
       case 'merge':
       case 'timer':
-        return this.#turns.runInBackground(effect, this.#now)
+        return this.#events.run(effect, this.#now)
       case 'reconciled':
-        return this.#turns.reconciled(effect.turn, effect.reconciled, this.#now)
+        return this.#coordinator.reconciled(effect.turn, effect.reconciled)
       case 'refreshed':
         return this.#objects.refreshed(effect.turn, effect.copy, this.#now)
-      case 'permitted':
-        return this.#turns.permissions.answered(effect.turn, effect.granted)
       case 'unread':
         return this.#objects.unread(effect.turn, effect.failure)
       case 'committed':
-        this.#turns.repeats.wrote(effect.dots)
+        this.#coordinator.repeats.wrote(effect.dots)
         return this.#objects.committed(effect.turn, effect.record, effect.dots)
       case 'uncommitted':
         return this.#objects.uncommitted(effect.turn, effect.failure, effect.told)
@@ -321,10 +386,6 @@ export class Node {
         return this.peers.liveness.suspect(effect.peer, this.#now)
       case 'missed':
         return this.peers.liveness.missed(effect.peer, this.#now)
-      case 'answer':
-        if (this.#calls.answered(effect.id, effect.response)) return
-        if (this.#watchers.answered(effect.id, effect.response, this.#now)) return
-        return this.#turns.clientAnswered(effect.id, effect.response, this.#now)
       case 'locate':
         return this.#locate(effect.key)
       case 'news':
@@ -337,28 +398,28 @@ export class Node {
   #onObjects(effect: ObjectsEffect): void {
     switch (effect.type) {
       case 'read':
-        return this.#turns.read(effect, this.#now)
+        return this.#coordinator.read(effect)
       case 'refresh':
         return this.#replication.refresh(effect.turn, effect.key)
       case 'call':
-        if (effect.call.type !== 'lookup') this.#turns.repeats.acts(effect.turn, 'call')
+        if (effect.call.type !== 'lookup') this.#coordinator.repeats.acts(effect.turn, 'call')
         return this.#calls.make(effect, this.#now)
       case 'spread':
       case 'place':
         return this.#calls.copy(effect, this.#now)
       case 'select':
-        return this.#turns.select(effect.key, this.#now)
+        return this.#events.select(effect.key, this.#now)
       case 'reply':
-        return this.#turns.replies.send(effect, this.#now)
+        return this.#intake.replies.send(effect, this.#now)
       case 'permit':
-        return this.#turns.permit(effect.turn, this.#now)
+        return this.#coordinator.permit(effect.turn)
       case 'commit':
-        this.#turns.repeats.acts(effect.turn, 'write')
+        this.#coordinator.repeats.acts(effect.turn, 'write')
         return this.#replication.write(effect.turn, effect.commit, this.#now)
       case 'ended':
-        return this.#turns.backgroundEnded(effect.turn, effect.done, this.#now)
+        return this.#events.ended(effect.turn, effect.done, this.#now)
       case 'respond':
-        return this.#turns.respond(effect.turn, effect.response, this.#now)
+        return this.#coordinator.respond(effect.turn, effect.response)
       default:
         return this.#out(effect)
     }
@@ -377,7 +438,7 @@ export class Node {
         replication.placementMoved()
         return replication.background(this.#now).rangesChanged(membership.ring, this.#now)
       case 'vacate':
-        // Each turn under way may still store one more copy here.
+        // Each turn in flight may still store one more copy here.
         return membership.vacated(replication.vacate(this.#now) + this.#objects.size)
       default:
         return this.#out(effect)
@@ -385,6 +446,17 @@ export class Node {
   }
 
   #out(effect: Effect): void {
-    this.#effects.push(effect)
+    if (effect.type === 'message.send') this.#send(effect.to, effect.message)
+    else this.#effects.push(effect)
+  }
+
+  #send(to: NodeId, message: Message): void {
+    const adapted = adapt(to, message, this.#forms)
+    const next =
+      'code' in adapted
+        ? undeliverable(to, message, adapted)
+        : ({ type: 'message.send', to, message: adapted } as const)
+    if (next.type === 'message.send') this.#effects.push(next)
+    else this.#followUps.push(next)
   }
 }

@@ -1,27 +1,116 @@
-// Adapts a client's request to a coordinator of an earlier version (docs/wire.md, "New forms").
-import { type Failure, FORMS, type Message, OUTCOME_UNKNOWN } from '@halley/model'
+// Adapts requests, responses and copies to a peer of an earlier version, as they leave this node (docs/wire.md, "New forms").
+//
+//   the peer lacks     feature                            substitute
+//   clockOff           the failure CLOCK_OFF              STORAGE_FAILED, after which it also asks the next coordinator
+//   clusterMismatch    the failure CLUSTER_MISMATCH       the same
+//   proof              a signed request                   the request without its user
+//   watch              a watcher's get                    a get of its copy alone, which cannot change the object
+//   written            details in the answer to a write   the answer without them
+//   largeValues        a large value                      none: VALUE_TOO_LARGE
+//   largeObjects       large code or state                none: VALUE_TOO_LARGE
+//   attempt            a request's id                     the request without it; a retry fails, because the peer would not recognize it
+//                      a checked get with a proof         a forwarded get
+//                      a put that keeps the lifetime      none: CONDITIONS_UNSUPPORTED
+//
+// Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
+import {
+  type ClientResponse,
+  CODE_BYTES,
+  carriesLargeObject,
+  carriesLargeValue,
+  type Failure,
+  FORMS,
+  type Message,
+  type NodeId,
+  OUTCOME_UNKNOWN,
+  shortened,
+  VALUE_BYTES
+} from '@halley/model'
+import type { Effect } from './effects.ts'
+import type { Input } from './inputs.ts'
 
-type Asking = Message & { readonly type: 'request' }
+type RequestMessage = Message & { readonly type: 'request' }
+
+/** What is known about the versions of peers. For one that has not been met yet, both functions return false. */
+export interface PeerForms {
+  readonly reads: (peer: NodeId, form: number) => boolean
+  readonly lacks: (peer: NodeId, form: number) => boolean
+}
+
+/** The message as the peer can read it, or why the peer must not get it. */
+export function adapt(to: NodeId, message: Message, forms: PeerForms): Message | Failure {
+  const { lacks } = forms
+  const adapted =
+    message.type === 'request'
+      ? adaptRequest(to, message, forms)
+      : message.type === 'response'
+        ? { ...message, response: adaptResponse(to, message.response, forms) }
+        : message
+  if ('code' in adapted) return adapted
+  const isTooLarge =
+    (carriesLargeValue(adapted) && lacks(to, FORMS.largeValues)) ||
+    (carriesLargeObject(adapted) && lacks(to, FORMS.largeObjects))
+  return isTooLarge ? tooLargeFor(to) : adapted
+}
+
+// A peer that has not been met yet gets the user and the id: without them, the request would do something else.
+function adaptRequest(
+  to: NodeId,
+  whole: RequestMessage,
+  { reads, lacks }: PeerForms
+): RequestMessage | Failure {
+  const message = 'watching' in whole.request && !reads(to, FORMS.watch) ? withoutWatching(whole) : whole
+  if (!lacks(to, FORMS.attempt)) return message
+  const { attempt, proof, ...caller } = message.caller
+  if (attempt?.elapsedMs) return OUTCOME_UNKNOWN
+  if ('keeps' in message.request) return CANNOT_KEEP
+  if (proof === undefined || lacks(to, FORMS.proof)) return { ...message, caller }
+  // The peer would take the flag of a checked get for a change to the signed request.
+  const { via: _, ...forwarded } = message
+  return { ...forwarded, caller: { ...caller, proof } }
+}
+
+function withoutWatching(message: RequestMessage): RequestMessage {
+  if (message.request.op !== 'get') return message
+  const { watching: _, ...get } = message.request
+  return { ...message, request: { ...get, alone: true } }
+}
+
+const FORM_OF_FAILURE: Readonly<Record<string, number>> = {
+  CLOCK_OFF: FORMS.clockOff,
+  CLUSTER_MISMATCH: FORMS.clusterMismatch
+}
+
+function adaptResponse(to: NodeId, response: ClientResponse, { reads }: PeerForms): ClientResponse {
+  if (!response.ok) {
+    const form = FORM_OF_FAILURE[response.failure.code]
+    if (form !== undefined && !reads(to, form))
+      return { ok: false, failure: { ...response.failure, code: 'STORAGE_FAILED' } }
+  }
+  return reads(to, FORMS.written) ? response : shortened(response)
+}
 
 /**
- * The message as the peer can read it, or the failure to answer with if the peer must not get it.
- *
- * @param lacks whether the peer is known not to read a form. One that was not met yet gets the whole request: without its user or its id,
- * the request would do something else
+ * What replaces a message that cannot be sent, so that nobody waits for it in vain. If it is an answer, the peer gets the failure. If it is
+ * a question, this node does.
  */
-export function forOlderPeer(message: Asking, lacks: (form: number) => boolean): Asking | Failure {
-  if (!lacks(FORMS.attempt)) return message
-  const { request } = message
-  const { attempt, proof, ...caller } = message.caller
-  // The peer would not recognize a retry.
-  if (attempt?.elapsedMs) return OUTCOME_UNKNOWN
-  if (request.op === 'put' && request.keeps !== undefined) return CANNOT_KEEP
-  if (proof === undefined || lacks(FORMS.proof)) return { ...message, caller }
-  const signed = { ...message, caller: { ...caller, proof } }
-  if (request.op !== 'get') return signed
-  // The peer would take this flag for a change of the signed request.
-  const { seconded: _, ...get } = request
-  return { ...signed, request: get }
+export function undeliverable(
+  to: NodeId,
+  { type, id }: Message,
+  failure: Failure
+): (Effect & { type: 'message.send' }) | Input {
+  const message: Message =
+    type === 'response' || type === 'request'
+      ? { type: 'response', id, response: { ok: false, failure } }
+      : { type: 'failed', id, failure }
+  if (type === 'response' || type === 'record') return { type: 'message.send', to, message }
+  if (type === 'request' || type === 'write') return { type: 'message.received', from: to, message }
+  return { type: 'peer.lost', peer: to }
+}
+
+function tooLargeFor(node: NodeId): Failure {
+  const message = `the value takes more than ${VALUE_BYTES} bytes encoded, or the code more than ${CODE_BYTES}, which ${node} cannot read, because it runs an earlier version. Update that node`
+  return { code: 'VALUE_TOO_LARGE', message, details: { allowed: VALUE_BYTES } }
 }
 
 const CANNOT_KEEP: Failure = {

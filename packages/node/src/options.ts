@@ -2,8 +2,8 @@
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '@halley/membership'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '@halley/objects'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
-import { ADMISSION_DEFAULTS, type AdmissionOptions } from './admission.ts'
-import { REPLIES_DEFAULTS, type RepliesOptions } from './replies.ts'
+import { ADMISSION_DEFAULTS, type AdmissionOptions } from './request/admission.ts'
+import { REPLIES_DEFAULTS, type RepliesOptions } from './request/replies.ts'
 
 export type Placement = 'xor' | 'ring'
 

@@ -31,6 +31,7 @@ import {
 } from '@halley/model'
 import type { Replication, Shown } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
+import type { Origin } from './request/origin.ts'
 
 /** A state that a client was given. It hands this back when it asks for the next one. */
 export interface Seen extends Shown {
@@ -40,7 +41,8 @@ export interface Seen extends Shown {
 }
 
 export interface WatchersInit {
-  readonly replication: Pick<Replication, 'request' | 'watchedKeys'>
+  readonly replication: Pick<Replication, 'watchedKeys'>
+  readonly origin: Pick<Origin, 'start'>
   /** Where this node is, as far as it knows. */
   readonly coordinates: () => Coordinate | undefined
   /** Gives a client the next state. */
@@ -344,7 +346,7 @@ export class Watchers {
   }
 
   #get(watched: Watched, watcher: Watcher): void {
-    const { replication, coordinates } = this.#init
+    const { replication, origin, coordinates } = this.#init
     const id = FIRST_ID + this.#order
     const known = replication.watchedKeys(this.#now).knownOf(watched.key)
     this.#gets.set(id, { watched, watcher, order: this.#order++, known })
@@ -353,7 +355,7 @@ export class Watchers {
     const own = coordinates()
     const caller = own === undefined ? watcher.caller : { ...watcher.caller, coordinates: own }
     const watching = watcher.seen === undefined ? {} : { watching: true as const }
-    replication.request(id, { ...watcher.request, ...watching }, caller, this.#now)
+    origin.start(id, { ...watcher.request, ...watching }, caller)
   }
 }
 

@@ -1,7 +1,7 @@
 // How many requests are let in: a table of servers of different speed, and the bounds of the limit.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ADMISSION_DEFAULTS, Admission, type AdmissionOptions } from '../src/admission.ts'
+import { ADMISSION_DEFAULTS, Admission, type AdmissionOptions } from '../src/request/admission.ts'
 
 const OPTIONS: AdmissionOptions = { requestsAtMost: 400, requestsAtLeast: 8, requestPatienceMs: 500 }
 

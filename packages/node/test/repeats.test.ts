@@ -13,8 +13,8 @@ import {
   OUTCOME_UNKNOWN,
   ownProgram
 } from '@halley/model'
-import { forOlderPeer } from '../src/older-peers.ts'
-import { REMEMBERED_MS, RememberedAnswers } from '../src/remembered-answers.ts'
+import { adapt } from '../src/older-peers.ts'
+import { REMEMBERED_MS, RememberedAnswers } from '../src/request/remembered-answers.ts'
 import { Cluster } from './cluster.ts'
 import { contextOf, told, values } from './words.ts'
 
@@ -22,6 +22,13 @@ const ADD = { op: 'put', key: 'k', value: encodeValue(1) } as const
 const TAKE = { op: 'get', key: 'k', payload: encodeValue('take') } as const
 const LOOK = { op: 'get', key: 'k' } as const
 const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
+
+/** Without this, the nodes take each other for the first release, which gets no retries. */
+function announceVersion(cluster: Cluster): void {
+  for (const node of 'ABCD')
+    for (const peer of 'ABCD'.replace(node, ''))
+      cluster.feed(node, { type: 'peer.connected', peer, program: ownProgram('0.2.0') })
+}
 
 /** The object under `k` counts its updates, and the gets that have a payload. */
 function counting(onRun = () => {}) {
@@ -35,9 +42,7 @@ function counting(onRun = () => {}) {
       return { decision: 'keep', state: count, stateChanged, reply: count, handlers }
     }
   })
-  for (const node of 'ABCD')
-    for (const peer of 'ABCD'.replace(node, ''))
-      cluster.feed(node, { type: 'peer.connected', peer, program: ownProgram('0.2.0') })
+  announceVersion(cluster)
   assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code: 'counter' })), 'ok')
   const firstSentAt = cluster.now
   const begin = (
@@ -153,6 +158,7 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
     'it has restarted': ({ cluster, first }, request) => {
       first('D', request)
       cluster.restart('A')
+      announceVersion(cluster)
     },
     'it stands in for the first one': ({ cluster, first }, request) => {
       first('D', request)
@@ -196,16 +202,18 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
   })
 
   it('is not sent to a node of an earlier version', () => {
-    const lacks = (form: number) => form > FORMS.seconded
+    const lacks = (_: string, form: number) => form > FORMS.seconded
+    const forms = { lacks, reads: (peer: string, form: number) => !lacks(peer, form) }
     const asking = (elapsedMs: number) => ({
       type: 'request' as const,
       id: 1,
-      request: { ...LOOK, seconded: true as const },
+      request: LOOK,
+      via: 'checked' as const,
       caller: { id: 'A', proof: 'signed', attempt: { id: 'one', scope: '', elapsedMs } }
     })
-    assert.deepEqual(forOlderPeer(asking(1), lacks), OUTCOME_UNKNOWN)
+    assert.deepEqual(adapt('B', asking(1), forms), OUTCOME_UNKNOWN)
     const readable = { type: 'request', id: 1, request: LOOK, caller: { id: 'A', proof: 'signed' } }
-    assert.deepEqual(forOlderPeer(asking(0), lacks), readable)
+    assert.deepEqual(adapt('B', asking(0), forms), readable)
   })
 })
 

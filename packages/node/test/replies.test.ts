@@ -11,7 +11,7 @@ import {
   NO_USAGE
 } from '@halley/model'
 import { REPLY_COUNTS } from '../src/counts.ts'
-import { REPLIES_DEFAULTS, Replies, type RepliesOptions } from '../src/replies.ts'
+import { REPLIES_DEFAULTS, Replies, type RepliesOptions } from '../src/request/replies.ts'
 
 const CAPABILITY = capabilityOf('A', '0'.repeat(32))
 

@@ -30,10 +30,8 @@ function watchersOf(version: string) {
       JSON.stringify(context) === JSON.stringify(vector(present.version)) ? 'none' : 'settled'
   }
   const watchers = new Watchers({
-    replication: {
-      request: (id: number, request: GetRequest) => void gets.push({ id, request }),
-      watchedKeys: () => watchedKeys
-    } as unknown as WatchersInit['replication'],
+    origin: { start: (id, request) => void gets.push({ id, request: request as GetRequest }) },
+    replication: { watchedKeys: () => watchedKeys } as unknown as WatchersInit['replication'],
     coordinates: () => undefined,
     answer: (client, seen) => shown.set(client, seen)
   })

@@ -64,8 +64,15 @@ export interface SelectRequest {
   readonly neighbors: readonly NodeId[]
 }
 
+/** What a request may not do at this node (events/direct.ts). */
+export type Restriction = 'no-side-effects' | 'no-handlers'
+
 /** The request of an event. The last three have no client. */
-export type TurnRequest = ClientRequest | MergeRequest | TickRequest | SelectRequest
+export type TurnRequest =
+  | (ClientRequest & { readonly restriction?: Restriction })
+  | MergeRequest
+  | TickRequest
+  | SelectRequest
 
 /** Whether the request gives the object new code and keeps its state, or shows what that would do. */
 export function deploys(request: TurnRequest): boolean {
@@ -176,7 +183,7 @@ export function invoke(
   const before = outcomes.length
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's counts.
-  const isDirect = request.op === 'get' && request.direct === true
+  const isDirect = request.op === 'get' && request.restriction === 'no-side-effects'
   const local = event === 'merge' || isDirect ? null : localAfter(scene)
   const invocation: Invocation = {
     key: request.key,

@@ -10,7 +10,12 @@ describe('get: directly, from the coordinator’s own copy, because it has a sec
   const declined = (text: string): boolean => {
     const held = record(text)
     const object = { record: held, list: [], quorum: { n: 1, r: 1, w: 1 } }
-    return declines({ op: 'get', key: 'k', alone: true, direct: true }, object, held.siblings, 'B')
+    return declines(
+      { op: 'get', key: 'k', alone: true, restriction: 'no-side-effects' },
+      object,
+      held.siblings,
+      'B'
+    )
   }
 
   it('is answered, with or without a handler', () => {
@@ -90,7 +95,7 @@ describe('get: directly, at a home that is not the coordinator', () => {
   })
 
   it('is left to the coordinator where this node is no home', () => {
-    const request = { op: 'get', key: 'k', direct: true } as const
+    const request = { op: 'get', key: 'k', restriction: 'no-side-effects' } as const
     const object = { record: EMPTY_RECORD, list: ['B', 'C', 'A'], quorum: { n: 3, r: 2, w: 2 } }
     assert.equal(declines(request, object, [sibling('a1=x!get')], 'A'), false)
     assert.equal(declines(request, object, [sibling('a1=x!get')], 'D'), true)

@@ -182,15 +182,16 @@ function plainRequestOf(text: string): TurnRequest {
         ...(quorum === undefined ? {} : { quorum }),
         ...(expiresAt === undefined ? {} : { expiresAt }),
         ...(only === 'update' ? { update: true as const } : {}),
-        ...(only === 'direct' ? { direct: true as const } : {}),
+        ...(only === 'direct' ? { restriction: 'no-side-effects' as const } : {}),
         ...context
       }
     }
     case 'get':
       if (argument === 'alone') return { op, key, alone: true }
-      if (argument === 'watching') return { op, key, watching: true, ...(only && { direct: true as const }) }
-      if (argument === 'hedged') return { op, key, hedged: true }
-      if (argument === 'direct') return { op, key, direct: true }
+      if (argument === 'watching')
+        return { op, key, watching: true, ...(only && { restriction: 'no-side-effects' as const }) }
+      if (argument === 'hedged') return { op, key, restriction: 'no-handlers' }
+      if (argument === 'direct') return { op, key, restriction: 'no-side-effects' }
       return { op, key, ...(argument === undefined ? {} : { payload: encodeValue(argument) }) }
     case 'delete':
       return { op, key, ...context }

@@ -5,7 +5,7 @@ import type { Counts } from '@halley/model'
 const NO_LONGER_HEDGED = 'always 0: gets are no longer given to a second coordinator when the first is late'
 
 export const REPLICATION_COUNTS = {
-  // The way of a request to its coordinator (coordinate/routing.ts).
+  // The way of a request to its coordinator (packages/node/src/request/origin.ts).
   answeredDirectly: 'gets and puts that this node began to answer itself, without the coordinator',
   directDeclined:
     'gets and puts that this node began to answer itself, and handed to the coordinator after all: its handlers decide, or the quorum was not met',

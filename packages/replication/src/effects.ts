@@ -2,9 +2,6 @@
 // another core. Most are answered by an input of Replication, which the comment names.
 import type {
   Bits64,
-  Caller,
-  ClientRequest,
-  ClientResponse,
   Dot,
   Failure,
   Key,
@@ -37,8 +34,7 @@ export type ReplicationEffect =
   | { readonly type: 'storage.wakes'; readonly after?: Wake; readonly most: number }
   | { readonly type: 'storage.remember'; readonly attendance: Attendance }
 
-  // ── for this node's clients and operators ──
-  | { readonly type: 'answer'; readonly id: number; readonly response: ClientResponse }
+  // ── for this node's operators ──
   | { readonly type: 'operator.repaired'; readonly id: number; readonly report: KeyRepair | AllRepair }
   | { readonly type: 'operator.counted'; readonly id: number; readonly count: CopyCount }
   | { readonly type: 'operator.collected'; readonly id: number; readonly page: Collected }
@@ -54,13 +50,6 @@ export type ReplicationEffect =
   | { readonly type: 'missed'; readonly peer: NodeId }
 
   // ── for the objects core ──
-  /** This node is to answer the request. Answered by `coordinated`. */
-  | {
-      readonly type: 'coordinate'
-      readonly id: number
-      readonly request: ClientRequest
-      readonly caller: Caller
-    }
   | { readonly type: 'reconciled'; readonly turn: number; readonly reconciled: ReadObject }
   | { readonly type: 'refreshed'; readonly turn: number; readonly copy: Copy }
   | { readonly type: 'unread'; readonly turn: number; readonly failure: Failure }
@@ -77,7 +66,6 @@ export type ReplicationEffect =
       readonly failure: Failure
       readonly told?: true
     }
-  | { readonly type: 'permitted'; readonly turn: number; readonly granted: boolean }
   /** The object's onMerge is to run on versions that met here. Answered by `merged`. */
   | { readonly type: 'merge'; readonly key: Key }
   /** A timer of the object is due. Answered by `timerRan`. */

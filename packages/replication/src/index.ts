@@ -1,5 +1,5 @@
 export type { BackgroundInput, ComparisonState } from './background.ts'
-export type { Origin } from './coordinate/routing.ts'
+export { Hedging, ResponseTimes } from './coordinate/response-times.ts'
 export { REPLICATION_COUNTS, type ReplicationCount } from './counts.ts'
 export type {
   AllRepair,

@@ -1,6 +1,5 @@
 // The options of replication, with their defaults. Each option is described where it is used, in the interfaces below.
-import { DEFAULT_QUORUM, VECTOR_KEEP } from '@halley/model'
-import type { RoutingOptions } from './coordinate/routing.ts'
+import { DEFAULT_QUORUM, type Quorum, VECTOR_KEEP } from '@halley/model'
 import type { TimersOptions } from './duties/timers.ts'
 import type { HintsOptions } from './hints/hints.ts'
 import type { LeasesOptions } from './leases/leases.ts'
@@ -14,8 +13,7 @@ import type { StorageOptions } from './replica/stored-bytes.ts'
 import type { ThrottleOptions } from './throttle.ts'
 
 export interface ReplicationOptions
-  extends RoutingOptions,
-    PreferencesOptions,
+  extends PreferencesOptions,
     HintsOptions,
     LeasesOptions,
     HomeRangesOptions,
@@ -26,6 +24,14 @@ export interface ReplicationOptions
     TimersOptions,
     StorageOptions,
     VectorOptions {
+  /** (N, R, W) of objects that do not choose their own. */
+  readonly quorum: Quorum
+  /** Milliseconds a replica has to answer; then a fallback is asked instead. A late coordinator has as long to say that it is there. */
+  readonly replicaTimeoutMs: number
+  /** Milliseconds one coordinator has to answer; then the request goes to the next. */
+  readonly coordinatorTimeoutMs: number
+  /** Milliseconds after which a request fails with TIMEOUT, and its coordinator asks no other node. */
+  readonly requestTimeoutMs: number
   /**
    * Whether only the homes of a key count towards R and W, and not the fallbacks that stand in for them. In a split network, then, only the
    * side with enough homes reads and writes, and reads are fresh. It does not keep two coordinators from writing concurrently.

@@ -18,7 +18,7 @@ import {
 export interface Asker {
   /** No request waits for the answer: it belongs to background work. */
   readonly background?: boolean
-  /** The node asked for permission to write (see coordinate/routing.ts). If it is granted, returns until when to wait for the answer. */
+  /** The node asked for permission to write (see packages/node/src/request/permission.ts). If it is granted, returns until when to wait for the answer. */
   confirm?(): Millis | undefined
   answered(answer: Message): void
   /** The node was lost, or its time is up. */

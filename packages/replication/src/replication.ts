@@ -1,20 +1,16 @@
 // The replication core: hands each input to the part that it concerns. What the parts need from outside, they ask for by effects
 // (effects.ts).
 //
-//   a client's request ──► routing ──► this node's objects core, or another node
 //   the objects core ──► reads ──► a quorum of replicas ──► the merged record
-//                   └──► writes ──► this node's copy, then the other replicas
+//                   └──► writes ──► this node's copy and the other replicas, at the same time
 //   another node's question ──► background ──► this node's copy
 //   another node's answer ──► questions ──► the part that asked
 //
-// The folders: coordinate/ (a request's way, quorum reads and writes), replica/ (this node's copies), hints/ (copies kept for homes that
+// The folders: coordinate/ (quorum reads and writes), replica/ (this node's copies), hints/ (copies kept for homes that
 // were down), repair/ (what keeps homes alike), duties/ (what objects do without being asked), leases/ (copies besides the homes), watch/
 // (who is told of changes).
 import {
   type Actor,
-  type Caller,
-  type ClientRequest,
-  type ClientResponse,
   type Commit,
   Counts,
   type Deadline,
@@ -28,7 +24,6 @@ import {
 } from '@halley/model'
 import { Background } from './background.ts'
 import { Reads, type Told } from './coordinate/reads.ts'
-import { type Origin, Routing } from './coordinate/routing.ts'
 import { SharedReads } from './coordinate/shared-reads.ts'
 import { Writes } from './coordinate/writes.ts'
 import { REPLICATION_COUNTS } from './counts.ts'
@@ -75,14 +70,19 @@ const BACKGROUND_PATIENCE = 5
 
 export class Replication {
   readonly counts = new Counts(REPLICATION_COUNTS)
+  /** What the request path (packages/node/src/request) shares with this core. */
+  readonly shared: {
+    readonly questions: Questions
+    readonly replica: Pick<Replica, 'read'>
+    /** Also makes membership check whether a node that is down has come back. */
+    readonly isDown: (node: NodeId) => boolean
+  }
   readonly #options: ReplicationOptions
   readonly #emit: (effect: ReplicationEffect) => void
-  readonly #self: NodeId
   readonly #down = new Set<NodeId>()
   readonly #replica: Replica
   readonly #preferences: PreferenceLists
   readonly #questions: Questions
-  readonly #routing: Routing
   readonly #reads: Reads
   readonly #sharedReads: SharedReads
   readonly #writes: Writes
@@ -106,7 +106,6 @@ export class Replication {
     lacks = () => false,
     emit
   }: ReplicationInit) {
-    this.#self = self
     this.#options = options
     this.#emit = emit
     const { counts } = this
@@ -181,7 +180,7 @@ export class Replication {
     this.#replica = replica
     this.#preferences = preferences
     this.#questions = questions
-    this.#routing = new Routing(parts)
+    this.shared = { questions, replica, isDown }
     this.#background = new Background(background)
     this.#extraCopies = new ExtraCopies(background)
     this.#subscribers = new Subscribers(parts)
@@ -210,24 +209,6 @@ export class Replication {
 
   // ── from this node's clients and objects ──
 
-  /** A client's request. Answered by the effect `answer`; before that, `coordinate` may ask this node's objects core. */
-  request(id: number, request: ClientRequest, caller: Caller, now: Millis): void {
-    this.#now = now
-    this.#routing.start(id, request, caller)
-    this.#preferences.find(request.key, now, (list) => this.#routing.located(id, list))
-  }
-
-  /** The client of a request waits no longer. */
-  abandon(id: number, now: Millis): void {
-    this.#now = now
-    this.#routing.abandon(id)
-  }
-
-  /** The objects core answers `coordinate`. */
-  coordinated(id: number, response: ClientResponse): void {
-    this.#routing.answered(id, this.#self, response)
-  }
-
   /**
    * The nodes responsible for a key, nearest first.
    *
@@ -242,12 +223,6 @@ export class Replication {
   copies(now: Millis): ExtraCopies {
     this.#now = now
     return this.#extraCopies
-  }
-
-  /** Asks the client's node for permission to write. Answered by the effect `permitted`. */
-  permit(turn: number, origin: Origin, now: Millis): void {
-    this.#now = now
-    this.#routing.askPermission(origin, (granted) => this.#emit({ type: 'permitted', turn, granted }))
   }
 
   /**
@@ -281,7 +256,6 @@ export class Replication {
   receive(from: NodeId, message: Message, now: Millis): void {
     this.#now = now
     if (this.#background.receive(from, message, now)) return
-    if (message.type === 'confirm') return this.#routing.confirm(from, message)
     if (message.type === 'watch') return this.#subscribers.watch(from, message)
     if (message.type === 'present') this.#watchedKeys.heard(from, message)
     this.#questions.answer(from, message)
@@ -404,7 +378,6 @@ export class Replication {
   deadline(): Deadline | undefined {
     return earliest(
       this.#questions.deadline(),
-      this.#routing.deadline(),
       this.#reads.deadline(),
       this.#writes.deadline(),
       this.#background.deadline(),
@@ -412,13 +385,17 @@ export class Replication {
     )
   }
 
-  tick(now: Millis): void {
+  /** Gives up the questions whose time is up. */
+  expire(now: Millis): void {
     this.#now = now
     for (const peer of this.#questions.expire(now)) {
       this.counts.add('questionsLapsed')
       this.#emit({ type: 'silent', peer })
     }
-    this.#routing.tick(now)
+  }
+
+  tick(now: Millis): void {
+    this.expire(now)
     this.#reads.tick(now)
     this.#writes.tick(now)
     this.#background.tick(now)
@@ -428,11 +405,10 @@ export class Replication {
   // ── for operators ──
 
   /** What is under way: for metrics, and for the simulator to see that nothing is left behind. */
-  get load(): Record<'reads' | 'writes' | 'routes' | 'questions' | 'hints', number> {
+  get load(): Record<'reads' | 'writes' | 'questions' | 'hints', number> {
     return {
       reads: this.#reads.size,
       writes: this.#writes.size + this.#writes.late,
-      routes: this.#routing.size,
       questions: this.#questions.size,
       hints: this.#background.handoff.size
     }

@@ -180,21 +180,6 @@ describe('counters of reads, writes and routing', () => {
     `)
   })
 
-  it('requests that go on to the next coordinator are counted by the reason', () => {
-    scenario(`
-      > request 1 put k
-        locate k
-      > located k BCA
-        to B: request 1 put k
-      > lost B
-        to C: request 2 put k
-      > from C response 2 STORAGE_FAILED
-        coordinate 1: put k
-      > counts?
-        2 handedOver, 1 movedOnSilence, 1 movedOnRefusal
-    `)
-  })
-
   it('reads and writes that the disk refuses are counted', () => {
     scenario(`
       > from B write 7 k {b1} b1=x

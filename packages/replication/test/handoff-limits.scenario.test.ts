@@ -67,7 +67,7 @@ describe('hinted handoff: retries', () => {
         store 0: k unhints C
       > unwritten 0
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
       > at 10000
         load k
       > loaded k {b1} b1=x
@@ -104,7 +104,7 @@ describe('hinted handoff: a home that does not come back', () => {
         load k
       > loaded k {b1} b1=x
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `)
   })
 
@@ -209,7 +209,7 @@ describe('hinted handoff: a home that does not come back', () => {
       > from C stored 3
         load k
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `)
   })
 })
@@ -286,7 +286,7 @@ describe('hinted handoff: the limits on hints', () => {
       > from D stored 3
         committed 1: {a1} a1=x as [a1]
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `,
       { hintsAtMost: 1 }
     )
@@ -336,7 +336,7 @@ describe('hinted handoff: the limits on hints', () => {
       > written 0
         to B: stored 7
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `,
       { hintsAtMost: 1 }
     )

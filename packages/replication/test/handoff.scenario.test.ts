@@ -22,7 +22,7 @@ describe('hinted handoff', () => {
         store 1: k unhints C
       > written 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -48,7 +48,7 @@ describe('hinted handoff', () => {
         to C: write 1 k {b1} b1=x
       > down C
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
       > up C
         load k
       > loaded k {b1} b1=x
@@ -79,7 +79,7 @@ describe('hinted handoff', () => {
         store 1: k unhints C
       > written 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -144,7 +144,7 @@ describe('hinted handoff', () => {
         load k
       > unloaded k
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `)
   })
 

@@ -18,7 +18,7 @@ describe('reading an object', () => {
         to C: write 3 k {a1} a1=x
       > from C stored 3
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -43,7 +43,7 @@ describe('reading an object', () => {
       > from C stored 3
       > from B stored 4
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -92,7 +92,7 @@ describe('reading an object', () => {
         reconciled 1: {a1} a1=x as 3.2.2
       > from C record 2 {a1} a1=x
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -129,7 +129,7 @@ describe('reading an object', () => {
       > lost C
         unread 1: READ_QUORUM_UNMET need 2 got 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -280,7 +280,7 @@ describe('serving other coordinators', () => {
       > located k ABC
         reconciled 1: {a2} a2=y as 3.2.2
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 

@@ -6,16 +6,21 @@
 //   > loaded k {a1} a1=x
 //     store 0: k {a2} a2=y
 import assert from 'node:assert/strict'
-import type { ClientRequest, ClientResponse, Message, ObjectRecord, Quorum, ReadScope } from '@halley/model'
+import type { ClientResponse, Message, ObjectRecord, Quorum, ReadScope } from '@halley/model'
 import { actor, record, show, showDot, showVector } from '../../model/test/words.ts'
-import type { Origin } from '../src/coordinate/routing.ts'
 import type { ReplicationEffect } from '../src/effects.ts'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '../src/options.ts'
 import { Replication } from '../src/replication.ts'
 import { BROKEN, local, put, showStore } from './words.ts'
 
+/** A part that is built on the core. It gets each input first, and passes those that are not its own to `next`. */
+export type Layer = (
+  core: Replication,
+  world: { readonly now: () => number; readonly say: (line: string) => void }
+) => (input: string, next: () => unknown) => unknown
+
 /** Plays the inputs of `scenario` and compares the whole with the trace that results. */
-export function scenario(scenario: string, options: Partial<ReplicationOptions> = {}): void {
+export function scenario(scenario: string, options: Partial<ReplicationOptions> = {}, layer?: Layer): void {
   const expected = scenario
     .split('\n')
     .map((line) => line.trim())
@@ -35,10 +40,13 @@ export function scenario(scenario: string, options: Partial<ReplicationOptions> 
     }
   })
   const player: Player = new Player(replication)
+  const play = layer?.(replication, { now: () => player.now, say: (line) => trace.push(line) })
   for (const line of expected) {
     if (!line.startsWith('>')) continue
     trace.push(line)
-    const said = player.play(line.slice(1).trim())
+    const input = line.slice(1).trim()
+    if (input.startsWith('at ')) player.now = Number(input.slice(3))
+    const said = play === undefined ? player.play(input) : play(input, () => player.play(input))
     if (typeof said === 'string') trace.push(said)
   }
   assert.equal(trace.join('\n'), expected.join('\n'))
@@ -60,20 +68,13 @@ class Player {
     const [first = '', second = '', ...rest] = words
     switch (verb) {
       case 'at':
-        this.now = Number(first)
-        return core.tick(this.now)
+        return core.tick(now)
       case 'read':
         return core.read(Number(first), second, scopeOf(rest), now, toldOf(rest.join(' ')))
       case 'refresh':
         return core.refresh(Number(first), second)
       case 'write':
         return core.write(Number(first), commitOf(second, rest.join(' ')), now)
-      case 'request':
-        return core.request(Number(first), requestOf(second, rest), { id: 'A' }, now)
-      case 'permit':
-        return core.permit(Number(first), originOf(second, rest), now)
-      case 'coordinated':
-        return core.coordinated(Number(first), responseOf(second))
       case 'located':
         return core.located(first, [second, ...rest].join('').split(''), now)
       case 'loaded':
@@ -143,17 +144,6 @@ function commitOf(key: string, text: string) {
   return { key, base: record(base), ...what, at: 0, quorum: quorumOf(quorum) }
 }
 
-function requestOf(op: string, [key = '']: string[]): ClientRequest {
-  if (op === 'source') return { op: 'get', key, source: true }
-  if (op === 'plain') return { op: 'put', key, value: local(key) }
-  return op === 'put' ? { op, key, code: key } : { op: op as 'get', key }
-}
-
-// `client 5`, `B 7`
-function originOf(who: string, [id]: string[]): Origin {
-  return who === 'client' ? { client: Number(id) } : { peer: who, question: Number(id) }
-}
-
 const ANSWERED = {
   ok: true,
   coordinator: 'B',
@@ -162,7 +152,7 @@ const ANSWERED = {
 } as const
 
 // `ok`, `alone {a1} a1=x`: from its own copy, `STOPPING`, `NO_REPLICA@B`: B decides
-function responseOf(text: string): ClientResponse {
+export function responseOf(text: string): ClientResponse {
   if (text.startsWith('alone ')) {
     const { context, siblings } = record(text.slice(6))
     const replies = siblings.map(({ dot, state }) => ({ dot, value: state }))
@@ -173,7 +163,7 @@ function responseOf(text: string): ClientResponse {
   return { ok: false, failure: { code, message: '', ...(decides && { details: { decides } }) } }
 }
 
-function messageOf(type: string, [id, ...rest]: string[]): Message {
+export function messageOf(type: string, [id, ...rest]: string[]): Message {
   const head = { id: Number(id) }
   switch (type) {
     case 'read':
@@ -224,18 +214,12 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
       const where = regions.map((region) => region.toString(2)).join(' ')
       return `list ${effect.id}: n=${n} ${where}${after === undefined ? '' : ` after ${after}`}${goneBy === undefined ? '' : ` spent by ${goneBy}`}`
     }
-    case 'answer':
-      return `answer ${effect.id}: ${showResponse(effect.response)}`
     case 'silent':
       return `silent ${effect.peer}`
-    case 'coordinate':
-      return `coordinate ${effect.id}: ${effect.request.op} ${effect.request.key}${'direct' in effect.request ? ' directly' : ''}`
     case 'reconciled': {
       const { n, r, w } = effect.reconciled.quorum
       return `reconciled ${effect.turn}: ${show(effect.reconciled.record)} as ${n}.${r}.${w}`
     }
-    case 'permitted':
-      return `permitted ${effect.turn}: ${effect.granted ? 'yes' : 'no'}`
     case 'refreshed':
       return `refreshed ${effect.turn}: ${show(effect.copy.record)}`
     case 'committed':
@@ -247,7 +231,7 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
   }
 }
 
-function showMessage(message: Message): string {
+export function showMessage(message: Message): string {
   const head = `${message.type} ${message.id}`
   const copy = (record: ObjectRecord): string => show(record)
   switch (message.type) {
@@ -258,7 +242,7 @@ function showMessage(message: Message): string {
     case 'record':
       return `${head} ${copy(message.record)}`
     case 'request':
-      return `${head} ${message.request.op} ${message.request.key}${'seconded' in message.request ? ', seconded' : ''}${showKnown(message)}`
+      return `${head} ${message.request.op} ${message.request.key}${message.via === undefined ? '' : `, ${message.via}`}${showKnown(message)}`
     case 'confirm':
       return `${head} for ${message.request}`
     case 'failed':
@@ -272,7 +256,7 @@ function showKnown({ knows }: Message & { type: 'request' }): string {
   return knows === undefined ? '' : `, knows {${showVector(knows.context)}}`
 }
 
-function showResponse(response: ClientResponse): string {
+export function showResponse(response: ClientResponse): string {
   return response.ok ? `ok {${showVector(response.context)}}` : showFailure(response.failure)
 }
 

@@ -18,7 +18,7 @@ describe('writing an object', () => {
         committed 1: {a1} a1=x as [a1]
       > from B stored 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -75,7 +75,7 @@ describe('writing an object', () => {
         to B: write 3 k {61} 61=y
         to C: write 4 k {61} 61=y
       > load?
-        0 reads, 1 writes, 0 routes, 2 questions, 0 hints
+        0 reads, 1 writes, 2 questions, 0 hints
     `)
   })
 
@@ -98,7 +98,7 @@ describe('writing an object', () => {
         silent C
       > from E stored 3
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -139,7 +139,7 @@ describe('writing an object', () => {
         store 1: k hints C
       > written 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
       > up C
         load k
       > loaded k {a1} a1=x
@@ -150,7 +150,7 @@ describe('writing an object', () => {
         store 2: k unhints C
       > written 2
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -167,7 +167,7 @@ describe('writing an object', () => {
       > unwritten 0
         uncommitted 1: STORAGE_FAILED, others may have it
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -186,7 +186,7 @@ describe('writing an object', () => {
       > written 0
         uncommitted 1: WRITE_QUORUM_UNMET need 2 got 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `,
       { hintsAtMost: 1 }
     )
@@ -210,7 +210,7 @@ describe('writing an object', () => {
         store 1: k hints B
       > unwritten 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -230,7 +230,7 @@ describe('writing an object', () => {
         committed 1: {a1} a1=x as [a1]
       > from D stored 2
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `)
   })
 
@@ -307,7 +307,7 @@ describe('writing an object that changes with every get', () => {
       > from B stored 3
         committed 2: {a3} a3=y as [a3]
       > load?
-        0 reads, 1 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 1 writes, 0 questions, 0 hints
       > write 3 k got=z over a3 on {a3} a3=y
         load k
       > loaded k {a3} a3=y
@@ -320,7 +320,7 @@ describe('writing an object that changes with every get', () => {
         to C: write 5 k {a4} a4=z
       > from C stored 5
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -355,7 +355,7 @@ describe('writing an object that changes with every get', () => {
         store 2: k hints C
       > written 2
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 1 hints
+        0 reads, 0 writes, 0 questions, 1 hints
     `)
   })
 })

@@ -79,7 +79,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
   to.whole(message.id)
   switch (message.type) {
     case 'request':
-      writeRequest(to, message.request)
+      writeRequest(to, message)
       writeCaller(to, message.caller, message.knows !== undefined)
       if (message.knows !== undefined) writeKnowledge(to, message.knows)
       return
@@ -152,9 +152,9 @@ export function readMessage(from: Reader, record = readRecord): Message {
   const id = from.whole('the id')
   switch (type) {
     case TYPES.request: {
-      const request = readRequest(from)
+      const delivered = readRequest(from)
       const { caller, hasMore } = readCaller(from)
-      return { type: 'request', id, request, caller, ...(hasMore ? { knows: readKnowledge(from) } : {}) }
+      return { type: 'request', id, ...delivered, caller, ...(hasMore ? { knows: readKnowledge(from) } : {}) }
     }
     case TYPES.response:
       return { type: 'response', id, response: readResponse(from) }

@@ -11,17 +11,10 @@ import {
   PLAIN_VALUE_BYTES,
   PROOF_CHARACTERS
 } from '../limits.ts'
+import type { Message } from '../message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import { type ObjectRecord, ownQuorum } from '../record/record.ts'
-import type {
-  Attempt,
-  Caller,
-  ClientRequest,
-  Conditions,
-  DeleteRequest,
-  GetRequest,
-  PutRequest
-} from '../request.ts'
+import type { Attempt, Caller, Conditions, DeleteRequest, GetRequest, PutRequest } from '../request.ts'
 import { readSignature } from './code.ts'
 import {
   type Draft,
@@ -40,15 +33,18 @@ import { Writer } from './writer.ts'
 
 const OPERATIONS = ['get', 'put', 'delete', 'inspect'] as const
 
+/** A request and its way, which is sent among the flags of a get. */
+type Delivered = Pick<Message & { type: 'request' }, 'request' | 'via'>
+
 /** operation (1 byte) · key · the parts of this operation */
-export function writeRequest(to: Writer, request: ClientRequest): void {
+export function writeRequest(to: Writer, { request, via }: Delivered): void {
   if ('conditions' in request && request.conditions !== undefined)
     return writeConditional(to, request, request.conditions)
   to.byte(OPERATIONS.indexOf(request.op))
   to.text(request.key)
   switch (request.op) {
     case 'get':
-      return writeGet(to, request)
+      return writeGet(to, request, via)
     case 'put':
       return writePut(to, request)
     case 'delete':
@@ -58,7 +54,7 @@ export function writeRequest(to: Writer, request: ClientRequest): void {
   }
 }
 
-export function readRequest(from: Reader): ClientRequest {
+export function readRequest(from: Reader): Delivered {
   const op = from.oneOf('the operation', OPERATIONS)
   const key = readKey(from)
   switch (op) {
@@ -66,12 +62,12 @@ export function readRequest(from: Reader): ClientRequest {
       return readGet(from, { op, key })
     case 'put': {
       const put = readPut(from, { op, key })
-      return put.pin === CONDITIONAL_PIN ? readConditional(put) : put
+      return { request: put.pin === CONDITIONAL_PIN ? readConditional(put) : put }
     }
     case 'delete':
-      return readDelete(from, { op, key })
+      return { request: readDelete(from, { op, key }) }
     case 'inspect':
-      return { op, key }
+      return { request: { op, key } }
   }
 }
 
@@ -99,7 +95,7 @@ function writeConditional(to: Writer, request: PutRequest | DeleteRequest, condi
   else if (request.op === 'put') writePut(wrapped, request)
   else writeDelete(wrapped, request)
   const { key } = request
-  writeRequest(to, { op: 'put', key, value: wrapped.copied(), pin: CONDITIONAL_PIN })
+  writeRequest(to, { request: { op: 'put', key, value: wrapped.copied(), pin: CONDITIONAL_PIN } })
 }
 
 const KEEPING = { over: 'set', keeps: 'lifetime' } as const
@@ -160,31 +156,30 @@ function readConditions(from: Reader): Conditions {
 const GET = { payload: 1, alone: 2, pin: 4, source: 8, hedged: 16, watching: 32, seconded: 64 }
 
 /** flags (payload, alone, pin, source, hedged, watching, seconded) · payload · pin (32 bytes) */
-function writeGet(to: Writer, get: GetRequest): void {
-  const { payload, alone, pin, source, hedged, watching, seconded } = get
+function writeGet(to: Writer, get: GetRequest, via: Delivered['via']): void {
+  const { payload, alone, pin, source, watching } = get
   to.byte(
     (payload === undefined ? 0 : GET.payload) |
       (alone ? GET.alone : 0) |
       (pin === undefined ? 0 : GET.pin) |
       (source ? GET.source : 0) |
-      (hedged ? GET.hedged : 0) |
+      (via === 'old-hedge' ? GET.hedged : 0) |
       (watching ? GET.watching : 0) |
-      (seconded ? GET.seconded : 0)
+      (via === 'checked' ? GET.seconded : 0)
   )
   if (payload !== undefined) to.bytes(payload)
   if (pin !== undefined) to.hex(pin, PIN_DIGITS)
 }
 
-function readGet(from: Reader, get: Draft<GetRequest>): GetRequest {
+function readGet(from: Reader, get: Draft<GetRequest>): Delivered {
   const flags = from.flags('the get', 127)
   if (flags & GET.payload) get.payload = from.bytes('the payload', PAYLOAD_BYTES)
   if (flags & GET.alone) get.alone = true
   if (flags & GET.pin) get.pin = from.hex(PIN_DIGITS / 2)
   if (flags & GET.source) get.source = true
-  if (flags & GET.hedged) get.hedged = true
   if (flags & GET.watching) get.watching = true
-  if (flags & GET.seconded) get.seconded = true
-  return get
+  if (flags & GET.hedged) return { request: get, via: 'old-hedge' }
+  return flags & GET.seconded ? { request: get, via: 'checked' } : { request: get }
 }
 
 const PUT = { code: 1, signature: 2, value: 4, context: 8, quorum: 16, expiresAt: 32, pin: 64, update: 128 }

@@ -1,18 +1,16 @@
-// Direct requests: a node that is a home of the object serves its own clients without the coordinator.
+// Requests that this node may serve only under a restriction, because it is not their coordinator or has not read a quorum. If the request
+// needs more, the node declines it, and the coordinator serves it as usual. packages/node/src/request/plan.ts says when that happens.
 //
-// - A get runs `onGet` here, on what a quorum says of the object, if nothing but the reply results. If the handler would change anything,
-//   reply to somebody else, call other nodes or use `local`, its run is dropped, and the coordinator runs it again. Only there the object's
-//   events come one after the other, and only its `local` sees all gets.
-// - A put of a plain value over nothing, or over a plain value, runs no handler. Any home may coordinate it (Dynamo, section 4.5), and
-//   concurrent puts are told apart by their versions.
+// `no-side-effects`:
+// - A get runs `onGet` at a home of the object, if only a reply results. If the handler changes anything, replies to another caller, calls
+//   other nodes or uses `local`, its run is discarded. Only the coordinator runs an object's events in order, and only its `local` sees
+//   every get.
+// - A watcher's get runs `onGet` at any node, because its changes are discarded anyway. It is declined if the handler uses `local` or calls
+//   other nodes.
+// - A put may write a plain value over nothing or over a plain value. That runs no handler, so any home may coordinate it (Dynamo, section
+//   4.5).
 //
-// - A get for a watcher runs `onGet` at the watcher's node, whether that is a home or not, since all that the handler would change is discarded. So
-//   the watchers of one object are not all answered by its coordinator. Only where the handler uses `local` or calls other nodes, they are.
-//
-// A get that is `seconded` reaches its coordinator as a direct get of that node's copy alone. The client's node checks with another home
-// whether the copy was current. If the coordinator declines, it carries the get out as usual (packages/node/src/turns.ts).
-//
-// A hedged get is one that a client's node sends to a second home because the coordinator is late. It never runs a handler.
+// `no-handlers`: a get is answered only if no handler has to run.
 import { type NodeId, ownQuorum, type ReadObject, type Sibling } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome, reachesFurther } from '../invocation.ts'
 import { isForWatcher, type TurnRequest } from '../step.ts'
@@ -28,9 +26,9 @@ export function declines(
 ): boolean {
   if (request.op !== 'get' && request.op !== 'put') return false
   const isPlain = request.op === 'get' && runsNothing(live)
-  if (request.op === 'get' && request.hedged === true) return !isPlain
-  if (request.direct !== true) return false
-  // Whether an object exists, and one that chooses its own quorum, takes more than the word of two nodes.
+  if (request.restriction === 'no-handlers') return !isPlain
+  if (request.restriction === undefined) return false
+  // Two copies cannot show that an object does not exist, nor make up a quorum that the object has chosen.
   if (request.op === 'get' && request.alone)
     return live.length === 0 || merges(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
@@ -53,7 +51,7 @@ export function confined(request: TurnRequest, outcome: Outcome): Outcome {
 
 /** Whether a handler may call other nodes here. */
 export function mayWait(request: TurnRequest): boolean {
-  return request.op !== 'get' || request.direct !== true
+  return request.op !== 'get' || request.restriction !== 'no-side-effects'
 }
 
 function isActive({ code }: Sibling): boolean {

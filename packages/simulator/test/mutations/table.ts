@@ -13,19 +13,19 @@ export interface Mutation {
 const REQUESTS: readonly Mutation[] = [
   {
     what: 'forgets the answers that it keeps for retries',
-    file: 'node/src/repeats.ts',
+    file: 'node/src/request/repeats.ts',
     find: 'if (isFinal(open, response)) {',
     replace: 'if (false) {'
   },
   {
     what: 'carries out a retry beside the attempt that is in flight',
-    file: 'node/src/repeats.ts',
+    file: 'node/src/request/repeats.ts',
     find: 'if (inFlight !== undefined) {',
     replace: 'if (false) {'
   },
   {
     what: 'carries out a retry that is in doubt',
-    file: 'node/src/repeats.ts',
+    file: 'node/src/request/repeats.ts',
     find: '!this.#isInDoubt(open.firstSentAt, object, now)',
     replace: 'true'
   }
@@ -130,15 +130,15 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'gives permission to write twice',
-    file: 'replication/src/coordinate/routing.ts',
-    find: 'if (route === undefined || route.permitted || route.asked !== by) return false',
+    file: 'node/src/request/origin.ts',
+    find: "if (route === undefined || route.state === 'permitted' || route.asked !== by) return false",
     replace: 'if (route === undefined || route.asked !== by) return false'
   },
   {
     what: 'asks another coordinator although one has permission to write',
-    file: 'replication/src/coordinate/routing.ts',
-    find: "if (!route.permitted) return this.#askNext(route, 'movedOnSilence')",
-    replace: "if (route.id > 0) return this.#askNext(route, 'movedOnSilence')"
+    file: 'node/src/request/origin.ts',
+    find: "if (route.state !== 'permitted') return this.#tryNext(route, {})",
+    replace: 'if (route.id > 0) return this.#tryNext(route, {})'
   },
   {
     what: 'never renews a preference list',

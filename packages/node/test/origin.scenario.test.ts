@@ -23,7 +23,7 @@ describe('routing a request', () => {
       > from B response 1 ok
         answer 5: ok {}
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 routes, 0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -161,7 +161,7 @@ describe('routing a request', () => {
         answer 5: TIMEOUT allowed 8000 tried 2
       > from C response 3 ok
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 routes, 0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -323,4 +323,19 @@ describe('a request that this node answers itself', () => {
         to B: request 2 put k
     `)
   })
+})
+
+it('requests that move on to the next coordinator are counted by the reason', () => {
+  scenario(`
+      > request 1 put k
+        locate k
+      > located k BCA
+        to B: request 1 put k
+      > lost B
+        to C: request 2 put k
+      > from C response 2 STORAGE_FAILED
+        coordinate 1: put k
+      > counts?
+        2 handedOver, 1 movedOnSilence, 1 movedOnRefusal
+    `)
 })

@@ -31,7 +31,7 @@ import {
 } from '@halley/model'
 import type { ObjectsEffect } from '@halley/objects'
 import type { Replication } from '@halley/replication'
-import type { REPLY_COUNTS } from './counts.ts'
+import type { REPLY_COUNTS } from '../counts.ts'
 
 export interface RepliesOptions {
   /** Clients of this node that may wait for a later reply at a time. Further ones get BUSY. */

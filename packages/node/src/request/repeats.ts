@@ -36,7 +36,7 @@ import {
   sourceOf,
   TransitMap
 } from '@halley/model'
-import { REPEAT_COUNTS } from './counts.ts'
+import { REPEAT_COUNTS } from '../counts.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
 import { isSilent } from './replies.ts'
 
@@ -44,11 +44,11 @@ export interface RepeatsInit {
   readonly self: NodeId
   readonly wall: () => Millis
   /** Carries the request out. `ended` has to follow. */
-  readonly run: (turn: number, request: ClientRequest, caller: Caller, now: Millis) => void
+  readonly run: (turn: number, request: ClientRequest, caller: Caller) => void
   /** Answers the request without carrying it out. */
-  readonly answer: (turn: number, response: ClientResponse, now: Millis) => void
-  /** The request waits for an earlier attempt. Its client's node must not ask another coordinator meanwhile. */
-  readonly hold: (turn: number, now: Millis) => void
+  readonly answer: (turn: number, response: ClientResponse) => void
+  /** The request waits for an earlier attempt. Its origin must not ask another coordinator meanwhile. */
+  readonly hold: (turn: number) => void
 }
 
 /** An attempt at a request with an id. */
@@ -106,7 +106,7 @@ export class Repeats {
   /** A request reaches its coordinator. */
   arrive(turn: number, request: ClientRequest, caller: Caller, now: Millis): void {
     const { attempt } = caller
-    if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller, now)
+    if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller)
     const firstSentAt = attempt.elapsedMs ? now - attempt.elapsedMs : undefined
     const names = namesOf(caller, attempt)
     this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
@@ -118,19 +118,19 @@ export class Repeats {
     for (const name of names) {
       const first = this.#answers.find(name, now)
       if (first !== undefined) {
-        if (first.digest !== digestOf(open)) return answer(turn, reused(caller), now)
+        if (first.digest !== digestOf(open)) return answer(turn, reused(caller))
         this.counts.add('repeatsAnswered')
-        return answer(turn, first.response, now)
+        return answer(turn, first.response)
       }
       const inFlight = this.#byName.get(name)
       if (inFlight !== undefined) {
         inFlight.waiting.push(open)
-        return hold(turn, now)
+        return hold(turn)
       }
     }
     this.#byTurn.set(turn, open)
     for (const name of names) this.#byName.set(name, open)
-    run(turn, request, caller, now)
+    run(turn, request, caller)
   }
 
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
@@ -191,7 +191,7 @@ export class Repeats {
 }
 
 function mayTakeEffect(request: ClientRequest): boolean {
-  if (request.op === 'get') return !(request.direct || request.watching || request.source)
+  if (request.op === 'get') return !(request.watching || request.source)
   return request.op === 'delete' || (request.op === 'put' && request.over !== 'rehearse')
 }
 

@@ -1,8 +1,8 @@
-// Limits how many requests this node has under way at a time. Further requests are refused at once (BUSY), so that they do not time out
+// Limits how many requests this node has in flight at a time. Further requests are refused at once (BUSY), so that they do not time out
 // late.
 //
 //   begin ──► refused (BUSY)
-//     └─────► under way ──► ended ──► every ADJUST_MS, the limit is adjusted
+//     └─────► in flight ──► ended ──► every ADJUST_MS, the limit is adjusted
 //
 //   the median time is above the patience                             ──► the limit × 3/4
 //   the median time is below half the patience, and the limit is used ──► the limit × 5/4
@@ -16,14 +16,14 @@
 //
 // When the limit is reached, an origin that has less than an equal share is still admitted. So the origins that have more make room for it:
 // they are refused until the total is below the limit again.
-import { type Failure, type Millis, TransitMap } from '@halley/model'
+import { type ClientResponse, type Failure, type Millis, TransitMap } from '@halley/model'
 
 export interface AdmissionOptions {
-  /** The highest limit of requests under way, however fast they are. */
+  /** The highest limit of requests in flight, however fast they are. */
   readonly requestsAtMost: number
-  /** The lowest limit of requests under way, however slow they are. */
+  /** The lowest limit of requests in flight, however slow they are. */
   readonly requestsAtLeast: number
-  /** Milliseconds that half of the requests may take. If they take longer, fewer may be under way. */
+  /** Milliseconds that half of the requests may take. If they take longer, fewer may be in flight. */
   readonly requestPatienceMs: number
 }
 
@@ -36,22 +36,22 @@ export const ADMISSION_DEFAULTS: AdmissionOptions = {
 /** Origins below an equal share may exceed the limit by this factor. */
 const OVERDRAFT = 1.25
 
-/** The limit is adjusted this often at most, and only after so many requests. */
+/** The limit is adjusted this often at most, and only after this many requests. */
 const ADJUST_MS = 100
 const ADJUST_REQUESTS = 16
 
-/** Between two adjustments, the times of so many requests are kept. */
+/** Between two adjustments, the times of this many requests are kept. */
 const TIMES_AT_MOST = 256
 
-/** A request that begins while fewer than LONELY others are under way is nearly alone. The times of the last LONELY_TIMES of them are kept. */
+/** A request that begins while fewer than LONELY others are in flight is nearly alone. The times of the last LONELY_TIMES of them are kept. */
 const LONELY = 2
 const LONELY_TIMES = 16
 
-/** The patience is at least so many times what a request takes that is nearly alone, but at most LONGEST_FACTOR times the option. */
+/** The patience is at least this many times what a request takes that is nearly alone, but at most LONGEST_FACTOR times the option. */
 const LONELY_FACTOR = 3
 const LONGEST_FACTOR = 8
 
-/** A request under way. */
+/** A request in flight. */
 interface Open {
   readonly from: string
   readonly since: Millis
@@ -62,14 +62,14 @@ export class Admission {
   readonly #options: AdmissionOptions
   readonly #share: number
   readonly #open = new TransitMap<number, Open>()
-  /** Requests under way from each origin. */
+  /** Requests in flight from each origin. */
   readonly #byOrigin = new Map<string, number>()
   #allowed: number
   /** How long requests took since the last adjustment. */
   #times: Millis[] = []
   readonly #lonelyTimes: Millis[] = []
   #lonelyRequests = 0
-  /** Most requests under way at a time since the last adjustment. */
+  /** Most requests in flight at a time since the last adjustment. */
   #peak = 0
   #adjustedAt: Millis = 0
 
@@ -80,7 +80,7 @@ export class Admission {
     this.#allowed = Math.max(options.requestsAtLeast, Math.ceil(options.requestsAtMost / 4))
   }
 
-  /** A request arrives. Returns the failure to refuse it with; otherwise it is under way, and `ended` has to follow. */
+  /** A request arrives. Returns the failure to refuse it with; otherwise it is in flight, and `ended` has to follow. */
   begin(name: number, from: string, now: Millis): Failure | undefined {
     const own = this.#byOrigin.get(from) ?? 0
     const origins = this.#byOrigin.size + (own === 0 ? 1 : 0)
@@ -112,7 +112,7 @@ export class Admission {
     if (this.#times.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
   }
 
-  /** The limit: so many requests may be under way at present. */
+  /** The limit: this many requests may be in flight at present. */
   get allowed(): number {
     return this.#allowed
   }
@@ -140,4 +140,8 @@ export class Admission {
 /** 0 if there are no times. */
 function medianOf(times: readonly Millis[]): Millis {
   return [...times].sort((a, b) => a - b)[times.length >> 1] ?? 0
+}
+
+export function isBusy(response: ClientResponse): boolean {
+  return !response.ok && response.failure.code === 'BUSY'
 }

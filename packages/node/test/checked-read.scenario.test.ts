@@ -9,7 +9,7 @@ const BEGIN = `
         coordinate 5: get k directly
       > coordinated 5 HEDGE_DECLINED
         to C: read 1 k
-        to B: request 2 get k, seconded`
+        to B: request 2 get k, checked`
 
 describe('a get with a second', () => {
   it('is answered when the second home has said that it knows no more', () => {
@@ -18,7 +18,7 @@ describe('a get with a second', () => {
       > from C record 1 {a1 b1} b1=x
         answer 5: ok {a1 b1}
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 routes, 0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -65,7 +65,7 @@ describe('a get with a second', () => {
       > from C record 1 {a1} a1=x
       > down B
         to D: read 3 k
-        to C: request 4 get k, seconded
+        to C: request 4 get k, checked
     `)
   })
 })

@@ -125,7 +125,7 @@ describe('giving permission to write', () => {
       > lost B
         answer 5: TIMEOUT
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 routes, 0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 
@@ -160,7 +160,7 @@ describe('giving permission to write', () => {
       > at 8000
         answer 6: TIMEOUT allowed 8000 tried 1
       > load?
-        0 reads, 0 writes, 0 routes, 0 questions, 0 hints
+        0 routes, 0 reads, 0 writes, 0 questions, 0 hints
     `)
   })
 

@@ -1,16 +1,15 @@
-// Who the user of a client is. A user has an Ed25519 key and signs each request, so that no node on its way can forge it, change it, or
-// send it for another object. The node that the client asked checks the proof, and so does the coordinator.
+// Checks the proofs of signed requests. A user has an Ed25519 key and signs each request, so that no node on its way can forge it, change it,
+// or send it to another object. The origin checks the proof, and so does the coordinator.
 //
 //   proof       a JWT: header, claims and signature in base64url, with dots between them
 //   header      {"alg":"EdDSA"}, perhaps with "typ":"JWT"
 //   claims      sub      public key of the user, in base64url
 //               iat      when it was signed, in seconds since 1970
-//               jti      id of the request, the same for its retries (packages/node/src/repeats.ts)
-//               aud      names of the cluster that it is for, as GET /v1/hello gives them (audience.ts). Absent: any cluster
+//               jti      id of the request, the same for its retries (repeats.ts)
+//               aud      names of the cluster that it is for, as GET /v1/hello gives them (halley/src/audience.ts). Absent: any cluster
 //               nbf, exp optional: they shorten the time for which the proof is good
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
-import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import {
   type Caller,
   type ClientRequest,
@@ -22,7 +21,7 @@ import {
   type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
-  LruMap,
+  type Millis,
   PLAIN_VALUE_BYTES,
   type PutRequest,
   parseQuorum,
@@ -32,11 +31,8 @@ import {
   type VersionVector
 } from '@halley/model'
 
-/** For so long before and after it was signed, in milliseconds, a request is accepted: the clocks of clients differ. */
+/** A request is accepted for this long before and after it was signed, because the clocks of clients differ. */
 const PROOF_MS = 5 * 60_000
-
-/** Users whose keys are kept ready. */
-const KEYS = 1_024
 
 /** `Ed25519` is the newer name of the algorithm. */
 const ALGORITHMS: readonly unknown[] = ['EdDSA', 'Ed25519']
@@ -55,29 +51,38 @@ interface Claims {
   readonly w?: number
 }
 
-export class Users {
-  readonly #keys = new LruMap<string, KeyObject>(KEYS)
-  readonly #quorum: Quorum
-  readonly #isOwnCluster: (name: string) => boolean
+/** What a proof is checked with. The cores have no cryptography and do not know the cluster's secrets. */
+export interface Verifier {
+  /** Whether `user` has signed the text. The key and the signature are in base64url. It may throw if the key is malformed. */
+  readonly isSigned: (user: string, text: string, signature: string) => boolean
+  readonly isOwnCluster: (name: string) => boolean
+}
 
-  /** @param quorum N, R and W of the nodes, which a user means who names only some of them */
-  constructor(quorum: Quorum, isOwnCluster: (name: string) => boolean) {
-    this.#quorum = quorum
-    this.#isOwnCluster = isOwnCluster
-  }
+export class Proofs {
+  readonly #quorum: Quorum
+  readonly #wall: () => Millis
+  readonly #verifier: Verifier | undefined
 
   /**
-   * Checks the proof of a request, if it has one. Returns the caller with its user.
-   * @param nowMs by the wall clock
+   * @param quorum the nodes' N, R and W, which fill in those that a user has left out
+   * @param verifier without one, every proof is refused
    */
-  prove(request: ClientRequest, caller: Caller, nowMs: number): Caller | Failure {
+  constructor(quorum: Quorum, wall: () => Millis, verifier?: Verifier) {
+    this.#quorum = quorum
+    this.#wall = wall
+    this.#verifier = verifier
+  }
+
+  /** Checks the proof of a request, if it has one. Returns the caller with its user. */
+  prove(request: ClientRequest, caller: Caller): Caller | Failure {
     if (caller.proof === undefined) return caller
     const claims = this.#claimsOf(request, caller.proof)
     if (claims === undefined)
       return { code: 'PROOF_INVALID', message: 'the user has not signed this request as it is' }
     const { sub: user, jti, aud, ttl } = claims
-    if (aud !== undefined && ![aud].flat().some((name) => this.#isOwnCluster(String(name)))) return FOREIGN
-    const expired = expiry(claims, nowMs)
+    if (aud !== undefined && ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name))))
+      return FOREIGN
+    const expired = expiry(claims, this.#wall())
     if (expired !== undefined) return expired
     if (request.op !== 'put' && request.op !== 'delete') return { ...caller, user }
     const lifetime =
@@ -90,27 +95,16 @@ export class Users {
     const [header = '', text = '', signature = '', ...more] = proof.split('.')
     try {
       const claims = parsed(text) as Claims
-      const isWhole = more.length === 0 && isHeader(header) && Number.isFinite(claims.iat) && isId(claims.jti)
+      const isWhole = more.length === 0 && isHeader(header) && isWellFormed(claims)
       const isSame =
         isWhole && claims.req === sha256(signedPart(request)) && hasTerms(request, claims, this.#quorum)
-      const signed = Buffer.from(`${header}.${text}`)
-      const isSigned =
-        isSame && verify(null, signed, this.#keyOf(claims.sub), Buffer.from(signature, 'base64url'))
-      return isSigned ? claims : undefined
+      return isSame && this.#verifier?.isSigned(claims.sub, `${header}.${text}`, signature)
+        ? claims
+        : undefined
     } catch {
       // Any node can send any text. What cannot be read proves nothing.
       return undefined
     }
-  }
-
-  #keyOf(user: string): KeyObject {
-    const known = this.#keys.get(user)
-    if (known !== undefined) return known
-    const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: user }, format: 'jwk' })
-    // Base64 has several texts for the same bytes, but a user has one name.
-    if (key.export({ format: 'jwk' }).x !== user) throw new Error('another name of the user')
-    this.#keys.set(user, key)
-    return key
   }
 }
 
@@ -128,6 +122,12 @@ function parsed(part: string): unknown {
 function isHeader(header: string): boolean {
   const { alg, typ = 'JWT', crit } = parsed(header) as Record<string, unknown>
   return ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
+}
+
+/** An object among the claims would throw when it is compared. */
+function isWellFormed({ iat, jti, aud, nbf, exp }: Claims): boolean {
+  const isScalar = (claim: unknown): boolean => typeof claim !== 'object' || claim === null
+  return Number.isFinite(iat) && isId(jti) && [aud, nbf, exp].flat().every(isScalar)
 }
 
 function isId(jti: unknown): boolean {
@@ -158,16 +158,9 @@ function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number)
  */
 function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
-    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'seconded'>>
-  // Nodes add these. `hasTerms` checks the first three. The others say how a get travels, and never let it change more.
-  const {
-    quorum: _quorum,
-    expiresAt: _end,
-    keeps: _keeps,
-    watching: _watching,
-    seconded: _seconded,
-    ...others
-  } = rest
+    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching'>>
+  // Nodes add these. `hasTerms` checks the first three. `watching` never lets a get change more.
+  const { quorum: _quorum, expiresAt: _end, keeps: _keeps, watching: _watching, ...others } = rest
   if (Object.keys(others).length > 0) throw new Error(`${Object.keys(others)} cannot be signed`)
   const jsonOf = (encoded: EncodedValue | undefined) =>
     encoded && [toJson(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))]

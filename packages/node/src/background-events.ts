@@ -1,0 +1,54 @@
+// Events of objects that no request causes: concurrent versions to merge, a timer that is due, or the choice of nodes for extra copies. Each
+// gets a turn in the objects core, as a request does.
+import { type Key, type Millis, REPLICAS } from '@halley/model'
+import type { ReplicationEffect } from '@halley/replication'
+import type { CoordinatorInit } from './request/coordinator.ts'
+
+type BackgroundEventsInit = Pick<
+  CoordinatorInit,
+  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'firstUp'
+>
+
+type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
+
+export class BackgroundEvents {
+  readonly #init: BackgroundEventsInit
+  readonly #byTurn = new Map<number, MergeOrTimer | { readonly type: 'select' }>()
+
+  constructor(init: BackgroundEventsInit) {
+    this.#init = init
+  }
+
+  /** This node's copy has concurrent versions, or a timer that is due. */
+  run(event: MergeOrTimer, now: Millis): void {
+    const { objects, self, declines, nextTurn } = this.#init
+    const { key } = event
+    const turn = nextTurn()
+    this.#byTurn.set(turn, event)
+    if (declines() !== undefined) return this.ended(turn, false, now)
+    const request =
+      event.type === 'merge' ? { op: 'merge' as const, key } : { op: 'tick' as const, key, on: event.on }
+    objects.arrive(turn, request, { id: self }, now)
+  }
+
+  /** The object wants to choose the nodes for its extra copies. Only its coordinator runs that event. */
+  select(key: Key, now: Millis): void {
+    const { objects, replication, self, declines, nextTurn, firstUp } = this.#init
+    replication.nodesOf(key, now, (list) => {
+      if (firstUp(list) !== self || declines() !== undefined) return
+      const turn = nextTurn()
+      this.#byTurn.set(turn, { type: 'select' })
+      objects.arrive(turn, { op: 'select', key, neighbors: list.slice(0, REPLICAS) }, { id: self }, now)
+    })
+  }
+
+  /** @param done false if the object could not be read or written, or its handler could not run */
+  ended(turn: number, done: boolean, now: Millis): void {
+    const event = this.#byTurn.get(turn)
+    this.#byTurn.delete(turn)
+    if (event === undefined) throw new Error(`turn ${turn} ended twice`)
+    const { replication } = this.#init
+    if (event.type === 'merge') replication.background(now).merges.merged(event.key, done)
+    if (event.type === 'timer') replication.timers(now).ran(event.key, done)
+  }
+}

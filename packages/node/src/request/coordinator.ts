@@ -1,0 +1,234 @@
+// A request at the node that serves it: its coordinator, or its origin on the direct way. Each request gets a turn, which is one event of one
+// object in the objects core.
+//
+//   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
+//      └──► answered from memory, if it is a retry (repeats.ts)
+//      └──► reading ──► running handlers ──► asking for permission (permission.ts) ──► writing ──► answered
+//
+// Three ways of plan.ts restrict what the turn may do (objects/src/events/direct.ts). They have no side effects that a retry or a second
+// coordinator could repeat, so they skip the memory of answers and do not ask for permission early.
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  Counts,
+  type Failure,
+  LruMap,
+  type Message,
+  type MessageId,
+  type Millis,
+  type NodeId,
+  type ReadObject,
+  TransitMap
+} from '@halley/model'
+import type { Objects, ObjectsEffect } from '@halley/objects'
+import type { Replication, ReplicationOptions } from '@halley/replication'
+import { ADMISSION_COUNTS } from '../counts.ts'
+import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
+import type { KeyHints } from './key-hints.ts'
+import { type PermissionLink, Permissions, type Requester, requestPermission } from './permission.ts'
+import type { Way } from './plan.ts'
+import type { Proofs } from './proofs.ts'
+import { Repeats } from './repeats.ts'
+
+export interface CoordinatorInit extends PermissionLink {
+  readonly self: NodeId
+  readonly options: AdmissionOptions & ReplicationOptions
+  readonly objects: Objects
+  readonly replication: Replication
+  readonly hints: KeyHints
+  readonly proofs: Proofs
+  readonly wall: () => Millis
+  readonly nextTurn: () => number
+  /** Why this node may not coordinate at present, if so. */
+  readonly declines: () => Failure | undefined
+  /** The first node of the list that this node considers up. */
+  readonly firstUp: (list: readonly NodeId[]) => NodeId | undefined
+  /** A request has come by a way that no origin has counted. */
+  readonly took: (way: Way) => void
+  /** Answers this node's own origin. */
+  readonly answer: (client: number, response: ClientResponse) => void
+}
+
+/** The share of the room for peers' requests that one peer may use. */
+const SHARE_OF_ONE_PEER = 0.75
+
+/** Requests with conditions that are remembered, so that a duplicated message is noticed. */
+const REQUESTS_REMEMBERED = 1_000
+
+export class Coordinator {
+  readonly counts = new Counts({ busyPeers: ADMISSION_COUNTS.busyPeers })
+  readonly permissions: Permissions
+  readonly repeats: Repeats
+  readonly #init: CoordinatorInit
+  readonly #requesters = new TransitMap<number, Requester>()
+  /** Checked gets that try this node's own copy first. */
+  readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
+  readonly #admission: Admission
+  readonly #conditional = new LruMap<string, true>(REQUESTS_REMEMBERED)
+
+  constructor(init: CoordinatorInit) {
+    const { self, options, objects, hints, wall } = init
+    this.#init = init
+    this.#admission = new Admission(options, SHARE_OF_ONE_PEER)
+    this.permissions = new Permissions({
+      hints,
+      ask: (turn) => this.#askPermission(turn),
+      tell: (turn, granted) => objects.permitted(turn, granted),
+      isIdle: (key) => objects.isIdle(key)
+    })
+    this.repeats = new Repeats({
+      self,
+      wall,
+      run: (turn, request, caller) => this.#run(turn, request, caller),
+      answer: (turn, response) => this.respond(turn, response),
+      hold: (turn) => this.permissions.askEarly(turn)
+    })
+  }
+
+  // ── arrived ──
+
+  /** A request whose origin is this node. */
+  fromClient(client: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local'): void {
+    const { declines, answer, nextTurn, objects, now } = this.#init
+    const failure = declines()
+    if (failure !== undefined) return answer(client, { ok: false, failure })
+    const turn = nextTurn()
+    this.#requesters.set(turn, { client })
+    if (via === 'local') this.repeats.arrive(turn, request, caller, now())
+    else objects.arrive(turn, { ...request, restriction: 'no-side-effects' }, caller, now())
+  }
+
+  /** A request from another node. Answered by a `response`. */
+  fromPeer(from: NodeId, message: Message & { type: 'request' }): void {
+    const { id, request, knows, via } = message
+    const { proofs, declines, nextTurn, objects, took, now } = this.#init
+    const caller = proofs.prove(request, message.caller)
+    if ('code' in caller) return this.#reply(from, id, { ok: false, failure: caller })
+    if ('conditions' in request && this.#isDuplicate(from, id)) return
+    const turn = nextTurn()
+    const failure = unproven(caller, from) ?? declines() ?? this.#admit(turn, from)
+    if (failure !== undefined) return this.#reply(from, id, { ok: false, failure })
+    this.#requesters.set(turn, { peer: from, question: id, knows })
+    if (request.op !== 'get' || via === undefined) {
+      if ('alone' in request) took('one-replica')
+      return this.#beginForPeer(turn, request, caller)
+    }
+    switch (via) {
+      case 'checked':
+        this.#checked.set(turn, { request, caller })
+        return objects.arrive(
+          turn,
+          { ...request, alone: true, restriction: 'no-side-effects' },
+          caller,
+          now()
+        )
+      case 'old-hedge':
+        took(via)
+        return objects.arrive(turn, { ...request, restriction: 'no-handlers' }, caller, now())
+    }
+  }
+
+  // If a message arrives twice, the second request would find its condition broken by the first.
+  #isDuplicate(from: NodeId, id: MessageId): boolean {
+    const name = `${from} ${id}`
+    const isDuplicate = this.#conditional.get(name) === true
+    this.#conditional.set(name, true)
+    return isDuplicate
+  }
+
+  #admit(turn: number, from: NodeId): Failure | undefined {
+    const failure = this.#admission.begin(turn, from, this.#init.now())
+    if (failure !== undefined) this.counts.add('busyPeers')
+    return failure
+  }
+
+  #beginForPeer(turn: number, request: ClientRequest, caller: Caller): void {
+    this.permissions.begun(turn, request)
+    this.repeats.arrive(turn, request, caller, this.#init.now())
+  }
+
+  // Only the first node that is up coordinates a request with conditions. Two coordinators could both find no object, and both create one.
+  #run(turn: number, request: ClientRequest, caller: Caller): void {
+    const { self, objects, replication, firstUp } = this.#init
+    const now = this.#init.now()
+    if (!('conditions' in request)) return objects.arrive(turn, request, caller, now)
+    replication.nodesOf(request.key, now, (list) => {
+      const first = firstUp(list)
+      if (first === self) objects.arrive(turn, request, caller, now)
+      else this.respond(turn, { ok: false, failure: decidedBy(first) })
+    })
+  }
+
+  // ── reading ──
+
+  /** The turn reads its object. Versions that the origin has sent along save reading its copy. */
+  read({ turn, key, scope }: ObjectsEffect & { type: 'read' }): void {
+    const requester = this.#requesters.get(turn)
+    const sent =
+      requester !== undefined && 'peer' in requester && requester.knows !== undefined
+        ? { by: requester.peer, knows: requester.knows }
+        : undefined
+    this.#init.replication.read(turn, key, scope, this.#init.now(), sent)
+  }
+
+  /** A quorum has answered the turn's read. */
+  reconciled(turn: number, object: ReadObject): void {
+    const { objects, now } = this.#init
+    const failure = this.repeats.read(turn, object, now())
+    if (failure === undefined) objects.reconciled(turn, object, now())
+    else objects.unread(turn, failure)
+  }
+
+  // ── asking for permission ──
+
+  /** The turn needs permission to write, or to call other nodes. */
+  permit(turn: number): void {
+    if (this.repeats.mayAct(turn)) this.permissions.needed(turn)
+    else this.#init.objects.permitted(turn, false)
+  }
+
+  #askPermission(turn: number): void {
+    const requester = this.#requesters.get(turn)
+    if (requester === undefined) throw new Error(`turn ${turn} has no requester`)
+    requestPermission(this.#init, requester, (granted) => this.permissions.answered(turn, granted))
+  }
+
+  // ── answered ──
+
+  /** The turn is over. A checked get that failed on this node's own copy starts again, as a forwarded one. */
+  respond(turn: number, outcome: ClientResponse): void {
+    const requester = this.#requesters.get(turn)
+    if (requester === undefined) throw new Error(`turn ${turn} was answered twice`)
+    const checked = this.#checked.get(turn)
+    this.#checked.delete(turn)
+    if (checked !== undefined && !outcome.ok) return this.#beginForPeer(turn, checked.request, checked.caller)
+    const now = this.#init.now()
+    const isAlone = checked !== undefined && outcome.ok && outcome.op === 'get'
+    const response: ClientResponse = isAlone
+      ? { ...outcome, alone: true }
+      : this.repeats.ended(turn, outcome, now)
+    this.#requesters.delete(turn)
+    this.permissions.ended(turn)
+    this.#admission.ended(turn, now, isBusy(response))
+    if ('client' in requester) this.#init.answer(requester.client, response)
+    else this.#reply(requester.peer, requester.question, response)
+  }
+
+  #reply(to: NodeId, id: MessageId, response: ClientResponse): void {
+    this.#init.send(to, { type: 'response', id, response })
+  }
+}
+
+/** The origin reads `decides`, and redirects the request there. */
+function decidedBy(first = 'another node'): Failure {
+  const message = `the nodes do not agree at the moment on who decides about the object, and ${first} does; try again`
+  return { code: 'NO_REPLICA', message, details: { decides: first } }
+}
+
+/** The channel proves who `from` is. A request that names another caller is refused. */
+function unproven(caller: Caller, from: NodeId): Failure | undefined {
+  if (caller.id === from) return undefined
+  const message = `the request names the caller ${caller.id}, but came over the channel of ${from}`
+  return { code: 'CALLER_UNPROVEN', message }
+}

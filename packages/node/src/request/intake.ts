@@ -1,0 +1,89 @@
+// Where the requests of this node's clients enter, and where their answers leave.
+//
+//   client ──► proof ──► queue of large writes ──► admission ──► origin.ts ──► wait for a later reply ──► client
+//                │                 │                    │
+//                └─────────────────┴────────────────────┴──► refused at once
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  type Coordinate,
+  Counts,
+  type Failure,
+  type Millis,
+  sourceOf
+} from '@halley/model'
+import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
+import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
+import { LargeWrites } from './large-writes.ts'
+import type { Origin } from './origin.ts'
+import type { Proofs } from './proofs.ts'
+import { Replies, type RepliesInit, type RepliesOptions } from './replies.ts'
+
+export interface IntakeInit extends Omit<RepliesInit, 'counts'> {
+  readonly options: AdmissionOptions & RepliesOptions
+  readonly origin: Pick<Origin, 'start' | 'abandon'>
+  readonly proofs: Proofs
+  readonly now: () => Millis
+  /** This node's network coordinates, which the requests of its clients carry. */
+  readonly coordinates: () => Coordinate | undefined
+}
+
+export class Intake {
+  readonly counts = new Counts({ busyClients: ADMISSION_COUNTS.busyClients, ...REPLY_COUNTS })
+  readonly replies: Replies
+  readonly #init: IntakeInit
+  readonly #admission: Admission
+  readonly #largeWrites: LargeWrites
+
+  constructor(init: IntakeInit) {
+    this.#init = init
+    this.#admission = new Admission(init.options, 1)
+    this.#largeWrites = new LargeWrites((id, failure) => init.answer(id, { ok: false, failure }))
+    this.replies = new Replies({ ...init, counts: this.counts })
+  }
+
+  /** @param waitMs how long the client would wait for a later reply */
+  request(id: number, request: ClientRequest, claimed: Caller, waitMs: Millis | undefined): void {
+    const caller = this.#init.proofs.prove(request, claimed)
+    if ('code' in caller) this.#init.answer(id, { ok: false, failure: caller })
+    else this.#largeWrites.enter(id, request, () => this.#admit(id, request, caller, waitMs))
+  }
+
+  #admit(id: number, request: ClientRequest, caller: Caller, waitMs: Millis | undefined): void {
+    const now = this.#init.now()
+    const failure =
+      this.#admission.begin(id, sourceOf(caller.address), now) ??
+      this.#expectReply(id, request, caller, waitMs)
+    if (failure !== undefined) {
+      this.counts.add('busyClients')
+      return this.answered(id, { ok: false, failure })
+    }
+    const coordinates = this.#init.coordinates()
+    this.#init.origin.start(id, request, coordinates === undefined ? caller : { ...caller, coordinates })
+  }
+
+  #expectReply(
+    id: number,
+    request: ClientRequest,
+    { capability, address }: Caller,
+    waitMs: Millis | undefined
+  ): Failure | undefined {
+    if (waitMs === undefined || capability === undefined) return undefined
+    return this.replies.expect(id, request, capability, this.#init.now() + waitMs, address)
+  }
+
+  /** The request has its response. The client gets it now, or waits for a later reply. */
+  answered(id: number, response: ClientResponse): void {
+    this.#admission.ended(id, this.#init.now(), isBusy(response))
+    const answer = this.replies.responded(id, response)
+    if (answer !== undefined) this.#init.answer(id, answer)
+    this.#largeWrites.ended(id)
+  }
+
+  /** The client has gone. */
+  abandon(id: number): void {
+    this.#largeWrites.abandon(id)
+    this.#init.origin.abandon(id)
+  }
+}

@@ -1,0 +1,42 @@
+// What earlier requests have shown about a key's handlers. A hint only saves a wasted attempt or a round trip: if it is wrong or has been
+// evicted, the request is slower, and its result is the same.
+import { type ClientRequest, type Key, LruMap } from '@halley/model'
+
+/** A bit for each hint. */
+const HINTS = {
+  // The direct way was declined. An object that decides about puts may still let any home answer gets, and any node those of watchers.
+  'get declined': 1,
+  'watch declined': 2,
+  'put declined': 4,
+  // The coordinator could not answer a checked get from its own copy.
+  'check declined': 8,
+  // The last such request needed permission.
+  'get needs permission': 16,
+  'put needs permission': 32,
+  'delete needs permission': 64,
+  'inspect needs permission': 128
+} as const
+
+export type Hint = keyof typeof HINTS
+
+/** Keys with hints. The least recently used ones are evicted. */
+const KEYS = 30_000
+
+export class KeyHints {
+  readonly #bits = new LruMap<Key, number>(KEYS)
+
+  has(key: Key, hint: Hint): boolean {
+    return ((this.#bits.get(key) ?? 0) & HINTS[hint]) !== 0
+  }
+
+  set(key: Key, hint: Hint, holds = true): void {
+    const bits = this.#bits.get(key) ?? 0
+    this.#bits.set(key, holds ? bits | HINTS[hint] : bits & ~HINTS[hint])
+  }
+}
+
+/** The hint that the direct way was declined for this kind of get or put. */
+export function declinedHint(request: ClientRequest): Hint {
+  if (request.op !== 'get') return 'put declined'
+  return request.watching ? 'watch declined' : 'get declined'
+}

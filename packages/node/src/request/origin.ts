@@ -1,0 +1,367 @@
+// A request at its origin, the node that the client asked. It tries the ways that plan.ts chooses until one of them gives an answer.
+//
+//   locating ──► direct ───────────────────────────────────┐
+//      │           │ declined                              │
+//      │           ▼                                       ▼
+//      └───────► asking ──► permitted ────────────────► answered
+//                 ▲  │ └───────────────────────────────────▲
+//                 └──┘ the coordinator is lost, silent or unable to serve: the next one is asked
+//
+// A coordinator that is late gets a ping. If it does not answer that either, the next one is asked long before the request times out.
+// In the state `permitted`, the origin waits for its coordinator and asks no other (permission.ts).
+import {
+  type Caller,
+  type Cancel,
+  type ClientRequest,
+  type ClientResponse,
+  type Deadline,
+  Deadlines,
+  type Failure,
+  type GotResponse,
+  HEDGE_DECLINED,
+  type Knowledge,
+  type Millis,
+  type NodeId,
+  TransitMap
+} from '@halley/model'
+import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
+import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
+import { declinedHint, type KeyHints } from './key-hints.ts'
+import { type Progress, plan, type Surroundings, type Way } from './plan.ts'
+
+export interface OriginInit {
+  readonly self: NodeId
+  readonly options: ReplicationOptions
+  readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
+  readonly hints: KeyHints
+  readonly reads: Surroundings['reads']
+  readonly now: () => Millis
+  /** A request takes this way. */
+  readonly took: (way: Way) => void
+  /** This node is to serve the request itself. Answered by `answered`. */
+  readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
+  readonly answer: (id: number, response: ClientResponse) => void
+}
+
+/** A request in flight. */
+interface Route extends Progress {
+  readonly id: number
+  /** When it fails with TIMEOUT. */
+  readonly until: Millis
+  state: 'locating' | 'direct' | 'asking' | 'permitted' | 'answered'
+  /** The only node whose answer counts at present. */
+  asked: NodeId | undefined
+  /** Present while a checked get waits for its two answers. */
+  check: Check | undefined
+  list: PreferenceList
+  triedDirect: boolean
+  readonly tried: Set<NodeId>
+  wasRedirected: boolean
+  readonly cancelTimeout: Cancel
+  cancelPing: Cancel
+}
+
+interface Due {
+  readonly id: number
+  readonly what: 'timeout' | 'ping' | 'second home'
+}
+
+/** A coordinator gets a ping if it has not answered within this time. */
+const PING_AFTER_MS = 250
+
+/** Failures of the node that was asked, not of the request: another coordinator may succeed. */
+const NODE_FAILURES: ReadonlySet<string> = new Set([
+  'STORAGE_FAILED',
+  'CLOCK_OFF',
+  'CLUSTER_MISMATCH',
+  'STOPPING'
+])
+
+/** Failures of the direct way that the coordinator may not meet. Nothing was written. A handler that throws would throw there too. */
+const DIRECT_FAILURES: ReadonlySet<string> = new Set([...NODE_FAILURES, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
+
+const ABANDONED: Failure = {
+  code: 'TIMEOUT',
+  message: 'the client waits no longer; a write may or may not have been made'
+}
+
+export class Origin {
+  readonly #init: OriginInit
+  readonly #routes = new TransitMap<number, Route>()
+  readonly #deadlines = new Deadlines<Due>()
+  readonly #checks: CheckedReads
+  readonly #around: Surroundings & { checkable: number }
+  /** Coordinators with a ping in flight. */
+  readonly #pinged = new Set<NodeId>()
+
+  constructor(init: OriginInit) {
+    const { self, options, hints, reads, replication } = init
+    this.#init = init
+    this.#checks = new CheckedReads(init)
+    this.#around = {
+      self,
+      quorum: options.quorum,
+      hints,
+      reads,
+      isDown: replication.shared.isDown,
+      fastest: (homes) => this.#checks.fastest(homes),
+      checkable: 0
+    }
+  }
+
+  /** Requests in flight. */
+  get size(): number {
+    return this.#routes.size
+  }
+
+  // ── locating ──
+
+  /** A request begins. It is answered once, under the same `id`. */
+  start(id: number, request: ClientRequest, caller: Caller): void {
+    const { now, options, replication } = this.#init
+    const until = now() + options.requestTimeoutMs
+    const route: Route = {
+      id,
+      request,
+      caller,
+      until,
+      state: 'locating',
+      asked: undefined,
+      check: undefined,
+      list: [],
+      triedDirect: false,
+      tried: new Set(),
+      wasRedirected: false,
+      cancelTimeout: this.#deadlines.set(until, 'request times out', { id, what: 'timeout' }),
+      cancelPing: () => {}
+    }
+    this.#routes.set(id, route)
+    replication.nodesOf(request.key, now(), (list) => {
+      route.list = list
+      if (route.state === 'locating') this.#tryNext(route)
+    })
+  }
+
+  // ── direct, asking ──
+
+  /** @param after why the previous coordinator did not answer the request */
+  #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
+    const { id, request, caller } = route
+    const { self, replication, serve, took } = this.#init
+    const delivery = plan(route, this.#around, after?.redirect)
+    if (delivery === undefined) return this.#fail(route, after?.failure ?? this.#unreachable(route))
+    took(delivery.via)
+    if (after !== undefined) replication.counts.add(after.failure ? 'movedOnRefusal' : 'movedOnSilence')
+    route.check = undefined
+    route.asked = 'to' in delivery ? delivery.to : self
+    if (delivery.via === 'direct') {
+      replication.counts.add('answeredDirectly')
+      route.state = 'direct'
+      route.triedDirect = true
+    } else {
+      route.state = 'asking'
+      route.tried.add(route.asked)
+    }
+    switch (delivery.via) {
+      case 'direct':
+      case 'local':
+        return serve(id, request, caller, delivery.via)
+      case 'checked':
+        this.#around.checkable++
+        this.#readSecondHome(route, delivery.second)
+        return this.#forward(route, delivery.to)
+      case 'with-copy':
+        return replication.shared.replica.read(request.key, {
+          copied: ({ record }) => this.#forward(route, delivery.to, record),
+          refused: () => this.#forward(route, delivery.to)
+        })
+      case 'forwarded':
+        if (delivery.isCheckable) this.#around.checkable++
+        return this.#forward(route, delivery.to)
+    }
+  }
+
+  /** @param knows this node's versions of the object */
+  #forward(route: Route, to: NodeId, knows?: Knowledge): void {
+    if (route.asked !== to) return
+    const { replication, options, now } = this.#init
+    const { id, request, caller, until, check } = route
+    replication.counts.add('handedOver')
+    replication.shared.questions.ask(
+      to,
+      now() + options.coordinatorTimeoutMs,
+      (question) => ({
+        type: 'request',
+        id: question,
+        request,
+        caller,
+        ...(knows === undefined ? {} : { knows }),
+        ...(check === undefined ? {} : { via: 'checked' })
+      }),
+      {
+        answered: (answer) => {
+          if (answer.type !== 'response') this.#unanswered(route, to)
+          else if (check !== undefined && route.check === check)
+            this.#answeredChecked(route, to, check, answer.response)
+          else this.answered(id, to, answer.response)
+        },
+        unanswered: () => this.#unanswered(route, to),
+        confirm: () => (this.permits(id, to) ? until : undefined)
+      }
+    )
+    route.cancelPing()
+    route.cancelPing = this.#deadlines.set(now() + PING_AFTER_MS, 'a coordinator is late', {
+      id,
+      what: 'ping'
+    })
+  }
+
+  // If the ping times out, the node is suspected, and every request that waits for it moves on (Questions.silent).
+  #ping(route: Route): void {
+    const { replication, options, now, self } = this.#init
+    const to = route.asked
+    if (route.state !== 'asking' || to === undefined || to === self || this.#pinged.has(to)) return
+    this.#pinged.add(to)
+    replication.counts.add('coordinatorsChecked')
+    replication.shared.questions.ask(to, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
+      background: true,
+      answered: () => this.#pinged.delete(to),
+      unanswered: () => {
+        this.#pinged.delete(to)
+        if (route.state !== 'permitted') this.#unanswered(route, to)
+      }
+    })
+  }
+
+  // ── asking, for a checked get ──
+
+  #readSecondHome(route: Route, home: NodeId): void {
+    const check: Check = {}
+    route.check = check
+    const lateMs = this.#checks.read(check, home, route.request.key, () => {
+      cancel()
+      this.#compare(route, check)
+    })
+    const due = { id: route.id, what: 'second home' } as const
+    const cancel = this.#deadlines.set(this.#init.now() + lateMs, 'a second home is late', due)
+  }
+
+  #answeredChecked(route: Route, by: NodeId, check: Check, response: ClientResponse): void {
+    if (response.ok && response.op === 'get' && response.alone) {
+      const { alone: _, ...got } = response
+      check.answer = got
+      return this.#compare(route, check)
+    }
+    // The coordinator has read a quorum after all, so its answer needs no check.
+    this.#init.hints.set(route.request.key, 'check declined')
+    this.answered(route.id, by, response)
+  }
+
+  #compare(route: Route, check: Check): void {
+    const { id, asked } = route
+    const isValid = isCurrent(check)
+    if (isValid === undefined || asked === undefined || route.check !== check) return
+    route.check = undefined
+    this.#init.replication.counts.add(isValid ? 'getsSeconded' : 'getsRepeated')
+    if (isValid) this.answered(id, asked, check.answer as GotResponse)
+    else this.#forward(route, asked)
+  }
+
+  // ── permitted ──
+
+  /** A node asks for permission to write. It is granted once, and only to the node that is asked at present. */
+  permits(id: number, by: NodeId): boolean {
+    const route = this.#routes.get(id)
+    if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
+    route.state = 'permitted'
+    return true
+  }
+
+  // ── answered ──
+
+  /** A node has answered. If the failure is its own, the next way is tried. */
+  answered(id: number, by: NodeId, response: ClientResponse): void {
+    const route = this.#routes.get(id)
+    if (route?.asked !== by) return
+    if (response.ok || route.state === 'permitted') return this.#finish(route, response)
+    const { failure } = response
+    if (route.state === 'direct' && DIRECT_FAILURES.has(failure.code)) {
+      if (failure.code === HEDGE_DECLINED)
+        this.#init.hints.set(route.request.key, declinedHint(route.request))
+      this.#init.replication.counts.add('directDeclined')
+      return this.#tryNext(route)
+    }
+    // Only one node decides about a request with conditions, and any other names it. The request goes there even if this node considers
+    // it down, but only once: the other node may be wrong.
+    const named = failure.code === 'NO_REPLICA' && !route.wasRedirected ? failure.details?.decides : undefined
+    if (typeof named === 'string' && route.list.includes(named)) {
+      route.wasRedirected = true
+      return this.#tryNext(route, { failure, redirect: named })
+    }
+    if (NODE_FAILURES.has(failure.code)) this.#tryNext(route, { failure })
+    else this.#finish(route, response)
+  }
+
+  /** The coordinator was lost, or its time is up. */
+  #unanswered(route: Route, by: NodeId): void {
+    if (route.asked !== by) return
+    if (route.state !== 'permitted') return this.#tryNext(route, {})
+    if (this.#init.now() >= route.until) return this.#timeOut(route)
+    const message = 'the coordinator was lost while it wrote; the write may or may not have been made'
+    this.#fail(route, { code: 'TIMEOUT', message })
+  }
+
+  /** The client has gone. From now on no coordinator gets permission to write. */
+  abandon(id: number): void {
+    const route = this.#routes.get(id)
+    if (route !== undefined && route.state !== 'permitted') this.#fail(route, ABANDONED)
+  }
+
+  #timeOut(route: Route): void {
+    const allowed = this.#init.options.requestTimeoutMs
+    const tried = route.tried.size
+    this.#init.replication.counts.add('requestsTimedOut')
+    const message = `no answer within ${allowed} ms (${tried} ${tried === 1 ? 'coordinator' : 'coordinators'} tried); a write may or may not have been made`
+    this.#fail(route, { code: 'TIMEOUT', message, details: { allowed, tried } })
+  }
+
+  #unreachable({ list }: Route): Failure {
+    this.#init.replication.counts.add('replicasAbsent')
+    return {
+      code: 'NO_REPLICA',
+      message: `none of the ${list.length} nodes responsible for the key could be reached`
+    }
+  }
+
+  #fail(route: Route, failure: Failure): void {
+    this.#finish(route, { ok: false, failure })
+  }
+
+  #finish(route: Route, response: ClientResponse): void {
+    route.state = 'answered'
+    route.asked = undefined
+    route.cancelTimeout()
+    route.cancelPing()
+    this.#routes.delete(route.id)
+    this.#init.answer(route.id, response)
+  }
+
+  // ── time ──
+
+  deadline(): Deadline | undefined {
+    return this.#deadlines.next()
+  }
+
+  tick(now: Millis): void {
+    // First, so that a request whose coordinator has timed out moves on instead of pinging it.
+    this.#init.replication.expire(now)
+    for (const { id, what } of this.#deadlines.due(now)) {
+      const route = this.#routes.get(id)
+      if (route === undefined) continue
+      if (what === 'timeout') this.#timeOut(route)
+      else if (what === 'ping') this.#ping(route)
+      else if (route.check !== undefined && this.#checks.giveUp(route.check))
+        this.#compare(route, route.check)
+    }
+  }
+}

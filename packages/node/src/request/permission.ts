@@ -1,0 +1,159 @@
+// Permission to write: the origin grants it once per request, and the coordinator asks for it before a write that must not happen twice.
+//
+// An origin that gets no answer asks the next coordinator, so two coordinators may work on the same request. For a plain put that is
+// harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would do harm if they
+// were made twice or late, so the objects core asks for permission (objects/src/next-step.ts) before:
+//
+//   - a write that supersedes versions which the client has not seen, such as a delete without a context
+//   - a write that a handler has decided: the next coordinator would run the handler again, on the result of the first run
+//   - a write with conditions
+//   - any write after the coordinator was paused
+//
+// Once the origin has granted it, it asks no other coordinator, and waits for this one until the request times out.
+//
+// Asking takes a round trip. If the last request of the same kind for a key needed permission, the coordinator asks while it reads the
+// object. It does not if the request has to queue behind others: should the coordinator die meanwhile, the request could not move on.
+import {
+  type ClientRequest,
+  type Key,
+  type Knowledge,
+  type Message,
+  type MessageId,
+  type NodeId,
+  TransitMap
+} from '@halley/model'
+import type { Replication } from '@halley/replication'
+import type { Hint, KeyHints } from './key-hints.ts'
+import type { OriginInit } from './origin.ts'
+
+/** Whose request a coordinator works on: its own client's, or a peer's, which may have sent its versions of the object along. */
+export type Requester =
+  | { readonly client: number }
+  | { readonly peer: NodeId; readonly question: MessageId; readonly knows?: Knowledge | undefined }
+
+// ── the messages ──
+
+export interface PermissionLink extends Pick<OriginInit, 'options' | 'now'> {
+  readonly replication: Pick<Replication, 'shared' | 'counts'>
+  /** Asks this node's own origin. */
+  readonly permits: (client: number) => boolean
+  readonly send: (to: NodeId, message: Message) => void
+}
+
+/** At the coordinator: asks the origin for permission. */
+export function requestPermission(
+  link: PermissionLink,
+  requester: Requester,
+  done: (granted: boolean) => void
+): void {
+  const { replication, options, now, permits } = link
+  const answer = (granted: boolean): void => {
+    if (!granted) replication.counts.add('abandoned')
+    done(granted)
+  }
+  if ('client' in requester) return answer(permits(requester.client))
+  replication.shared.questions.ask(
+    requester.peer,
+    now() + options.replicaTimeoutMs,
+    (id) => ({ type: 'confirm', id, request: requester.question }),
+    { answered: ({ type }) => answer(type === 'confirmed'), unanswered: () => answer(false) }
+  )
+}
+
+/** At the origin: a coordinator asks for permission. The open question to that coordinator leads to `Origin.permits`. */
+export function answerPermission(
+  { replication, send }: PermissionLink,
+  from: NodeId,
+  { id, request }: Message & { type: 'confirm' }
+): void {
+  if (replication.shared.questions.confirm(from, request)) return send(from, { type: 'confirmed', id })
+  const message = 'no client waits for that request any more'
+  send(from, { type: 'failed', id, failure: { code: 'TIMEOUT', message } })
+}
+
+// ── when the coordinator asks ──
+
+export interface PermissionsInit {
+  readonly hints: KeyHints
+  /** Asks the origin. Answered by `answered`. */
+  readonly ask: (turn: number) => void
+  /** Tells the objects core. */
+  readonly tell: (turn: number, granted: boolean) => void
+  /** Whether the object has no event in flight. */
+  readonly isIdle: (key: Key) => boolean
+}
+
+/** The turn of a peer's request. */
+interface Open {
+  readonly key: Key
+  readonly hint: Hint
+  /** How often this node had been paused when it asked. Absent: it has not asked. */
+  askedAfter?: number
+  granted?: boolean
+  isNeeded: boolean
+}
+
+export class Permissions {
+  readonly #init: PermissionsInit
+  readonly #open = new TransitMap<number, Open>()
+  #pauses = 0
+
+  constructor(init: PermissionsInit) {
+    this.#init = init
+  }
+
+  /** The turn of a peer's request begins. */
+  begun(turn: number, request: ClientRequest): void {
+    const { hints, isIdle } = this.#init
+    const { op, key } = request
+    const open: Open = { key, hint: `${op} needs permission`, isNeeded: false }
+    this.#open.set(turn, open)
+    // A request with conditions may still be redirected to another coordinator.
+    if (!('conditions' in request) && hints.has(key, open.hint) && isIdle(key)) this.#ask(turn, open)
+  }
+
+  /** Asks now, so that the origin does not move on while the turn waits. */
+  askEarly(turn: number): void {
+    const open = this.#open.get(turn)
+    if (open !== undefined && open.askedAfter === undefined) this.#ask(turn, open)
+  }
+
+  /** The objects core needs permission. */
+  needed(turn: number): void {
+    const open = this.#open.get(turn)
+    if (open === undefined) return this.#init.ask(turn)
+    open.isNeeded = true
+    if (open.askedAfter === undefined) this.#ask(turn, open)
+    else this.#tell(turn, open)
+  }
+
+  answered(turn: number, granted: boolean): void {
+    const open = this.#open.get(turn)
+    if (open === undefined) return this.#init.tell(turn, granted)
+    open.granted = granted
+    this.#tell(turn, open)
+  }
+
+  ended(turn: number): void {
+    const open = this.#open.get(turn)
+    if (open === undefined) return
+    this.#open.delete(turn)
+    if (open.isNeeded || open.askedAfter !== undefined)
+      this.#init.hints.set(open.key, open.hint, open.isNeeded)
+  }
+
+  /** The process resumes after a pause. */
+  resumed(): void {
+    this.#pauses++
+  }
+
+  #ask(turn: number, open: Open): void {
+    open.askedAfter = this.#pauses
+    this.#init.ask(turn)
+  }
+
+  // Permission from before a pause is void: the client may have given up since.
+  #tell(turn: number, { granted, isNeeded, askedAfter }: Open): void {
+    if (isNeeded && granted !== undefined) this.#init.tell(turn, granted && askedAfter === this.#pauses)
+  }
+}

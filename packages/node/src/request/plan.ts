@@ -1,0 +1,139 @@
+// The ways of a request, and the function that chooses among them. Start here.
+//
+// Any node accepts a request from its client; that node is the request's origin. The key's homes are the first N nodes of its preference
+// list, and its coordinator is the first node of that list that is up. `plan` takes the first way in this table whose condition holds.
+// Round trips are those of a get with R = 2. A write adds one for its copies, and one if it needs permission (permission.ts).
+//
+//   way          condition                                what happens                        trips  on failure
+//   ───────────  ───────────────────────────────────────  ──────────────────────────────────  ─────  ──────────────────────────────────
+//   direct       The origin is not the coordinator, and   The origin reads a quorum and       1      If the handler has side effects or
+//                R + W > N. A get of the answer; or, at   answers. Only a home runs onGet            the quorum is unmet, the request
+//                a home, a put of a plain value.          (any node does for a watcher).             takes one of the ways below.
+//
+//   local        The origin is the coordinator.           It reads a quorum and runs the      1      The next coordinator is asked.
+//                                                         handlers.
+//
+//   checked      A get of the answer, the origin is not   The coordinator runs onGet on its   1      If the second home knows more or is
+//                a home, and R = 2. One get in 16 is      own copy. Meanwhile the origin             late, the get is forwarded. If onGet
+//                forwarded instead, for read repair.      reads a second home and compares.          has side effects, the coordinator
+//                                                                                                    treats the get as forwarded.
+//
+//   with-copy    A get of the answer, the origin is a     As `forwarded`, but the origin      1      The next coordinator is asked.
+//                home, and R > 1.                         sends its versions along, and
+//                                                         they count towards the quorum.
+//
+//   forwarded    Everything else.                         The coordinator reads a quorum      2      The next coordinator is asked,
+//                                                         and runs the handlers.                     unless this one has permission.
+//
+// Two more ways reach a node without `plan`:
+//
+//   one-replica  A handler gets its own object from       That node answers from its own      1      The handler gets that node's
+//                nodes that it names (../calls.ts).       copy.                                      failure.
+//
+//   old-hedge    A node of version 0.1 asks a second      That node answers only if no        2      The old node keeps waiting for the
+//                coordinator because the first is late.   handler has to run.                        first coordinator.
+//
+// `direct` and `checked` are optimistic. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts).
+//
+// The other files of this folder, in the order in which a request passes them:
+//
+//   at the origin        intake.ts (proofs.ts, large-writes.ts, admission.ts) ──► origin.ts (plan.ts, checked-read.ts)
+//   at the coordinator   coordinator.ts (proofs.ts, admission.ts, repeats.ts) ──► the objects core ──► permission.ts
+//   at the origin again  replies.ts, if the client waits for a later reply
+import { type Caller, type ClientRequest, FORMS, type NodeId, type Quorum } from '@halley/model'
+import type { PreferenceList } from '@halley/replication'
+import { declinedHint, type KeyHints } from './key-hints.ts'
+
+export type Delivery =
+  | { readonly via: 'direct' }
+  | { readonly via: 'local' }
+  | { readonly via: 'checked'; readonly to: NodeId; readonly second: NodeId }
+  | { readonly via: 'with-copy'; readonly to: NodeId }
+  /** `isCheckable`: the get qualifies for `checked`, but it is the one in 16, or no second home is up. */
+  | { readonly via: 'forwarded'; readonly to: NodeId; readonly isCheckable?: true }
+
+export type Way = Delivery['via'] | 'one-replica' | 'old-hedge'
+
+/** What the origin knows about itself and its peers. */
+export interface Surroundings {
+  readonly self: NodeId
+  readonly quorum: Quorum
+  readonly hints: Pick<KeyHints, 'has'>
+  readonly isDown: (node: NodeId) => boolean
+  /** Whether the node's version reads a form (see model/program.ts). */
+  readonly reads: (node: NodeId, form: number) => boolean
+  readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
+  /** How many gets have qualified for `checked` so far. */
+  readonly checkable: number
+}
+
+/** A request, and what has happened to it so far. */
+export interface Progress {
+  readonly request: ClientRequest
+  readonly caller: Caller
+  readonly list: PreferenceList
+  readonly triedDirect: boolean
+  /** Coordinators that were asked. */
+  readonly tried: ReadonlySet<NodeId>
+}
+
+/** One get in this many is forwarded instead of checked, so that its coordinator finds and repairs stale homes. */
+const UNCHECKED_EVERY = 16
+
+/**
+ * The next way to try, or undefined if every coordinator was tried.
+ *
+ * @param redirect the coordinator that another one has named
+ */
+export function plan(progress: Progress, around: Surroundings, redirect?: NodeId): Delivery | undefined {
+  if (mayGoDirect(progress, around)) return { via: 'direct' }
+  const { request, list, tried } = progress
+  const { self, quorum, isDown, reads } = around
+  const to =
+    redirect ??
+    list.find((node) => !tried.has(node) && !isDown(node)) ??
+    list.find((node) => !tried.has(node))
+  if (to === undefined) return undefined
+  if (to === self) return { via: 'local' }
+  const homes = list.slice(0, quorum.n)
+  if (homes.includes(self)) {
+    const savesRead = getsAnswer(request) && quorum.r > 1 && reads(to, FORMS.handover)
+    return { via: savesRead ? 'with-copy' : 'forwarded', to }
+  }
+  if (!homes.includes(to) || !reads(to, FORMS.seconded) || !mayBeChecked(progress, around))
+    return { via: 'forwarded', to }
+  const isSample = (around.checkable + 1) % UNCHECKED_EVERY === 0
+  const second = isSample ? undefined : around.fastest(homes.filter((home) => home !== to && !isDown(home)))
+  return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
+}
+
+function mayGoDirect(progress: Progress, { self, quorum, hints, isDown }: Surroundings): boolean {
+  const { request, caller, list, triedDirect, tried } = progress
+  if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
+  const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
+  // If quorums do not overlap, only the coordinator is sure to see the latest write.
+  if (r + w <= n) return false
+  const isPlainPut = request.op === 'put' && request.code === undefined && list.slice(0, n).includes(self)
+  if (!getsAnswer(request) && !isPlainPut) return false
+  return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))
+}
+
+function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, hints }: Surroundings): boolean {
+  if (r !== 2 || r + w <= n || needsCoordinator(request, caller)) return false
+  return getsAnswer(request) && !('watching' in request) && !hints.has(request.key, 'check declined')
+}
+
+/** Whether the request is a get of the object's answer from a quorum, and not of its source or of a single copy. */
+function getsAnswer(request: ClientRequest): boolean {
+  return request.op === 'get' && request.alone !== true && request.source !== true
+}
+
+/** Whether the request rules out both optimistic ways. */
+function needsCoordinator(request: ClientRequest, { attempt, capability, object }: Caller): boolean {
+  // Two nodes that evaluate a condition at the same time could both find it true.
+  if ('conditions' in request) return true
+  // Only the coordinator remembers answers for retries. The first attempt at a get gets there anyway if it has a side effect.
+  if (attempt !== undefined && (request.op !== 'get' || attempt.elapsedMs !== 0)) return true
+  // A later reply is sent by a handler at the coordinator. An object that calls itself would wait here for its own handler to end.
+  return capability !== undefined || object === request.key
+}
