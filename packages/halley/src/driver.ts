@@ -277,6 +277,13 @@ export class Driver {
       case 'operator.counted':
       case 'operator.collected':
         return this.#init.requests.note(effect)
+      case 'invariant.broken':
+        return this.#init.say?.({
+          level: 'error',
+          event: 'invariant-broken',
+          message: effect.message,
+          remedy: 'This is a bug in Halley. Please report it, with the lines of this log around it'
+        })
       case 'peer.addresses':
         return network.learn(effect.peer, effect.addresses)
       case 'sandbox.invoke':

@@ -6,7 +6,7 @@ import type { CoordinatorInit } from './request/coordinator.ts'
 
 type BackgroundEventsInit = Pick<
   CoordinatorInit,
-  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'firstUp'
+  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'firstUp' | 'broken'
 >
 
 type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
@@ -46,7 +46,7 @@ export class BackgroundEvents {
   ended(turn: number, done: boolean, now: Millis): void {
     const event = this.#byTurn.get(turn)
     this.#byTurn.delete(turn)
-    if (event === undefined) throw new Error(`turn ${turn} ended twice`)
+    if (event === undefined) return this.#init.broken('a background event ended twice')
     const { replication } = this.#init
     if (event.type === 'merge') replication.background(now).merges.merged(event.key, done)
     if (event.type === 'timer') replication.timers(now).ran(event.key, done)

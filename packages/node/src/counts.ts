@@ -37,7 +37,13 @@ export const WATCHER_COUNTS = {
   busyWatchers: 'clients that could not watch an object because too many did so at this node. Add nodes'
 } as const
 
+export const INVARIANT_COUNTS = {
+  invariantsBroken:
+    'assertions that failed inside this node. Each is a bug in Halley: please report the log line `invariant-broken`'
+} as const
+
 export const NODE_COUNTS = {
+  ...INVARIANT_COUNTS,
   ...ADMISSION_COUNTS,
   ...REPLY_COUNTS,
   ...REPEAT_COUNTS,

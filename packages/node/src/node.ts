@@ -10,6 +10,7 @@ import {
   type Actor,
   type ClientResponse,
   type Coordinate,
+  Counts,
   createPrng,
   type Deadline,
   earliest,
@@ -30,7 +31,7 @@ import {
 } from '@halley/replication'
 import { BackgroundEvents } from './background-events.ts'
 import { Calls } from './calls.ts'
-import { countsOf, type NodeCount } from './counts.ts'
+import { countsOf, INVARIANT_COUNTS, type NodeCount } from './counts.ts'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import { adapt, type PeerForms, undeliverable } from './older-peers.ts'
@@ -79,6 +80,7 @@ export class Node {
   readonly membership: Membership | undefined
   /** The ways that requests have taken here since the start. The simulator checks that it covers all of them. */
   readonly waysTaken = new Set<Way>()
+  readonly #counts = new Counts(INVARIANT_COUNTS)
   readonly #intake: Intake
   readonly #origin: Origin
   readonly #coordinator: Coordinator
@@ -143,6 +145,7 @@ export class Node {
       declines: () => (this.membership?.leaving === undefined ? misfitOf(this.#misfit) : LEAVING),
       firstUp: (list: readonly NodeId[]) => list.find((node) => node === self || !this.isDown(node)),
       permits: (client: number) => this.#origin.permits(client, self),
+      broken: (message: string) => this.#out({ type: 'invariant.broken', message }),
       took: (way: Way) => void this.waysTaken.add(way),
       send: (to: NodeId, message: Message) => this.#send(to, message)
     }
@@ -258,6 +261,7 @@ export class Node {
   get counts(): Readonly<Record<NodeCount, number>> {
     const { liveness, coordinates } = this.peers
     return countsOf(
+      { counts: this.#counts },
       ...[
         this.#intake,
         this.#coordinator,
@@ -446,6 +450,7 @@ export class Node {
   }
 
   #out(effect: Effect): void {
+    if (effect.type === 'invariant.broken') this.#counts.add('invariantsBroken')
     if (effect.type === 'message.send') this.#send(effect.to, effect.message)
     else this.#effects.push(effect)
   }

@@ -238,6 +238,8 @@ export class Cluster {
 
   #carryOut(name: NodeId, host: Host, effect: Effect): void {
     switch (effect.type) {
+      case 'invariant.broken':
+        return assert.fail(effect.message)
       case 'client.respond':
         assert.ok(!this.#responses.has(effect.id), 'a request is answered once')
         this.#responses.set(effect.id, effect.response)

@@ -32,6 +32,7 @@ export function scenario(text: string, options: Partial<ReplicationOptions> = {}
       hints: new KeyHints(),
       reads: () => true,
       took: () => {},
+      broken: (message) => say(`broken: ${message}`),
       serve: (id, { op, key }, _, via) =>
         say(`coordinate ${id}: ${op} ${key}${via === 'direct' ? ' directly' : ''}`),
       answer: (id, response) => say(`answer ${id}: ${showResponse(response)}`)

@@ -38,6 +38,8 @@ export type ReplicationEffect =
   | { readonly type: 'operator.repaired'; readonly id: number; readonly report: KeyRepair | AllRepair }
   | { readonly type: 'operator.counted'; readonly id: number; readonly count: CopyCount }
   | { readonly type: 'operator.collected'; readonly id: number; readonly page: Collected }
+  /** An assertion has failed, which is always a bug. No input from a client or a peer may cause it. */
+  | { readonly type: 'invariant.broken'; readonly message: string }
 
   // ── for watchers of this node ──
   /** A home has something of a watched key that it did not have. */

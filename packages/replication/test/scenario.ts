@@ -214,6 +214,8 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
       const where = regions.map((region) => region.toString(2)).join(' ')
       return `list ${effect.id}: n=${n} ${where}${after === undefined ? '' : ` after ${after}`}${goneBy === undefined ? '' : ` spent by ${goneBy}`}`
     }
+    case 'invariant.broken':
+      return `broken: ${effect.message}`
     case 'silent':
       return `silent ${effect.peer}`
     case 'reconciled': {

@@ -40,6 +40,7 @@ export class Log {
 
   readonly effect = (effect: ReplicaEffect): void => {
     if (effect.type === 'storage.load') this.say(`load ${effect.key}`)
+    else if (effect.type === 'invariant.broken') throw new Error(effect.message)
     else this.say(`store ${effect.id}: ${showStore(effect.store)}`)
   }
 

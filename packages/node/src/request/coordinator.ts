@@ -44,6 +44,8 @@ export interface CoordinatorInit extends PermissionLink {
   readonly declines: () => Failure | undefined
   /** The first node of the list that this node considers up. */
   readonly firstUp: (list: readonly NodeId[]) => NodeId | undefined
+  /** Reports a failed assertion. */
+  readonly broken: (message: string) => void
   /** A request has come by a way that no origin has counted. */
   readonly took: (way: Way) => void
   /** Answers this node's own origin. */
@@ -190,7 +192,7 @@ export class Coordinator {
 
   #askPermission(turn: number): void {
     const requester = this.#requesters.get(turn)
-    if (requester === undefined) throw new Error(`turn ${turn} has no requester`)
+    if (requester === undefined) return this.#init.broken('a request asked for permission after its answer')
     requestPermission(this.#init, requester, (granted) => this.permissions.answered(turn, granted))
   }
 
@@ -199,7 +201,7 @@ export class Coordinator {
   /** The turn is over. A checked get that failed on this node's own copy starts again, as a forwarded one. */
   respond(turn: number, outcome: ClientResponse): void {
     const requester = this.#requesters.get(turn)
-    if (requester === undefined) throw new Error(`turn ${turn} was answered twice`)
+    if (requester === undefined) return this.#init.broken('a coordinator answered a request twice')
     const checked = this.#checked.get(turn)
     this.#checked.delete(turn)
     if (checked !== undefined && !outcome.ok) return this.#beginForPeer(turn, checked.request, checked.caller)

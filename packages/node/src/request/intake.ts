@@ -11,7 +11,8 @@ import {
   Counts,
   type Failure,
   type Millis,
-  sourceOf
+  sourceOf,
+  TransitMap
 } from '@halley/model'
 import { ADMISSION_COUNTS, REPLY_COUNTS } from '../counts.ts'
 import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
@@ -24,6 +25,8 @@ export interface IntakeInit extends Omit<RepliesInit, 'counts'> {
   readonly options: AdmissionOptions & RepliesOptions
   readonly origin: Pick<Origin, 'start' | 'abandon'>
   readonly proofs: Proofs
+  /** Reports a failed assertion. */
+  readonly broken: (message: string) => void
   readonly now: () => Millis
   /** This node's network coordinates, which the requests of its clients carry. */
   readonly coordinates: () => Coordinate | undefined
@@ -35,18 +38,24 @@ export class Intake {
   readonly #init: IntakeInit
   readonly #admission: Admission
   readonly #largeWrites: LargeWrites
+  readonly #unanswered = new TransitMap<number, true>()
 
   constructor(init: IntakeInit) {
     this.#init = init
     this.#admission = new Admission(init.options, 1)
-    this.#largeWrites = new LargeWrites((id, failure) => init.answer(id, { ok: false, failure }))
-    this.replies = new Replies({ ...init, counts: this.counts })
+    this.#largeWrites = new LargeWrites((id, failure) => this.#answer(id, { ok: false, failure }))
+    this.replies = new Replies({
+      ...init,
+      counts: this.counts,
+      answer: (id, response) => this.#answer(id, response)
+    })
   }
 
   /** @param waitMs how long the client would wait for a later reply */
   request(id: number, request: ClientRequest, claimed: Caller, waitMs: Millis | undefined): void {
+    this.#unanswered.set(id, true)
     const caller = this.#init.proofs.prove(request, claimed)
-    if ('code' in caller) this.#init.answer(id, { ok: false, failure: caller })
+    if ('code' in caller) this.#answer(id, { ok: false, failure: caller })
     else this.#largeWrites.enter(id, request, () => this.#admit(id, request, caller, waitMs))
   }
 
@@ -77,8 +86,14 @@ export class Intake {
   answered(id: number, response: ClientResponse): void {
     this.#admission.ended(id, this.#init.now(), isBusy(response))
     const answer = this.replies.responded(id, response)
-    if (answer !== undefined) this.#init.answer(id, answer)
+    if (answer !== undefined) this.#answer(id, answer)
     this.#largeWrites.ended(id)
+  }
+
+  #answer(id: number, response: ClientResponse): void {
+    if (!this.#unanswered.has(id)) return this.#init.broken('a client was to be answered twice')
+    this.#unanswered.delete(id)
+    this.#init.answer(id, response)
   }
 
   /** The client has gone. */

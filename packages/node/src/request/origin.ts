@@ -36,6 +36,8 @@ export interface OriginInit {
   readonly hints: KeyHints
   readonly reads: Surroundings['reads']
   readonly now: () => Millis
+  /** Reports a failed assertion. */
+  readonly broken: (message: string) => void
   /** A request takes this way. */
   readonly took: (way: Way) => void
   /** This node is to serve the request itself. Answered by `answered`. */
@@ -57,6 +59,8 @@ interface Route extends Progress {
   triedDirect: boolean
   readonly tried: Set<NodeId>
   wasRedirected: boolean
+  /** How often permission was granted. It is counted apart from `state`, for assertions. */
+  grants: number
   readonly cancelTimeout: Cancel
   cancelPing: Cancel
 }
@@ -132,6 +136,7 @@ export class Origin {
       triedDirect: false,
       tried: new Set(),
       wasRedirected: false,
+      grants: 0,
       cancelTimeout: this.#deadlines.set(until, 'request times out', { id, what: 'timeout' }),
       cancelPing: () => {}
     }
@@ -150,6 +155,7 @@ export class Origin {
     const { self, replication, serve, took } = this.#init
     const delivery = plan(route, this.#around, after?.redirect)
     if (delivery === undefined) return this.#fail(route, after?.failure ?? this.#unreachable(route))
+    if (route.grants > 0) this.#init.broken('a coordinator was asked although another one has permission')
     took(delivery.via)
     if (after !== undefined) replication.counts.add(after.failure ? 'movedOnRefusal' : 'movedOnSilence')
     route.check = undefined
@@ -273,6 +279,7 @@ export class Origin {
   permits(id: number, by: NodeId): boolean {
     const route = this.#routes.get(id)
     if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
+    if (++route.grants > 1) this.#init.broken('permission to write was granted twice')
     route.state = 'permitted'
     return true
   }

@@ -68,6 +68,8 @@ interface Write {
   /** Homes that get a later version instead, unless one of the others is late or fails (late-copies.ts). */
   postponed: readonly Recipient[]
   cancelLateness: Cancel
+  /** Disks that have reported the copy durable. It is counted apart from `quorumWrite`, to assert that one's verdict. */
+  durable: number
   /** The objects core has its answer. */
   isAnswered: boolean
   /** This node's disk refused its copy. */
@@ -144,6 +146,7 @@ export class Writes {
       write = {
         ...{ turn, commit, until, list, quorumWrite, record, dots },
         postponed: [],
+        durable: 0,
         cancelLateness: () => {},
         isAnswered: false,
         isRefused: false
@@ -164,6 +167,7 @@ export class Writes {
         }
         const stored = write ?? begin(record, dots)
         stored.record = record
+        stored.durable++
         quorumWrite.storedHere()
         this.#advance(stored)
       },
@@ -230,6 +234,7 @@ export class Writes {
       remote.write(node, { key: commit.key, record, ...hint }, until, {
         stored: () => {
           this.#hedging.answered(now() - since)
+          write.durable++
           quorumWrite.stored(node)
           this.#advance(write)
         },
@@ -254,6 +259,13 @@ export class Writes {
       if (quorumWrite.phase === 'unmet') {
         counts.add('writeQuorumsUnmet')
         emit({ type: 'uncommitted', turn, failure: unmet(quorumWrite.count) })
+      } else if (write.durable < commit.quorum.w) {
+        const count = { need: commit.quorum.w, got: write.durable }
+        emit({
+          type: 'invariant.broken',
+          message: `a write was to be acknowledged with ${count.got} of ${count.need} durable copies`
+        })
+        emit({ type: 'uncommitted', turn, failure: unmet(count) })
       } else if (this.#isOutdated(commit)) {
         emit({ type: 'uncommitted', turn, failure: OUTDATED })
       } else {

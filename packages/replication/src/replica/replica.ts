@@ -24,6 +24,7 @@ import {
   isApart,
   isNothing,
   type Key,
+  LruMap,
   type Millis,
   type NodeId,
   type ObjectRecord,
@@ -41,7 +42,9 @@ import { type RevisionRules, revise, trustedLocal } from './revision.ts'
 import { type Growth, growthOf, NO_GROWTH } from './stored-bytes.ts'
 import { BEFORE_ALL, indexMark, type Row, rowOf, type Trees } from './trees.ts'
 
-export type ReplicaEffect = ReplicationEffect & { type: 'storage.load' | 'storage.store' }
+export type ReplicaEffect = ReplicationEffect & {
+  type: 'storage.load' | 'storage.store' | 'invariant.broken'
+}
 
 export interface ReplicaInit extends RevisionRules {
   readonly self: NodeId
@@ -108,11 +111,16 @@ interface Storing {
   readonly timers: { readonly wakesAt: Millis | undefined } | undefined
 }
 
+/** For this many keys, the replica asserts that it issues no dot twice. */
+const ISSUED_KEYS = 1_024
+
 export class Replica {
   readonly #init: ReplicaInit
   #epoch: number
   readonly #entries = new TransitMap<Key, Entry>()
   readonly #stores = new TransitMap<number, Entry>()
+  /** The last dot issued for each recently written key. */
+  readonly #issued = new LruMap<Key, Dot>(ISSUED_KEYS)
   /** Keys whose copies the disk failed to forget: they may be gone. */
   readonly #unsure = new Set<Key>()
   #rules: RevisionRules
@@ -227,6 +235,8 @@ export class Replica {
   unwritten(id: number, failure: Failure): void {
     const entry = this.#takeStoring(id)
     if (entry?.storing === undefined) return
+    // While the disk refuses, no version leaves this node before it is durable. So the dots of refused ones may be issued again.
+    if (this.#refuses) this.#issued.delete(entry.key)
     // All versions that other nodes were told of before they were durable have their dots by now.
     if (!this.#refuses) this.#rules = { ...this.#rules, actor: actorOfStart(this.#rules.actor, 1) }
     this.#refuses = true
@@ -268,6 +278,16 @@ export class Replica {
     else this.#store(entry)
   }
 
+  #assertUnused(key: Key, dot: Dot): void {
+    const last = this.#issued.get(key)
+    if (last?.actor === dot.actor && last.counter >= dot.counter)
+      this.#init.emit({
+        type: 'invariant.broken',
+        message: `the dot ${dot.actor}:${dot.counter} was issued twice`
+      })
+    this.#issued.set(key, dot)
+  }
+
   #apply(entry: Entry, change: Change, writer: Writer): void {
     const { trees, mayBeForgotten, n } = this.#init
     const before = entry.latest as Copy
@@ -287,6 +307,7 @@ export class Replica {
     const failure = trees.storage.refusal(growth)
     if (failure !== undefined) return writer.refused(failure)
     trees.storage.reserve(growth)
+    for (const dot of dots) this.#assertUnused(entry.key, dot)
     entry.latest = after
     if (trusted !== before.local) this.#init.localDropped?.()
     const { dirty } = entry

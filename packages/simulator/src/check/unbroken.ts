@@ -2,13 +2,15 @@
 import { MALFORMED } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
 
-/** A node never throws, and never sends a message that cannot be decoded. */
+/** A node never throws, never fails an assertion, and never sends a message that cannot be decoded. */
 export const unbroken: Checker = ({ events }) => {
   const check = 'unbroken'
   const found: Violation[] = []
   for (const event of events) {
     if (event.type === 'threw')
       found.push({ check, message: `${event.node} threw: ${event.error}`, at: event.at })
+    else if (event.type === 'broken')
+      found.push({ check: 'asserted', message: `${event.node}: ${event.message}`, at: event.at })
     else if (event.type === 'dropped' && event.why.startsWith(MALFORMED)) {
       const message = `${event.from} sent a ${event.message.type} that is ${event.why}`
       found.push({ check, message, at: event.at })

@@ -45,6 +45,8 @@ function what(event: TraceEvent): string {
       return `has its clock set by ${event.byMs} ms`
     case 'threw':
       return `THREW ${event.error}`
+    case 'broken':
+      return `BROKEN ${event.message}`
     case 'asked':
       return `? call ${event.call} of ${event.client}${event.id === undefined ? '' : ` with id ${event.id}`}: ${showRequest(event.request)}`
     case 'answered':

@@ -40,6 +40,8 @@ export type Happening =
   | { readonly type: 'clock'; readonly byMs: Millis; readonly clock: ClockOptions }
   /** The node threw, which is always a bug. */
   | { readonly type: 'threw'; readonly error: string }
+  /** One of the node's own assertions failed. */
+  | { readonly type: 'broken'; readonly message: string }
   // clients; `call` is the number of a request, unique in the run
   | {
       readonly type: 'asked'

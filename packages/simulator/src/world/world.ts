@@ -286,6 +286,8 @@ export class World {
         return this.#sandbox.rejected(host, effect)
       case 'membership.store':
         return this.#keepMembership(host, effect.membership)
+      case 'invariant.broken':
+        return this.trace.add(host.id, { type: 'broken', message: effect.message })
       case 'membership.gone':
         return this.#retire(host)
       case 'membership.departed':
