@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { readCommand } from '../src/cli/arguments.ts'
+import { Tally } from '../src/cli/report.ts'
 import { measure } from '../src/measure/measure.ts'
 
 const MAIN = fileURLToPath(new URL('../src/main.ts', import.meta.url))
@@ -25,6 +26,18 @@ test('--digest prints a hash for each seed, which depends on nothing but the see
   assert.match(one ?? '', /^1 [0-9a-f]{16}$/)
   assert.notEqual(one?.slice(2), two?.slice(2))
   assert.equal(run('--seeds', '2..2', '--digest').lines[0], two)
+})
+
+test('1,000 seeds fail if some way was never taken', (t) => {
+  const log = t.mock.method(console, 'log', () => {})
+  const tally = new Tally(false)
+  const passed = { seed: '1', failed: [], first: '', requests: 1, writes: 1 }
+  for (let runs = 0; runs < 1_000; runs++)
+    tally.note({ ...passed, ways: ['direct', 'local', 'with-copy', 'forwarded', 'one-replica'] })
+  assert.equal(tally.conclude(), 1)
+  assert.deepEqual(log.mock.calls.at(-1)?.arguments, ['no request took these ways: checked'])
+  tally.note({ ...passed, ways: ['checked'] })
+  assert.equal(tally.conclude(), 0)
 })
 
 test('one seed prints a summary, and with --trace all events before it', () => {

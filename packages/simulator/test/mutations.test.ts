@@ -2,6 +2,7 @@
 // within a few seeds. The full check is `node packages/simulator/test/mutations/main.ts`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SIMULATED_WAYS } from '../src/cli/report.ts'
 import { judge, occurrences } from './mutations/judge.ts'
 import { MUTATIONS } from './mutations/table.ts'
 
@@ -26,6 +27,15 @@ test('each fault finds its text exactly once in the source', () => {
     strange.map(({ what, file }) => `${file}: ${what}`),
     []
   )
+})
+
+test('each simulated way of a request has a fault', () => {
+  for (const [way, isSimulated] of Object.entries(SIMULATED_WAYS))
+    assert.equal(
+      MUTATIONS.some((one) => one.way === way),
+      isSimulated,
+      way
+    )
 })
 
 for (const [what, from] of Object.entries(QUICK)) {

@@ -156,7 +156,7 @@ function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number)
  * same.
  * @throws Error if the request has something that nobody can sign
  */
-function signedPart(request: ClientRequest): string {
+export function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
     request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching'>>
   // Nodes add these. `hasTerms` checks the first three. `watching` never lets a get change more.

@@ -1,4 +1,5 @@
 // What clients are told is true: they get one answer, no needless error, and only values that a client wrote.
+import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
 import { isCalm, quorumOf } from '../plan/plan.ts'
 import { liveNodes, ringFoundedAt } from './homes.ts'
@@ -18,8 +19,12 @@ export const answers: Checker = ({ events, byCall }, plan) => {
     const [first, second] = answers
     if (first?.response.ok === true && first.response.op !== request.op)
       report(`call ${call} is a ${request.op} and was answered with a ${first.response.op}`, first.at)
+    if (first?.response.ok === false && first.response.failure.code === HEDGE_DECLINED)
+      report(`call ${call} got a failure that only nodes may see`, first.at)
     if (second !== undefined) report(`call ${call} was answered ${answers.length} times`, second.at)
-    const by = askedAt + allowed + stalledMs
+    // A large write may first queue behind those of the other clients.
+    const isLarge = request.op === 'put' && (request.value?.length ?? 0) > VALUE_BYTES
+    const by = askedAt + allowed * (isLarge ? plan.clients.length : 1) + stalledMs
     if (first === undefined) {
       if (crashedAt === undefined && by < end) report(`call ${call} was never answered`, askedAt)
     } else if (first.at > by) {

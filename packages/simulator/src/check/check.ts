@@ -18,9 +18,11 @@ import { leases } from './leases.ts'
 import { leftovers } from './leftovers.ts'
 import { once } from './once.ts'
 import { late, permission, serial } from './permission.ts'
+import { proofs } from './proofs.ts'
 import { residue } from './residue.ts'
 import { ring } from './ring.ts'
 import { room } from './room.ts'
+import { checked, withCopy } from './shortcuts.ts'
 import { type Checker, readStory, type Violation } from './story.ts'
 import { strict } from './strict.ts'
 import { timers } from './timers.ts'
@@ -42,6 +44,9 @@ const CHECKERS: readonly Checker[] = [
   serial,
   counted,
   once,
+  proofs,
+  checked,
+  withCopy,
   budgets,
   room,
   permission,

@@ -1,5 +1,6 @@
 // What the command line prints about runs: a summary of one run, or the failures and the totals of many.
 import type { NodeId } from '@halley/model'
+import type { Way } from '@halley/node'
 import { type RunResult, runSeed } from '../run/run.ts'
 import { digestRun } from '../world/digest.ts'
 import { hashOf } from '../world/trace-text.ts'
@@ -15,6 +16,7 @@ export interface Report {
   readonly requests: number
   /** Acknowledged puts and deletes. */
   readonly writes: number
+  readonly ways: readonly Way[]
   /** Present if it was asked for (world/digest.ts). */
   readonly digest?: string
 }
@@ -30,7 +32,7 @@ export function reportSeed(seed: string, { fair, digest }: Mode): Report {
   return { ...report(result), ...(digest ? { digest: digestRun(result.trace.events) } : {}) }
 }
 
-export function report({ plan, trace, violations }: RunResult): Report {
+export function report({ plan, trace, ways, violations }: RunResult): Report {
   let requests = 0
   let writes = 0
   for (const event of trace.events) {
@@ -43,7 +45,8 @@ export function report({ plan, trace, violations }: RunResult): Report {
     failed: [...new Set(violations.map(({ check }) => check))],
     first: violations[0]?.message.split('\n')[0] ?? '',
     requests,
-    writes
+    writes,
+    ways
   }
 }
 
@@ -82,11 +85,26 @@ export function failure({ seed, failed, first }: Report, fair: boolean): string 
   return `seed ${seed} failed: ${failed.join(', ')}\n  ${first}\n  ${again}`
 }
 
+/** Whether simulated nodes take each way. Only nodes of version 0.1 send the old hedge; packages/node/test/old-hedge.test.ts covers it. */
+export const SIMULATED_WAYS: Readonly<Record<Way, boolean>> = {
+  direct: true,
+  local: true,
+  checked: true,
+  'with-copy': true,
+  forwarded: true,
+  'one-replica': true,
+  'old-hedge': false
+}
+
+/** This many runs fail if no request has taken some way: the checks would then say nothing about that way. */
+const COVERING_RUNS = 1_000
+
 /** Counts runs, and prints each one that failed as soon as it ends. */
 export class Tally {
   readonly #fair: boolean
   readonly #failed: string[] = []
   readonly #digests: string[] = []
+  readonly #ways = new Set<string>()
   #runs = 0
   #requests = 0
   #writes = 0
@@ -102,6 +120,7 @@ export class Tally {
 
   note(run: Report): void {
     this.#runs++
+    for (const way of run.ways) this.#ways.add(way)
     this.#requests += run.requests
     this.#writes += run.writes
     if (run.digest !== undefined) this.#digests.push(`${run.seed} ${run.digest}`)
@@ -119,6 +138,11 @@ export class Tally {
     console.log(
       `${this.#runs} ${this.#runs === 1 ? 'seed' : 'seeds'}, ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
     )
-    return failed.length === 0 ? 0 : 1
+    const missed = Object.entries(SIMULATED_WAYS).filter(
+      ([way, isSimulated]) => isSimulated && !this.#ways.has(way)
+    )
+    if (this.#runs < COVERING_RUNS || missed.length === 0) return failed.length === 0 ? 0 : 1
+    console.log(`no request took these ways: ${missed.map(([way]) => way).join(', ')}`)
+    return 1
   }
 }

@@ -62,6 +62,8 @@ export interface ClientStep {
   readonly absent?: boolean
   /** For a put: how long its value lasts, by the clock of the client's node. */
   readonly ttlMs?: Millis
+  /** Present if the client signs the request: with its own key, or with another one. */
+  readonly proof?: 'signed' | 'forged'
   /** Present if the request has an id: how often the client retries it at most. */
   readonly retries?: number
   /** The connection breaks this long after the first attempt was sent. No answer to that attempt reaches the client. */

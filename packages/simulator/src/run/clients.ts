@@ -12,6 +12,7 @@ import {
 import type { Seen } from '@halley/node'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan/plan.ts'
 import { COLLECTING, OPENS, sourceOf } from '../world/programs.ts'
+import { sign } from '../world/users.ts'
 import type { World } from '../world/world.ts'
 import { callWithRetries } from './retries.ts'
 
@@ -51,9 +52,19 @@ export class Client {
     const client = this.#plan.name
     const request = this.#request(step)
     const done = (response?: ClientResponse): void => this.#done(step.key, response)
+    const id = `${client}#${this.#next}`
+    const signed = this.#sign(step, request, id)
     if (step.retries !== undefined)
-      callWithRetries(this.#world, { client, id: `${client}#${this.#next}`, step, request, done })
-    else if (!this.#world.ask(step.node, client, request, { answered: done, broken: done })) done()
+      return callWithRetries(this.#world, { client, id, step, request, signed, done })
+    const said = { caller: { id: step.node, ...signed } }
+    if (!this.#world.ask(step.node, client, request, { answered: done, broken: done }, said)) done()
+  }
+
+  #sign({ proof, node, ttlMs }: ClientStep, request: ClientRequest, id: string): { proof?: string } {
+    if (proof === undefined) return {}
+    const user = this.#plan.name
+    const at = this.#world.hosts.get(node)?.reading ?? 0
+    return { proof: sign(request, { user, signer: proof === 'forged' ? 'forger' : user, id, at, ttlMs }) }
   }
 
   #done(key: Key, response: ClientResponse | undefined): void {

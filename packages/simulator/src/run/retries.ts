@@ -9,6 +9,7 @@ export interface Call {
   readonly id: string
   readonly step: ClientStep
   readonly request: ClientRequest
+  readonly signed: { readonly proof?: string }
   /** Gets the last answer, or undefined if there was none. */
   readonly done: (response?: ClientResponse) => void
 }
@@ -20,7 +21,7 @@ const TRANSIENT: ReadonlySet<string> = new Set([...NO_EFFECT, 'TIMEOUT', 'STOPPI
 /** The pause before the second retry. It doubles with each further one. The first retry leaves at once. */
 const BACKOFF_MS = 100
 
-export function callWithRetries(world: World, { client, id, step, request, done }: Call): void {
+export function callWithRetries(world: World, { client, id, step, request, signed, done }: Call): void {
   const { agenda } = world
   const { retries = 0, lostMs, unnoticed, ttlMs } = step
   const nodes = [...world.hosts.keys()]
@@ -48,7 +49,8 @@ export function callWithRetries(world: World, { client, id, step, request, done 
     const elapsedMs = firstSentAt === undefined ? 0 : Math.floor(agenda.now - firstSentAt) + 1
     const attempt = { id, scope: client, elapsedMs, ...(ttlMs === undefined ? {} : { ttlMs }) }
     // The checkers tell attempts apart by the identity of their requests.
-    if (!world.ask(node, client, { ...request }, caller, { caller: { id: node, attempt } })) return next()
+    if (!world.ask(node, client, { ...request }, caller, { caller: { id: node, attempt, ...signed } }))
+      return next()
     if (!isLost) return
     agenda.after(lostMs, () => {
       if (!unnoticed) world.hangUp(node, caller)

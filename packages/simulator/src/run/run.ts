@@ -8,6 +8,7 @@
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
 import { createPrng, type Millis, type NodeId } from '@halley/model'
+import type { Way } from '@halley/node'
 import { violations } from '../check/check.ts'
 import type { Violation } from '../check/story.ts'
 import { drawPlan, type Wishes } from '../plan/draw/plan.ts'
@@ -23,6 +24,8 @@ export interface RunResult {
   readonly plan: Plan
   readonly trace: Trace
   readonly violations: readonly Violation[]
+  /** The ways that requests have taken (packages/node/src/request/plan.ts). */
+  readonly ways: readonly Way[]
   /** Virtual milliseconds that passed. */
   readonly tookMs: Millis
 }
@@ -81,7 +84,8 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   takeStock(world.hosts, world.trace)
 
   const { trace } = world
-  return { plan, trace, violations: violations(trace.events, plan), tookMs: world.agenda.now }
+  const ways = [...new Set([...world.hosts.values()].flatMap((host) => host.ways))]
+  return { plan, trace, ways, violations: violations(trace.events, plan), tookMs: world.agenda.now }
 }
 
 /** Starts the first nodes. Each knows the first one, and most of the others before it. */

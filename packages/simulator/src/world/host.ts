@@ -12,17 +12,19 @@ import {
   type Millis,
   type NodeId
 } from '@halley/model'
-import type { Effect, Input, NodeInit, NodeOptions, RingStart } from '@halley/node'
+import type { Effect, Input, NodeInit, NodeOptions, RingStart, Way } from '@halley/node'
 import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
 import type { Load, Trace } from './trace.ts'
+import { VERIFIER } from './users.ts'
 
 /** The part of a node that the world uses. Tests put a faulty node here, to see whether the checkers notice. */
 export interface NodeLike {
   step(input: Input, now: Millis, wall: Millis): Effect[]
   deadline(): Deadline | undefined
   readonly load: Load
+  readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: { readonly coordinates: { readonly own: Coordinate | undefined } }
 }
 
@@ -58,6 +60,7 @@ export class Host {
   left = false
   readonly #init: HostInit
   #node: NodeLike | undefined
+  #earlierWays: readonly Way[] = []
   #stalledUntil: Millis = 0
   readonly #inbox: Input[] = []
   /** The world's time of the next wake-up. */
@@ -75,6 +78,11 @@ export class Host {
 
   get load(): Load | undefined {
     return this.#node?.load
+  }
+
+  /** The ways that requests have taken at this node, in all its lives. */
+  get ways(): readonly Way[] {
+    return [...this.#earlierWays, ...(this.#node?.waysTaken ?? [])]
   }
 
   /** The node's network coordinates, once it has measured a round trip. */
@@ -102,7 +110,8 @@ export class Host {
       secret: `${id} ${drawn}`,
       epoch: this.disk.epoch,
       attendance: this.disk.attendance,
-      options
+      options,
+      verifier: VERIFIER
     })
     trace.add(id, { type: 'started', actor, clock: clock.options })
     if (options.placement === 'ring') this.#enterRing()
@@ -144,6 +153,7 @@ export class Host {
   /** Ends the node as `kill -9` does. With `forGood`, the disk is lost as well. */
   crash(forGood = false): void {
     const { id, trace } = this.#init
+    this.#earlierWays = this.ways
     this.#node = undefined
     this.#inbox.length = 0
     this.#stalledUntil = 0

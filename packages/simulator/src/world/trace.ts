@@ -50,6 +50,7 @@ export type Happening =
       readonly request: ClientRequest
       /** The request's id, which its retries share. */
       readonly id?: string
+      readonly proof?: string
     }
   | { readonly type: 'answered'; readonly call: number; readonly response: ClientResponse }
   /** A client that watches an object gets its next state. */

@@ -224,8 +224,9 @@ export class World {
     const host = this.hosts.get(node)
     if (host?.isUp !== true) return false
     const id = this.#calls.open(node, caller)
-    const attempt = said.caller?.attempt
-    this.trace.add(node, { type: 'asked', call: id, client, request, ...(attempt && { id: attempt.id }) })
+    const { attempt, proof } = said.caller ?? {}
+    const extras = { ...(attempt && { id: attempt.id }), ...(proof && { proof }) }
+    this.trace.add(node, { type: 'asked', call: id, client, request, ...extras })
     // To a coordinator, the client's node is the caller.
     host.take({ type: 'client.request', id, request, caller: { id: node }, ...said })
     return true

@@ -1,6 +1,10 @@
 // Faults that are planted into the packages under test. Each replaces one piece of their source. The simulator has to catch every fault
 // within 1,000 seeds.
+import type { Way } from '@halley/node'
+
 export interface Mutation {
+  /** The way of a request that the fault lies on, if it lies on only one. */
+  readonly way?: Way
   /** What the node does wrong. */
   readonly what: string
   /** The file that is changed, below packages/. */
@@ -11,6 +15,65 @@ export interface Mutation {
 }
 
 const REQUESTS: readonly Mutation[] = [
+  {
+    way: 'direct',
+    what: 'lets a handler have side effects on the direct way',
+    file: 'node/src/request/coordinator.ts',
+    find: "{ ...request, restriction: 'no-side-effects' }",
+    replace: 'request'
+  },
+  {
+    way: 'direct',
+    what: 'tells its client that the direct way was declined',
+    file: 'node/src/request/origin.ts',
+    find: '...NODE_FAILURES, HEDGE_DECLINED,',
+    replace: '...NODE_FAILURES,'
+  },
+  {
+    way: 'local',
+    what: 'does not look for retries among the requests of its own clients',
+    file: 'node/src/request/coordinator.ts',
+    find: "if (via === 'local') this.repeats.arrive(",
+    replace: "if (via === 'local') objects.arrive("
+  },
+  {
+    way: 'checked',
+    what: 'accepts a checked get although the second home knows more',
+    file: 'node/src/request/checked-read.ts',
+    find: 'includes({ context: answer.context, siblings: answer.replies }, copy)',
+    replace: 'true'
+  },
+  {
+    way: 'with-copy',
+    what: 'sends an empty copy along with a get',
+    file: 'node/src/request/origin.ts',
+    find: 'this.#forward(route, delivery.to, record)',
+    replace: 'this.#forward(route, delivery.to, { context: {}, siblings: [] })'
+  },
+  {
+    what: 'accepts a proof without verifying its signature',
+    file: 'node/src/request/proofs.ts',
+    find: 'this.#verifier?.isSigned(',
+    replace: 'Boolean('
+  },
+  {
+    what: 'changes a signed get on its way',
+    file: 'node/src/request/origin.ts',
+    find: "{ via: 'checked' })",
+    replace: "{ via: 'checked', request: { ...request, alone: true } })"
+  },
+  {
+    what: 'never frees the room of a large write',
+    file: 'node/src/request/intake.ts',
+    find: 'this.#largeWrites.ended(id)',
+    replace: ''
+  },
+  {
+    what: 'answers a client twice',
+    file: 'node/src/request/origin.ts',
+    find: 'this.#init.answer(route.id, response)',
+    replace: 'for (const _ of [1, 2]) this.#init.answer(route.id, response)'
+  },
   {
     what: 'forgets the answers that it keeps for retries',
     file: 'node/src/request/repeats.ts',
@@ -135,6 +198,7 @@ const REPLICATION: readonly Mutation[] = [
     replace: 'if (route === undefined || route.asked !== by) return false'
   },
   {
+    way: 'forwarded',
     what: 'asks another coordinator although one has permission to write',
     file: 'node/src/request/origin.ts',
     find: "if (route.state !== 'permitted') return this.#tryNext(route, {})",
@@ -584,6 +648,7 @@ const CALLS: readonly Mutation[] = [
     replace: ''
   },
   {
+    way: 'one-replica',
     what: 'continues a handler before all its answers have come',
     file: 'node/src/calls.ts',
     find: 'if (answers.size < nodes.length) return',

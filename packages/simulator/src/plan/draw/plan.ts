@@ -7,8 +7,10 @@ import { withCounting } from './counting.ts'
 import { withLargeValues, withOddKeys } from './extremes.ts'
 import { drawFaults, drawRestores, drawRingSteps } from './faults.ts'
 import { withNat } from './nat.ts'
+import { withOlderPeers } from './older-peers.ts'
 import { withRetries } from './retries.ts'
 import { withSleep } from './sleep.ts'
+import { withUsers } from './users.ts'
 import { drawWorld } from './world.ts'
 
 /** What the caller decides. The seed draws the rest. */
@@ -23,7 +25,9 @@ const VARIATIONS = {
   counting: withCounting,
   'large values': withLargeValues,
   'odd keys': withOddKeys,
-  retries: withRetries
+  retries: withRetries,
+  users: withUsers,
+  'older peers': withOlderPeers
 }
 
 export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {

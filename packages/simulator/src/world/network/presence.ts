@@ -19,6 +19,8 @@ export interface PresenceOptions {
   readonly forgetAfterMs: Millis
   /** The nodes that a node connects to: all, or only those in its routing table, which is for large worlds. Default: all. */
   readonly reach?: 'all' | 'near'
+  /** Nodes that announce an earlier version, with the latest form that each claims to read. */
+  readonly forms?: Readonly<Record<NodeId, number>>
 }
 
 /** How long nodes count as connected while their relay is replaced, as in packages/network/src/peers/presence.ts. */
@@ -26,7 +28,7 @@ const NEXT_RELAY_MS: Millis = 2_000
 /** When two nodes that found no relay try again. */
 const REDIAL_MS: Millis = 5_000
 
-/** The program that all nodes say they run. */
+/** The program that nodes say they run. */
 const PROGRAM = ownProgram('simulated')
 
 export class Presence {
@@ -162,9 +164,8 @@ export class Presence {
     if (what === 'connected') this.#overlay.meet(node, peer)
     this.#trace.add(node, { type: what, peer })
     host.take({ type: 'placement.changed', lost: what === 'lost' })
-    host.take(
-      what === 'connected' ? { type: 'peer.connected', peer, program: PROGRAM } : { type: 'peer.lost', peer }
-    )
+    const program = { ...PROGRAM, forms: this.#options.forms?.[peer] ?? PROGRAM.forms }
+    host.take(what === 'connected' ? { type: 'peer.connected', peer, program } : { type: 'peer.lost', peer })
   }
 
   #isTold(): boolean {

@@ -1,0 +1,16 @@
+// A signed request is accepted whichever way it takes, and a forged one is refused.
+import { VERIFIER } from '../world/users.ts'
+import type { Checker, Violation } from './story.ts'
+
+export const proofs: Checker = ({ events, byCall }) =>
+  events.flatMap((event): Violation[] => {
+    if (event.type !== 'asked' || event.proof === undefined) return []
+    const [answer] = byCall.get(event.call)?.answers ?? []
+    if (answer === undefined) return []
+    const [header, claims, signature = ''] = event.proof.split('.')
+    const isGenuine = VERIFIER.isSigned(event.client, `${header}.${claims}`, signature)
+    const isRefused = !answer.response.ok && answer.response.failure.code === 'PROOF_INVALID'
+    if (isGenuine !== isRefused) return []
+    const message = `the ${isGenuine ? 'genuine' : 'forged'} proof of call ${event.call} was ${isRefused ? 'refused' : 'accepted'}`
+    return [{ check: 'proofs', message, at: answer.at }]
+  })
