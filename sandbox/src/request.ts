@@ -35,7 +35,9 @@ export function encodeResults(results: readonly CallResult[], { stateBytes }: Li
     value: result.ok
       ? { id: result.id, ok: true, value: result.value }
       : { id: result.id, ok: false, code: String(result.error.code), message: String(result.error.message) },
-    maxBytes
+    maxBytes,
+    // The answers of replicas come as { value: [{ node, value }] }.
+    wrapping: 3
   }))
   const { bytes } = encodeParts(parts)
   for (const { name, value } of parts) {
@@ -133,7 +135,7 @@ const CALLER = 'the caller'
 const NONE: Argument = { name: 'an argument', value: undefined }
 
 function argumentsOf(event: SandboxEvent): readonly [Argument, Argument] {
-  const caller = { name: CALLER, value: event.caller, without: 'coordinates' }
+  const caller = { name: CALLER, value: event.caller, without: 'coordinates', wrapping: 1 }
   switch (event.type) {
     case 'update':
     case 'upgrade':
@@ -141,7 +143,7 @@ function argumentsOf(event: SandboxEvent): readonly [Argument, Argument] {
     case 'timer':
       return [{ name: 'the timer', value: event.timer }, NONE]
     case 'merge':
-      return [{ name: 'the siblings', value: event.siblings }, NONE]
+      return [{ name: 'the siblings', value: event.siblings, wrapping: 2 }, NONE]
     case 'select':
       return [{ name: 'the neighbors', value: event.neighbors }, NONE]
     case 'load':

@@ -1,7 +1,7 @@
 // An object that has grown to the limit of its state keeps working.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeValue, VALUE_BYTES } from '@halley/model'
+import { encodeValue, VALUE_BYTES, VALUE_DEPTH } from '@halley/model'
 import { encodedSize, type Value } from '@halley/sandbox'
 import fc from 'fast-check'
 import { createTestNetwork, type TestNode } from '../src/index.ts'
@@ -92,4 +92,33 @@ test('a test network takes the limits of nodes', async () => {
   await here.put('k', { code })
   assert.equal(((await here.get('k')).value as { text: string }).text.length, 200_000)
   await assert.rejects(here.put('other', { code: `${code}.` }), { code: 'CODE_TOO_LARGE' })
+})
+
+test('the deepest state is merged, and the deepest payload and result of a call reach the handler', async () => {
+  const nested = (levels: number): Value => (levels === 0 ? 1 : [nested(levels - 1)])
+  const code = `export default {
+    onUpdate(side) { this.sides = [side] },
+    async onGet({ payload }) {
+      if (payload !== 'replica') return payload ?? this
+      const other = (await comet.lookup()).find(({ id }) => id !== comet.getNodeID())
+      const [{ value, error }] = await comet.get(comet.getASOKey(), [other])
+      return error ?? value
+    },
+    onMerge(siblings) { this.sides = siblings.flatMap(({ state }) => state.sides).sort() }
+  }`
+  await using network = await createTestNetwork({ nodes: 3, r: 1, w: 1 })
+  const [here, there] = network.nodes as [TestNode, TestNode]
+  const deep = nested(VALUE_DEPTH - 1)
+  await here.put('deep', { code, value: { deep } })
+  await network.advance('1s')
+  network.partition([here])
+  await Promise.all([here.put('deep', { value: 'here' }), there.put('deep', { value: 'there' })])
+  network.heal()
+  await network.advance('2m')
+
+  const merged = { deep, sides: ['here', 'there'] }
+  assert.deepEqual((await there.get('deep')).value, merged)
+  assert.deepEqual((await there.get('deep', { payload: 'replica' })).value, merged)
+  assert.deepEqual((await there.get('deep', { payload: [deep] })).value, [deep])
+  await assert.rejects(there.get('deep', { payload: [[deep]] }), { code: 'VALUE_INVALID' })
 })

@@ -11,6 +11,8 @@ export interface Part {
   readonly maxBytes: number
   /** A property of the value that is left out. */
   readonly without?: string
+  /** Levels that the host has put around the values in it, such as the list of siblings. They do not count towards VALUE_DEPTH. */
+  readonly wrapping?: number
 }
 
 /**
@@ -157,7 +159,8 @@ function bitLength(value: bigint): number {
 }
 
 function writeObject(value: object, path: string, depth: number): void {
-  if (depth > VALUE_DEPTH) throw new ValueError(path, `is nested more than ${VALUE_DEPTH} levels deep`)
+  if (depth > VALUE_DEPTH + (current.wrapping ?? 0))
+    throw new ValueError(path, `is nested more than ${VALUE_DEPTH} levels deep`)
   // Its traps would run in the middle of the encoder, and need not answer the same twice.
   if (types.isProxy(value)) throw new ValueError(path, 'is a Proxy, which is not a value')
   if (value instanceof Uint8Array) writeBytes(value)
