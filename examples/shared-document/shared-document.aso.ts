@@ -50,7 +50,8 @@ export default {
       // A new line that is sent again may have more text by then. What both texts begin with was there before.
       const before = from ?? to.slice(0, changed(to, line.text)[0])
       const joined = join(before, to, line.text)
-      if (joined === undefined) this.add({ id: twinOf(id, to), text: to, changes: {} }, line)
+      // A line above the limit could never be named as `from` again.
+      if (!isText(joined)) this.add({ id: twinOf(id, to), text: to, changes: {} }, line)
       else line.text = joined
     }
     return this.lines.length > mostLines || charactersOf(this.lines) > mostCharacters ? null : this
@@ -130,5 +131,8 @@ function changed(from: string, to: string): [start: number, end: number] {
   while (start < most && from[start] === to[start]) start++
   let same = 0
   while (same < most - start && from.at(-1 - same) === to.at(-1 - same)) same++
+  // Neither end may split a surrogate pair, such as an emoji.
+  if (/[\ud800-\udbff]/.test(from.charAt(start - 1))) start--
+  if (/[\udc00-\udfff]/.test(from.charAt(from.length - same))) same--
   return [start, from.length - same]
 }

@@ -137,3 +137,16 @@ test('what is no edit is refused', async () => {
   ])
     await assert.rejects(node!.put('notes', { value }), { code: 'REFUSED' })
 })
+
+test('edits are not joined into a line that is too long to edit, or within a character', async () => {
+  const long = 'm'.repeat(400)
+  for (const [from, ...edits] of [
+    [long, 'a'.repeat(100) + long, long + 'z'.repeat(100)],
+    ['\u{1f600}', '\u{1f601}', '\u{1fa00}']
+  ] as const) {
+    await using network = await createTestNetwork({ nodes: 3 })
+    await documentOf(network, from)
+    for (const to of edits) await write(network.nodes[0]!, { line: 'a', from, to })
+    assert.deepEqual(await read(network.nodes[0]!), edits)
+  }
+})
