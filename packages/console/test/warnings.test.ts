@@ -41,6 +41,13 @@ const WARNED: readonly (readonly [RegExp, ...string[]])[] = [
     'export default { on_get() {} }',
     'export default { selectReplica() {} }'
   ],
+  [
+    /^onDelete returns null, which deletes the object/,
+    'export default { onDelete({ user }) { if (user !== this.owner) return null } }',
+    'export default { onDelete({ user }) { return user === this.owner ? this : null } }',
+    'export default { onDelete: () => null }',
+    'function refuse() { return null } export default { onUpdate: refuse, onDelete: refuse }'
+  ],
   [/^onUpdat is not a handler/, 'export default { onUpdat() {} }'],
   [/^onUpdate is an arrow function/, 'export default { onUpdate: (it) => { this.it = it } }'],
   [
@@ -75,6 +82,7 @@ test('correct code gives none', () => {
     'export default { onGet({ watching }) { if (!watching) this.n++ } }',
     'export default { onGet() { local.n = 1; return [...this.items].sort() }, onUpdate() { this.n++ } }',
     'export default { onGet() { let { n } = this; n++; return this.items.map((it) => it).reverse() } }',
+    'export default { onDelete({ user = null }) { return [user].map(() => null)[0] !== null } }',
     'export default { online() {}, once: 1, onGet: () => "a".localeCompare("b") }'
   ])
     assert.deepEqual(messages(code), [], code)

@@ -43,7 +43,14 @@ interface Module {
 export function warningsOf(code: string, handlers: readonly string[]): Warning[] {
   const syntax = new Syntax(code)
   const module = moduleOf(syntax)
-  const checks = [forgottenChanges, arrowsWithThis, changingGet, privateFields, localeArguments]
+  const checks = [
+    forgottenChanges,
+    arrowsWithThis,
+    changingGet,
+    nullFromDelete,
+    privateFields,
+    localeArguments
+  ]
   const found = [...misnamed(module, handlers), ...checks.flatMap((check) => check(module))]
   const first = new Map(found.toReversed().map(({ message, at }) => [message, at]))
   return [...first]
@@ -215,6 +222,23 @@ function nextStatement(expression: Node): Node | null | undefined {
 
 const CHANGING_GET =
   'onGet changes the object without looking at caller.watching: a watcher gets the answer, but the change is discarded. If the answer uses something up, refuse watchers'
+
+/** `null` refuses in the other handlers, but lets a delete through. */
+function nullFromDelete({ syntax, members }: Module): Found[] {
+  const member = members.get('onDelete')
+  if (member === undefined) return []
+  const handler = syntax.resolve(member)
+  const isReturned = (node: Node): boolean => {
+    const { parent } = node
+    if (parent === null) return false
+    if (['ConditionalExpression', 'ParenthesizedExpression'].includes(parent.name)) return isReturned(parent)
+    const returning = parent.name === 'ReturnStatement' ? functionOf(parent) : parent
+    return returning !== undefined && idOf(returning) === idOf(handler)
+  }
+  const at = [...descendants(handler)].find((node) => node.name === 'null' && isReturned(node))
+  const message = 'onDelete returns null, which deletes the object: return false to refuse'
+  return at === undefined ? [] : [{ message, at }]
+}
 
 /** Instances with private fields that go into the state, which keeps only public data. */
 function privateFields(module: Module): Found[] {
