@@ -5,7 +5,7 @@
 import { steadyMs } from '@halley/clock'
 import { Connection, pause, type Question, type Reply, type Terms } from './connection.ts'
 import { errorOf, HalleyError } from './errors.ts'
-import { checkKey, checkText } from './limits.ts'
+import { checkGuards, checkKey, checkText } from './limits.ts'
 import { States } from './states.ts'
 import type {
   Change,
@@ -75,6 +75,7 @@ export class Client {
 
   /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
   async get<T = Value, P = Value>(key: string, options: GetOptions<Sent<P>> = {}): Promise<GetResult<T>> {
+    checkGuards(options, 'get')
     const { pin, wait, signal, repeatable = false } = options
     const payload = payloadOf(options)
     const path = pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait })
@@ -130,6 +131,7 @@ export class Client {
     ended: AbortSignal,
     states: States<Change<T>>
   ): Promise<void> {
+    checkGuards(options, 'get')
     const { pin } = options
     const payload = payloadOf(options)
     const path = pathOf(key, { payload }, '/watch')
@@ -218,6 +220,7 @@ export class Client {
     key: string,
     options: DeleteOptions<Sent<P>> = {}
   ): Promise<WriteResult & { readonly found: boolean }> {
+    checkGuards(options, 'delete')
     const { context, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)
     const bound = { context, ifMatch, ifNoneMatch }

@@ -1,4 +1,4 @@
-// Refuses keys and values that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
+// Refuses keys, values and options that no node accepts, before they are sent. A message that is far too large would end the connection, and with it
 // all other requests. Nodes check the exact limits (packages/model/src/limits.ts).
 import { HalleyError } from './errors.ts'
 
@@ -41,4 +41,22 @@ export function checkBytes(used: number, what: keyof typeof LIMITS, code: string
       used,
       allowed
     })
+}
+
+/** Options that would restrict a request, in any spelling, and those of them that it has. Nodes check the options of puts. */
+const GUARDS = {
+  get: { like: /^(pin|user|idempotency.?key)$/i, own: ['pin'] },
+  delete: {
+    like: /^(pin|user|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
+    own: ['ifMatch', 'ifNoneMatch']
+  }
+}
+
+/** Refuses such an option if it would be ignored. Other unknown options are harmless. */
+export function checkGuards(options: object, op: keyof typeof GUARDS): void {
+  const { like, own } = GUARDS[op]
+  for (const [name, value] of Object.entries(options)) {
+    if (value !== undefined && value !== false && like.test(name) && !own.includes(name))
+      throw new HalleyError('REQUEST_INVALID', `a ${op} has no option "${name}"`)
+  }
 }

@@ -182,3 +182,29 @@ test('keys and sizes are checked before anything is sent', async (t) => {
   await open.set(key, value)
   assert.ok((await open.get(key)).value === value)
 })
+
+test('a condition that is misspelt, or that the method lacks, is refused and not ignored', async (t) => {
+  const { context } = await node.set('guarded', 'old')
+  const { versions } = await node.set('guarded', 'new')
+  const pin = '0'.repeat(64)
+  for (const store of [node, connected(t)] as Client[]) {
+    const calls: readonly [(options: object) => Promise<unknown>, ...object[]][] = [
+      [(options) => store.delete('guarded', options), { ifmatch: context }, { pin }, { dryRun: true }],
+      [(options) => store.set('guarded', 1, options), { if_absent: true }, { dryRun: true }, { user: {} }],
+      [(options) => store.put('guarded', { value: 1, ...options }), { 'If-Match': context }],
+      [(options) => store.deploy('guarded', { code: 'export default {}', ...options }), { dryrun: true }],
+      [(options) => store.get('guarded', options), { Pin: pin }, { user: {} }],
+      [async (options) => store.watch('guarded', options).next(), { PIN: pin }]
+    ]
+    for (const [call, ...mistakes] of calls)
+      for (const options of mistakes)
+        await assert.rejects(call(options), { code: 'REQUEST_INVALID' }, JSON.stringify(options))
+    const harmless: object = { note: 'of the program', user: undefined }
+    assert.equal((await store.get('guarded', harmless)).version, versions[0])
+  }
+  const overHttp = await fetch(`${gateway.url}/v1/objects/guarded`, {
+    method: 'DELETE',
+    headers: { 'halley-pin': pin }
+  })
+  assert.equal(overHttp.status, 400)
+})

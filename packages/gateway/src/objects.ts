@@ -250,7 +250,13 @@ const DELETE: RouteDescription = {
   does: 'Deletes an object; its `onDelete` may refuse.',
   right: 'write',
   query: { payload: PAYLOAD, ...CONDITIONS },
-  headers: { ...CONDITION_HEADERS, 'Halley-Context': CONTEXT, 'Halley-Proof': PROOF, ...RETRY_HEADERS },
+  headers: {
+    ...CONDITION_HEADERS,
+    'Halley-Context': CONTEXT,
+    'Halley-Pin': 'refused, because a delete cannot be pinned: use `If-Match`',
+    'Halley-Proof': PROOF,
+    ...RETRY_HEADERS
+  },
   statuses: { 200: 'the deletion is durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
   answer: WRITTEN,

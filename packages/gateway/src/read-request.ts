@@ -75,6 +75,7 @@ export function readAfter(request: FastifyRequest): number {
 export function readDelete(request: FastifyRequest): DeleteOptions {
   const query = readQuery(request)
   if (request.body !== undefined) throw invalid('a DELETE has no body')
+  if (request.headers[PIN_HEADER] !== undefined) throw invalid('a DELETE cannot be pinned; use If-Match')
   return {
     ...addressOption(request),
     ...proofOption(request),

@@ -61,6 +61,7 @@ import type {
 import type { Counters } from './counters.ts'
 import { errorOf, HalleyError, publicError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './exports.ts'
+import { checkGuards } from './guards.ts'
 import type { RequestName } from './health/followed.ts'
 
 /** Programs written for earlier versions may name these flags. They are never set, and nodes ignore them. */
@@ -157,6 +158,7 @@ export class Client {
 
   async get(key: string, { payload, wait, pin, ...asked }: GetOptions = {}): Promise<GetResult> {
     this.#counters.add('gets')
+    checkGuards(asked)
     const request = checked(() => {
       return { op: 'get' as const, key: parseKey(key), ...payloadOf(payload), ...pinOf(pin) }
     })
@@ -166,9 +168,10 @@ export class Client {
 
   watch(
     key: string,
-    { payload, pin, address, proof, signal }: WatchOptions = {}
+    { payload, pin, address, proof, signal, ...others }: WatchOptions = {}
   ): AsyncGenerator<Change, void, void> {
     this.#counters.add('watches')
+    checkGuards(others)
     const request = checked(() => {
       return { op: 'get' as const, key: parseKey(key), ...payloadOf(payload), ...pinOf(pin) }
     })
@@ -222,6 +225,7 @@ export class Client {
     { payload, context, ...options }: DeleteOptions = {}
   ): Promise<WriteResult & { found: boolean }> {
     this.#counters.add('deletes')
+    checkGuards(options, 'pin', 'dryRun')
     const request = checked(() => {
       return {
         op: 'delete' as const,
@@ -361,6 +365,7 @@ function putRequest(
   limits: ObjectLimits,
   now: () => Millis
 ): PutRequest {
+  checkGuards(conditions, 'dryRun')
   if (code === undefined && value === undefined)
     throw new HalleyError('REQUEST_INVALID', 'a put needs code, or a value, or both')
   if (update === true && (conditions.ifAbsent || conditions.ifNoneMatch === '*'))
