@@ -221,3 +221,13 @@ test('try names the limit that binds first, and takes the limits of a node', asy
   const raised = await update({ size: 200_000 }, '--max-memory', '1000000', '--max-state', '300000', '--json')
   assert.deepEqual(JSON.parse(raised.out).shares[0], { limit: 'state', used: 200_011, allowed: 300_000 })
 })
+
+test('--user is the caller.user of the handler', async (t) => {
+  const file = join(await temporaryFolder(t), 'owned.aso.js')
+  await writeFile(file, 'export default { onPut({ user }) { if (!user) return null; this.owner = user } }')
+  assert.match((await captured('try', file, '--event', 'put')).out, /decision +refuse/)
+  assert.match(
+    (await captured('try', file, '--event', 'put', '--user', 'ann')).out,
+    /state +\{"owner":"ann"\}/
+  )
+})

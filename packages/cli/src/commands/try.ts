@@ -35,6 +35,10 @@ export function addTry(program: Command, terminal: Terminal): void {
       objectArgument
     )
     .option('--payload <json>', 'argument for the handler, which reads it as caller.payload', jsonArgument)
+    .option(
+      '--user <id>',
+      'user who signed the request, which the handler reads as caller.user (default: none)'
+    )
     .option('--incoming <json>', 'for update: the state that was put (default: the payload)', jsonArgument)
     .option(
       '--previous <json>',

@@ -33,6 +33,8 @@ export interface Trial {
   readonly state?: Value
   readonly local?: Value
   readonly payload?: Value
+  /** The handlers' `caller.user`. */
+  readonly user?: string
   readonly incoming?: Value
   /** For an upgrade: the state that the object had with its former code. */
   readonly previous?: Value
@@ -148,11 +150,16 @@ function siblingsOf(versions: readonly PlainObject[]): Value {
 }
 
 function eventOf(type: EventType, trial: Trial, payload: Value | undefined): SandboxEvent {
-  const { incoming = payload === undefined ? {} : payload } = trial
+  const { incoming = payload === undefined ? {} : payload, user } = trial
   const time = wallMs()
   return {
     type,
-    caller: { id: NODE, address: '127.0.0.1', ...(payload === undefined ? {} : { payload }) },
+    caller: {
+      id: NODE,
+      address: '127.0.0.1',
+      ...(payload === undefined ? {} : { payload }),
+      ...(user === undefined ? {} : { user })
+    },
     ...(type === 'update' ? { incoming } : {}),
     ...(type === 'select' ? { neighbors: payload ?? [{ id: NODE, address: '127.0.0.1' }] } : {}),
     ...(type === 'timer' ? { timer: payload ?? { name: 'tick', due: time, missed: 0, on: 'primary' } } : {}),
