@@ -60,7 +60,7 @@ export async function storeObjects(
     ])
   } catch (error) {
     const { done, doneUpTo: after } = storing
-    if (after === undefined && done.imported === 0) throw error
+    if (after === options.after && done.imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
     throw resumable(error, `${plural(done.imported, 'object')} had been imported${resume}`, {
       imported: done.imported,

@@ -102,5 +102,5 @@ test('an export says which nodes may have had more', async (t) => {
   answer('nodeB', 'nodeC')
   const { code, err } = await run('export', file)
   assert.equal(code, 1)
-  assert.match(err, /no answer from nodeB, nodeC \(EXPORT_INCOMPLETE\)/)
+  assert.match(err, /no answer from nodeB, nodeC; .* is unchanged.* \(EXPORT_INCOMPLETE\)/)
 })

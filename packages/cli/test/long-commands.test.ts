@@ -108,7 +108,10 @@ test('an export fetches what the pages skipped, and fails if that was there befo
     return { ...page, keys: page.keys.map((key) => ({ ...key, writtenAt: 1 })) }
   }
   assert.match((await run('export', file)).err, /listing skipped 4 .*\(EXPORT_INCOMPLETE\)/)
-  assert.match((await run('import', file, 'id')).err, /may lack objects/)
+  assert.match((await run('import', `${file}.incomplete`, 'id')).err, /may lack objects/)
+  await assertWhole(file)
+  assert.equal((await run('export', `${file}.new`)).code, 1)
+  assert.match((await run('import', `${file}.new`, 'id')).err, /may lack objects/)
 })
 
 test('a failed export keeps the former file, and is resumed where it was', async (t) => {
@@ -126,6 +129,34 @@ test('a failed export keeps the former file, and is resumed where it was', async
   assert.deepEqual(await readdir(folder), ['all.jsonl'])
 })
 
+test('an export never publishes the draft of another export to the same file', async (t) => {
+  for (const more of [[], ['--resume']]) {
+    const { proxy, run, file } = await served(t)
+    await writeFile(file, 'former')
+    // The second export fetches all pages and fails in its check, while the first one waits for its second page.
+    proxy.handle = async (path, _response, pass) => {
+      if (!path.includes('?next=')) return pass()
+      refuse(proxy, (path) => path.startsWith('/v1/keys'))
+      await run('export', file, ...more)
+      refuse(proxy, () => false)
+      pass()
+    }
+    assert.match(
+      (await run('export', file)).err,
+      /another process has changed .* at a time \(FILE_UNWRITABLE/
+    )
+    assert.equal(await readFile(file, 'utf8'), 'former')
+    assert.equal((await run('export', file, '--resume')).code, 0)
+    await assertWhole(file)
+  }
+})
+
+test('an export to a folder is refused before it begins', async (t) => {
+  const { proxy, run, folder } = await served(t, false)
+  assert.match((await run('export', folder)).err, /it is a folder/)
+  assert.deepEqual(proxy.seen, [])
+})
+
 test('a failed import says where to resume', async (t) => {
   const { proxy, run, file, stored } = await served(t, false)
   await writeFile(file, LINES.join('\n'))
@@ -134,7 +165,7 @@ test('a failed import says where to resume', async (t) => {
   const resumed = JSON.parse((await run('import', file, `--after=${after}`, '--json')).out)
   assert.equal(resumed.imported, KEYS.length - KEYS.indexOf(after) - 1)
   assert.deepEqual(await stored(), KEYS)
-  assert.match((await run('import', file, '--after', 'nowhere')).err, /KEY_ABSENT/)
+  assert.match((await run('import', file, '--after', 'nowhere')).err, /to resume after \(KEY_ABSENT/)
 })
 
 test('a backup is resumed, and one that was killed is not restored', async (t) => {
@@ -149,6 +180,30 @@ test('a backup is resumed, and one that was killed is not restored', async (t) =
   refuse(second.proxy, () => false)
   assert.match((await both('--resume')).out, /^had copied .*\ncopied /)
   assert.match((await first.run('restore', backup)).err, /there were no objects to import/)
+})
+
+test('a backup copies the nodes after one that fails, and is not restored as if it were complete', async (t) => {
+  const [down, up] = [await served(t, false), await served(t, false)]
+  await up.node.put('colour', { value: 'blue' })
+  const backup = join(up.folder, 'monday')
+  const both = (...more: string[]) => up.run('backup', backup, '--node', down.proxy.url, ...more)
+  refuse(down.proxy, () => true)
+  const { code, out, err } = await both()
+  assert.deepEqual([code, out], [1, `copied ${up.node.id} to ${join(backup, up.node.id)}`])
+  assert(err.includes(`not copied: ${new URL(down.proxy.url).origin}`), err)
+  assert.match((await up.run('backup', backup)).err, /NAME_TAKEN/)
+  assert.match((await up.run('restore', backup)).err, /the backup lacks nodes/)
+  refuse(down.proxy, () => false)
+  assert.equal((await both('--resume')).code, 0)
+  assert.match((await both()).err, /NAME_TAKEN/)
+  assert.equal((await up.run('restore', backup)).out, 'imported 1 object')
+})
+
+test('a node that is named by two addresses is copied once', async (t) => {
+  const { node, proxy, run, folder } = await served(t, false)
+  const alias = proxy.url.replace('127.0.0.1', 'localhost')
+  assert.equal((await run('backup', folder, '--node', alias)).code, 0)
+  assert.deepEqual(await readdir(folder), [node.id])
 })
 
 test("the timeout of Node's global agent does not end a request", async (t) => {

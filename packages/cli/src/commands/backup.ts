@@ -1,15 +1,15 @@
 // halley backup FOLDER: copies the databases of running nodes, one node after the other. FOLDER gets a data folder for each, with the id of
-// the node as its name.
+// the node as its name. Until every named node is copied, FOLDER also holds a marker file, which makes `halley restore` refuse it.
 import { existsSync } from 'node:fs'
-import { mkdir, rm } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import type { PeerView } from 'halley'
-import { download } from '../ask.ts'
+import { download, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { example, nodesOf, withNodes } from '../options.ts'
 import { Retries, resumable } from '../retries.ts'
-import { isStream } from '../streams.ts'
+import { isStream, unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface BackupCommand {
@@ -25,42 +25,99 @@ export function addBackup(program: Command, terminal: Terminal): void {
     .description('Copy the databases of running nodes.')
     .argument('<folder>', 'where the copies go, each into a folder of its own')
     .option('--resume', 'continue a backup that failed: keep the copies that are whole')
-    .action(async (folder: string, { node, resume = false, json = false, ...token }: BackupCommand) => {
+    .action(async (folder: string, options: BackupCommand) => {
       if (await isStream(folder)) command.error('error: a backup is a folder; halley export writes to pipes')
-      const copied = new Set<string>()
-      const connected = new Set<string>()
-      try {
-        for (const url of nodesOf(node)) {
-          const target = { node: url, json, ...token }
-          const retries = new Retries(target, terminal)
-          const id = String((await retries.ask({ method: 'GET', path: '/healthz' })).body.id)
-          const { peers } = (await retries.ask({ method: 'GET', path: '/v1/peers' })).body
-          for (const peer of peers as PeerView[]) if (peer.connected) connected.add(peer.id)
-          const path = join(folder, id)
-          const isKept = resume && hasDatabase(path)
-          if (resume && isUnfinished(path)) await rm(path, { recursive: true })
-          // A copy is of one moment, so a broken transfer begins again.
-          if (!isKept)
-            await retries.run(() =>
-              copyTo(path, download(target, 'application/octet-stream', { path: '/v1/copy' }))
-            )
-          copied.add(id)
-          terminal.out(
-            json ? JSON.stringify({ node: id, path }) : `${isKept ? 'had copied' : 'copied'} ${id} to ${path}`
-          )
-        }
-      } catch (error) {
-        throw copied.size === 0 ? error : resumable(error, 'to continue, add --resume')
-      }
-      const others = connected.difference(copied).size
-      if (others > 0 && !json)
-        terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
+      await new Backup(folder, options, terminal).run()
     })
   example(
     withNodes(command),
     'halley backup monday',
     'halley backup monday --node http://127.0.0.1:7070 --node http://127.0.0.1:7071'
   )
+}
+
+class Backup {
+  readonly #folder: string
+  readonly #options: BackupCommand
+  readonly #terminal: Terminal
+  readonly #copied = new Set<string>()
+  readonly #connected = new Set<string>()
+
+  constructor(folder: string, options: BackupCommand, terminal: Terminal) {
+    this.#folder = folder
+    this.#options = options
+    this.#terminal = terminal
+  }
+
+  /** A node that fails does not keep the others from being copied. @throws CliError the first failure */
+  async run(): Promise<void> {
+    const { node: urls, ...options } = this.#options
+    const marker = markerOf(this.#folder)
+    const wasMarked = existsSync(marker)
+    const failures = new Map<string, CliError>()
+    for (const node of nodesOf(urls)) {
+      try {
+        await this.#copy({ ...options, node })
+      } catch (error) {
+        failures.set(node, error as CliError)
+        // The folder holds an earlier backup, and new copies must not be mixed with it.
+        if ((error as CliError).code === 'NAME_TAKEN') break
+      }
+    }
+    const isUntouched = this.#copied.size === 0 && !wasMarked
+    if ((failures.size === 0 || isUntouched) && existsSync(marker)) await rm(marker)
+    const [failure] = failures.values()
+    if (failure !== undefined) {
+      if (this.#copied.size === 0) throw failure
+      const failed = [...failures.keys()]
+      throw resumable(failure, `not copied: ${failed.join(', ')}; to continue, add --resume`, { failed })
+    }
+    const others = this.#connected.difference(this.#copied).size
+    if (others > 0 && !options.json)
+      this.#terminal.err(`halley: nodes that are not in this backup: ${others}; --node names further ones`)
+  }
+
+  async #copy(target: Target): Promise<void> {
+    const { resume = false, json } = this.#options
+    const retries = new Retries(target, this.#terminal)
+    const id = String((await retries.ask({ method: 'GET', path: '/healthz' })).body.id)
+    // Two addresses may lead to the same node.
+    if (this.#copied.has(id)) return
+    const { peers } = (await retries.ask({ method: 'GET', path: '/v1/peers' })).body
+    for (const peer of peers as PeerView[]) if (peer.connected) this.#connected.add(peer.id)
+    const path = join(this.#folder, id)
+    const isKept = resume && hasDatabase(path)
+    if (resume && isUnfinished(path)) await rm(path, { recursive: true })
+    if (!isKept) {
+      if (existsSync(path)) throw new CliError('NAME_TAKEN', `${path} exists already`, { path })
+      await mark(this.#folder)
+      // A copy is of one moment, so a broken transfer begins again.
+      await retries.run(() =>
+        copyTo(path, download(target, 'application/octet-stream', { path: '/v1/copy' }))
+      )
+    }
+    this.#copied.add(id)
+    this.#terminal.out(
+      json ? JSON.stringify({ node: id, path }) : `${isKept ? 'had copied' : 'copied'} ${id} to ${path}`
+    )
+  }
+}
+
+/** This file exists while a backup lacks one of the nodes that it was to copy. */
+export function markerOf(folder: string): string {
+  return join(folder, 'INCOMPLETE')
+}
+
+async function mark(folder: string): Promise<void> {
+  try {
+    await mkdir(folder, { recursive: true, mode: 0o700 })
+    await writeFile(markerOf(folder), 'Finish this backup with halley backup --resume.\n', {
+      mode: 0o600,
+      flush: true
+    })
+  } catch (error) {
+    throw unwritable(folder, error)
+  }
 }
 
 export function hasDatabase(path: string): boolean {
@@ -73,7 +130,6 @@ export function isUnfinished(path: string): boolean {
 }
 
 async function copyTo(path: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-  if (existsSync(path)) throw new CliError('NAME_TAKEN', `${path} exists already`, { path })
   // Loaded only here, because other commands need no database.
   const { saveCopy } = await import('halley')
   try {

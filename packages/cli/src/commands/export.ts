@@ -1,7 +1,7 @@
 // halley export FILE: writes all objects of the network to a file, one in a line.
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
-import { type Checkpoint, Collector } from '../exports/collect.ts'
+import { type Checkpoint, Collector, type Found } from '../exports/collect.ts'
 import { type Output, openOutput, resumeOutput } from '../exports/write.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { plural } from '../print.ts'
@@ -21,13 +21,18 @@ export function addExport(program: Command, terminal: Terminal): void {
     .option('--resume', 'continue an export to this file that failed or was interrupted')
     .action(async (file = '-', options: ExportCommand) => {
       if (options.resume && (await isStream(file))) command.error('error: --resume needs a regular file')
-      const { doubts, ...found } = await exportTo(file, options, terminal)
+      const { doubts, aside, ...found } = await exportTo(file, options, terminal)
       if (!isStandardOutput(file))
         terminal.out(
-          options.json ? JSON.stringify(found) : `exported ${plural(found.objects, 'object')} to ${file}`
+          options.json
+            ? JSON.stringify(found)
+            : `exported ${plural(found.objects, 'object')} to ${aside ?? file}`
         )
-      if (doubts.length > 0)
-        throw new CliError('EXPORT_INCOMPLETE', `objects may be missing: ${doubts.join('; ')}`, found)
+      if (doubts.length > 0) {
+        const kept = aside === undefined ? '' : `; ${file} is unchanged, and this export is in ${aside}`
+        const message = `objects may be missing: ${doubts.join('; ')}${kept}`
+        throw new CliError('EXPORT_INCOMPLETE', message, { ...found, file: aside ?? file })
+      }
       if (found.silent.length > 0 && !options.json)
         terminal.err(
           `halley: no answer from ${found.silent.join(', ')}; objects with a lower W of their own may be missing`
@@ -40,15 +45,14 @@ async function exportTo(
   file: string,
   options: ExportCommand,
   terminal: Terminal
-): ReturnType<Collector['collect']> {
+): Promise<Found & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
   const collector = new Collector(new Retries(options, terminal))
   let output: Output | undefined
   try {
     const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined
     output = resumed?.output ?? (await openOutput(file, terminal))
     const found = await collector.collect(output, resumed?.checkpoint as Checkpoint | undefined)
-    await output.finish()
-    return found
+    return { ...found, aside: await output.finish(found.doubts.length === 0) }
   } catch (error) {
     const canResume = await output?.abandon()
     if (error instanceof Error && 'syscall' in error) throw unwritable(file, error)

@@ -8,7 +8,7 @@ import { CliError } from '../errors.ts'
 import { example } from '../options.ts'
 import { type ObjectToStore, type StoreOptions, storeObjects, withStoring } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
-import { hasDatabase, isUnfinished } from './backup.ts'
+import { hasDatabase, isUnfinished, markerOf } from './backup.ts'
 
 export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
@@ -34,6 +34,11 @@ async function copiesIn(folder: string): Promise<readonly string[]> {
   if (broken !== undefined) {
     const message = `the backup was interrupted in ${broken}; finish it with halley backup --resume, or remove that folder`
     throw new CliError('FILE_INVALID', message, { file: broken })
+  }
+  const marker = markerOf(folder)
+  if (paths.includes(marker)) {
+    const message = `the backup lacks nodes, so it may lack objects; finish it with halley backup --resume, or remove ${marker} to restore what is there`
+    throw new CliError('FILE_INVALID', message, { file: marker })
   }
   const copies = paths.filter(hasDatabase)
   if (copies.length > 0) return copies

@@ -1,8 +1,10 @@
 // Where the lines of an export go (read.ts describes them).
 //
 // A regular file is written as FILE.part, and gets its name only when it is whole. Until then it ends with a checkpoint, from which
-// `halley export --resume` continues. Each page is written over the checkpoint before it.
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+// `halley export --resume` continues. Each page is written over the checkpoint before it. An export that may lack objects never
+// replaces a file: it becomes FILE.incomplete.
+import { existsSync } from 'node:fs'
+import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { CliError } from '../errors.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { behindLinks, bytesOf, isStandardOutput, isStream, unwritable } from '../streams.ts'
@@ -10,8 +12,8 @@ import { isRead, type Terminal } from '../terminal.ts'
 
 export interface Output {
   write(lines: readonly object[], checkpoint?: object): Promise<void>
-  /** All lines are written. */
-  finish(): Promise<void>
+  /** All lines are written. Resolves to the name of the file, if it differs from the requested one. */
+  finish(isComplete: boolean): Promise<string | undefined>
   /** The export has failed. Resolves to whether it can be resumed. */
   abandon(): Promise<boolean>
 }
@@ -24,6 +26,8 @@ export async function openOutput(file: string, terminal: Terminal): Promise<Outp
   if (isStandardOutput(file)) return printed(terminal)
   if (await isStream(file)) return streamed(await open(file, 'a', PRIVATE))
   const target = await behindLinks(file)
+  if (existsSync(target) && (await stat(target)).isDirectory())
+    throw unwritable(file, new Error('it is a folder'))
   // An earlier one may be a link, or readable by others.
   await rm(partOf(target), { force: true })
   return drafted(await open(partOf(target), 'ax', PRIVATE), target, 0)
@@ -45,7 +49,7 @@ export async function resumeOutput(
     for await (const text of linesOf(bytesOf(part))) {
       const line = JSON.parse(text)
       if ('checkpoint' in line)
-        return { output: drafted(await open(part, 'a'), target, length), checkpoint: line.checkpoint }
+        return { output: await drafted(await open(part, 'a'), target, length), checkpoint: line.checkpoint }
       if ('key' in line) found(line)
       length += Buffer.byteLength(text) + 1
     }
@@ -61,9 +65,14 @@ function printed(terminal: Terminal): Output {
   return {
     async write(lines) {
       if (lines.length > 0) terminal.out(textOf(lines).slice(0, -1))
-      if (!(await isRead())) throw unwritable('the standard output', new Error('its reader has ended'))
+      if (await isRead()) return
+      const error: NodeJS.ErrnoException | null = process.stdout.errored
+      throw unwritable(
+        'the standard output',
+        error === null || error.code === 'EPIPE' ? new Error('its reader has ended') : error
+      )
     },
-    finish: async () => {},
+    finish: async () => undefined,
     abandon: async () => false
   }
 }
@@ -71,31 +80,52 @@ function printed(terminal: Terminal): Output {
 function streamed(handle: FileHandle): Output {
   return {
     write: (lines) => handle.appendFile(textOf(lines)),
-    finish: () => handle.close(),
+    finish: () => handle.close().then(() => undefined),
     abandon: () => handle.close().then(() => false)
   }
 }
 
 /** @param length of the lines so far, without the checkpoint */
-function drafted(handle: FileHandle, target: string, length: number): Output {
+async function drafted(handle: FileHandle, target: string, length: number): Promise<Output> {
+  const part = partOf(target)
   let hasCheckpoint = length > 0
+  const opened = await handle.stat({ bigint: true })
+  let size = Number(opened.size)
+  // A second export to the same file replaces the draft, or writes to it with --resume. The draft then belongs to that export.
+  let isTakenOver = false
+  const checkOwnership = async () => {
+    const found = existsSync(part) ? await stat(part, { bigint: true }) : undefined
+    isTakenOver = found?.ino !== opened.ino || Number(found.size) !== size
+    if (isTakenOver)
+      throw unwritable(
+        target,
+        new Error(`another process has changed ${part}; run one export to a file at a time`)
+      )
+  }
   return {
     async write(lines, checkpoint) {
+      await checkOwnership()
       const text = textOf(lines)
+      const page = checkpoint === undefined ? text : text + JSON.stringify({ checkpoint })
       hasCheckpoint = false
       await handle.truncate(length)
-      await handle.appendFile(checkpoint === undefined ? text : text + JSON.stringify({ checkpoint }))
+      await handle.appendFile(page)
+      size = length + Buffer.byteLength(page)
       length += Buffer.byteLength(text)
       hasCheckpoint = checkpoint !== undefined
     },
-    async finish() {
+    async finish(isComplete) {
       await handle.sync()
+      await checkOwnership()
       await handle.close()
-      await rename(partOf(target), target)
+      const aside = !isComplete && existsSync(target) ? `${target}.incomplete` : undefined
+      await rename(part, aside ?? target)
+      return aside
     },
     async abandon() {
       await handle.close()
-      if (!hasCheckpoint) await rm(partOf(target), { force: true })
+      if (isTakenOver) return false
+      if (!hasCheckpoint) await rm(part, { force: true })
       return hasCheckpoint
     }
   }
