@@ -1,13 +1,15 @@
 // Files that the gateway reads again while it runs, so that tokens and certificates change without a restart.
 //
 // The contents are compared, not the times of the files: a mounted secret may change without a newer time. Contents that cannot be used are
-// reported once, and the last good ones stay in use.
+// logged once and remain a warning, and the last good ones stay in use.
 import { readFile, stat } from 'node:fs/promises'
 import { decodeText } from '@halley/model'
 import { GatewayError } from './errors.ts'
 
 export interface Reloaded<T> {
   readonly current: T
+  /** Why the files are not in use as they are now. Undefined if they are. */
+  readonly problem: string | undefined
   /** Reads the files again. @returns whether `current` is new */
   reload(): Promise<boolean>
 }
@@ -44,10 +46,13 @@ export async function readReloaded<T>(
   }
   let text = await read()
   let current = use(text)
-  let complaint = ''
+  let problem: string | undefined
   return {
     get current() {
       return current
+    },
+    get problem() {
+      return problem
     },
     async reload() {
       try {
@@ -57,14 +62,14 @@ export async function readReloaded<T>(
           current = use(found)
           text = found
           notice(`${names} changed, and the new contents are in use`)
-        }
-        complaint = ''
+        } else if (problem !== undefined) notice(`${names} can be used again`)
+        problem = undefined
         refused = undefined
         return isNew
       } catch (error) {
-        const { message } = error as Error
-        if (message !== complaint) notice(`${message}; what was read before stays in use`)
-        complaint = message
+        const message = `${(error as Error).message}; what was read before stays in use`
+        if (message !== problem) notice(message)
+        problem = message
         return false
       }
     }

@@ -100,7 +100,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     ...connectionFigures({ counts: http, ...incidents }),
     expiryFigure(() => certificate?.current)
   ])
-  const warnings = new Warnings(node, tokens !== undefined, () => certificate?.current)
+  const warnings = new Warnings(node, tokens, certificate)
 
   const connected: Connections[] = []
   const sockets: Sockets[] = []

@@ -70,8 +70,9 @@ export class Strangers<Connection extends Stranger> {
   #measure(connection: Connection): void {
     const account = this.#accounts.get(connection) as Account
     const more = connection.tcp.bytesRead - account.allowance - account.reserved
-    if (more <= 0 || connection.isDraining) return
-    if (this.#reserve.admits(account.source)) {
+    // A refused body is discarded, so it needs no reserve. A client with a wrong token still gets its answer to the largest valid one.
+    if (more <= (connection.isDraining ? GATEWAY_LIMITS.bodyBytes : 0)) return
+    if (!connection.isDraining && this.#reserve.admits(account.source)) {
       this.#reserve.add(account.source, more)
       account.reserved += more
     } else this.#drop(connection, 'it sent too much before its token')

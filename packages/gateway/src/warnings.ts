@@ -6,30 +6,46 @@ import type { HalleyNode } from 'halley'
 import type { Certificate } from './certificate.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import type { Figure } from './metrics.ts'
+import type { Reloaded } from './reloaded.ts'
 
 type Current = () => Certificate | undefined
 
 export class Warnings {
   /** A node keeps its secret for as long as it runs. */
   readonly #ofSecret: string | undefined
-  readonly #certificate: Current
+  readonly #tokens: Reloaded<unknown> | undefined
+  readonly #certificate: Reloaded<Certificate> | undefined
   #logged: readonly string[] = []
 
-  constructor(node: HalleyNode, hasTokens: boolean, certificate: Current) {
-    this.#ofSecret = hasTokens ? secretWarning(node) : undefined
+  constructor(
+    node: HalleyNode,
+    tokens: Reloaded<unknown> | undefined,
+    certificate: Reloaded<Certificate> | undefined
+  ) {
+    this.#ofSecret = tokens === undefined ? undefined : secretWarning(node)
+    this.#tokens = tokens
     this.#certificate = certificate
   }
 
   /** Those that hold at present, a sentence each. */
   get all(): string[] {
-    return [this.#ofSecret, expiryWarning(this.#certificate())].filter((warning) => warning !== undefined)
+    return [...this.#own, this.#tokens?.problem, this.#certificate?.problem].filter(
+      (warning) => warning !== undefined
+    )
+  }
+
+  /** Without the problems of the files, which reloaded.ts logs itself. */
+  get #own(): string[] {
+    return [this.#ofSecret, expiryWarning(this.#certificate?.current)].filter(
+      (warning) => warning !== undefined
+    )
   }
 
   /** Logs those that are new since the last call. */
   log(notice: (line: string) => void): void {
-    const { all } = this
-    for (const warning of all) if (!this.#logged.includes(warning)) notice(warning)
-    this.#logged = all
+    const own = this.#own
+    for (const warning of own) if (!this.#logged.includes(warning)) notice(warning)
+    this.#logged = own
   }
 
   /** Adds them to the answer of each later route that has `warnings`. */

@@ -81,3 +81,18 @@ test('strangers do not take the connections of clients with a token', async (t) 
   assert.deepEqual(await second.closed, [1008, 'CONNECTIONS_FULL'])
   assert.equal((await ask('GET', '/v1/objects/k')).status, 401)
 })
+
+test('a request without a token is read only up to the size of the largest body', async (t) => {
+  const { gateway } = await guarded(t)
+  const part = Buffer.alloc(65_536)
+  const head = (line: string) => `${line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9999999999\r\n\r\n`
+  for (const start of [head('PUT /v1/objects/k'), head('GET /healthz'), 'not HTTP\r\n\r\n']) {
+    const { socket } = await connected(gateway.url)
+    socket.write(start)
+    while (!socket.destroyed) await new Promise((resolve) => socket.write(part, resolve))
+    // The kernel's buffers take some megabytes more than the node reads.
+    assert(socket.bytesWritten < GATEWAY_LIMITS.drainBytes / 4, `${start}: ${socket.bytesWritten}`)
+  }
+  const body = Buffer.alloc(GATEWAY_LIMITS.bodyBytes)
+  assert.equal((await fetch(`${gateway.url}/v1/objects/k`, { method: 'PUT', body })).status, 401)
+})

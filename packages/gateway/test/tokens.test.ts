@@ -188,3 +188,16 @@ test('tokens from a pipe stay in use', { skip: process.platform === 'win32' }, a
   for (const _ of [1, 2]) await gateway.reload()
   assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('piped') })).status, 200)
 })
+
+test('an unusable file of tokens is a warning until it is fixed, and the log tells both', async (t) => {
+  const tokens = await fileOf(t, 'operate known')
+  const { ask, gateway, notices } = await served(t, {}, { tokens })
+  const warningsWith = async (text: string): Promise<string> => {
+    await writeFile(tokens, text)
+    await gateway.reload()
+    return (await ask('GET', '/v1/status', { headers: bearer('known') })).json.warnings.join()
+  }
+  assert.match(await warningsWith('oprate other'), /cannot use .*: line 1 .* stays in use/)
+  assert.doesNotMatch(await warningsWith('operate known'), /cannot use/)
+  assert.match(notices.at(-1) ?? '', /can be used again$/)
+})
