@@ -175,7 +175,10 @@ async function storageOf(
         replaceDamaged: refill,
         compact,
         vital: VITAL_NOTES,
-        ...(moved ? {} : { whenCopied: (storage) => dropLocals(storage, say) })
+        // A backup is taken from a running node, so it is never a moved folder.
+        whenCopied: async (storage, isBackup) => {
+          if (isBackup || !moved) await dropLocals(storage, say)
+        }
       })
 }
 

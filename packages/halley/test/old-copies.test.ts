@@ -108,3 +108,9 @@ test('on a snapshot, other nodes show that local is old, and the counter keeps e
   assert.equal((await member(first).client.get('counter')).value, 1_007)
   assert.equal(member(first).node.counts.localsDropped, 0, 'a crash is no snapshot')
 })
+
+test('a backup begins without local even if it is declared as moved', async (t) => {
+  const at = await folders(t)
+  await count(at('data'), {}, (node) => saveCopy(at('backup'), Readable.from(node.copy())))
+  assert.deepEqual(await count(at('backup'), { moved: true }), [1, true])
+})

@@ -18,7 +18,7 @@ import type { Engine } from './engine.ts'
 import { messageOf, REMEDY, StorageError, type StorageErrorCode } from './errors.ts'
 import { type Claim, claimFolder } from './folder/claim.ts'
 import { prepareFolder, removeFile, renameFile } from './folder/files.ts'
-import { isCopied, stampAsCopy, stampFile } from './folder/stamp.ts'
+import { isBackup, isCopied, stampAsBackup, stampFile } from './folder/stamp.ts'
 import { MAP_BYTES } from './limits.ts'
 import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
@@ -55,7 +55,7 @@ export interface LmdbOptions {
    * Called before `owner` first uses a database that is a backup or a copy of the file (see folder/stamp.ts). If the process ends before
    * this resolves, the next start calls it again.
    */
-  readonly whenCopied?: (storage: Storage) => Promise<void>
+  readonly whenCopied?: (storage: Storage, isBackup: boolean) => Promise<void>
 }
 
 /** Opens the storage in a folder, or creates one. Rejects with a StorageError. */
@@ -96,7 +96,8 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
     engine = logged
     const storage = createStorage({ ...logged, close: () => logged.close().then(claim.release) }, actor)
     for (const key of vital) checkVital(file, storage, key)
-    if (owner !== undefined) await adopt(base, file, async () => options.whenCopied?.(storage))
+    if (owner !== undefined)
+      await adopt(base, file, async () => options.whenCopied?.(storage, isBackup(base)))
     return storage
   } catch (error) {
     await engine.close()
@@ -208,7 +209,7 @@ async function checkOwner(folder: string, engine: LmdbEngine, expected: string |
   const owner = engine.notes.get('owner')
   if (owner === undefined) {
     // Backups have no owner, whichever version made them.
-    if (engine.count('record') > 0) await stampAsCopy(engine)
+    if (engine.count('record') > 0) await stampAsBackup(engine)
     await engine.notes.set('owner', expected)
   } else if (owner !== expected) {
     const message = `${folder} belongs to node ${owner}, and this is node ${expected}`

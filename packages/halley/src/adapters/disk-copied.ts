@@ -37,7 +37,7 @@ export async function dropLocals(storage: Storage, say: (event: Said) => void): 
     message: `this replica's \`local\` was emptied in ${objects} of its objects`,
     cause: 'the data folder is a backup or a copy, so it may be out of date',
     remedy:
-      'To move a stopped node to another disk and keep `local`, start it there with --moved the first time',
+      'To move a stopped node to another disk and keep `local`, copy its data folder and start it there with --moved the first time',
     details: { objects }
   })
 }

@@ -6,6 +6,8 @@ import { statSync } from 'node:fs'
 import type { LmdbEngine } from '../lmdb/engine.ts'
 
 const NOTE = 'file'
+/** Matches no file. */
+const BACKUP = 'none'
 
 /** Whether the database was last used in another file. One without a stamp, from an older version, counts as the original. */
 export function isCopied(engine: LmdbEngine, file: string): boolean {
@@ -26,8 +28,12 @@ export async function stampFile(engine: LmdbEngine, file: string): Promise<void>
 }
 
 /** Makes the database a copy, whatever file it is in. */
-export function stampAsCopy(engine: LmdbEngine): Promise<void> {
-  return engine.notes.set(NOTE, 'none')
+export function stampAsBackup(engine: LmdbEngine): Promise<void> {
+  return engine.notes.set(NOTE, BACKUP)
+}
+
+export function isBackup(engine: LmdbEngine): boolean {
+  return engine.notes.get(NOTE) === BACKUP
 }
 
 function stampsOf(file: string): [born: string, inode: string] {
