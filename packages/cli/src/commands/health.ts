@@ -29,7 +29,11 @@ export function addHealth(program: Command, terminal: Terminal): void {
 
 function show({ summary, beforeStop, warnings }: HealthView): string {
   const reasons = beforeStop.filter((reason) => reason !== summary)
-  const others = [...reasons, ...warnings.filter((warning) => !beforeStop.includes(warning))]
+  // A reason may repeat a warning, with its cause added.
+  const others = [
+    ...reasons,
+    ...warnings.filter((warning) => !beforeStop.some((reason) => reason.startsWith(warning)))
+  ]
   return [
     summary,
     aligned([
