@@ -52,12 +52,17 @@ export class Datagrams {
       this.#exchange(`${name}\n${from.address}\n${from.port}`, data, () => {
         const ended = new AbortController()
         const reply = `reply/${randomBytes(16).toString('base64url')}`
+        const listening = this.#triggers.listen(reply, '', ended.signal)
         const bring = async () => {
-          for await (const answer of await this.#triggers.listen(reply, '', ended.signal))
-            socket.send(answer.data, from.port, from.address)
+          for await (const answer of await listening) socket.send(answer.data, from.port, from.address)
         }
         bring().catch((error) => console.error(`answers to ${from.address}: ${error.message}`))
-        return { give: (given) => this.#send(name, { data: given, from: reply }), end: () => ended.abort() }
+        // An answer that arrives before anybody listens for it is lost. If listening fails, `bring` reports that.
+        const ready = Promise.allSettled([listening])
+        return {
+          give: (given) => void ready.then(() => this.#send(name, { data: given, from: reply })),
+          end: () => ended.abort()
+        }
       })
     })
     socket.bind(port, address)

@@ -61,7 +61,7 @@ test('programs exchange datagrams through a port, and each caller gets its own a
   for (const name of ['ann', 'bob']) {
     const player = await socket()
     for (let round = 0; round < 3; round++) {
-      const answered = once(player, 'message')
+      const answered = once(player, 'message', { signal: AbortSignal.timeout(60_000) })
       player.send(`${name} ${round}`, port, '127.0.0.1')
       assert.equal(`${(await answered)[0]}`, `${name} ${round}!`)
     }
