@@ -69,6 +69,22 @@ test('a damaged copy that nobody reads is found, and the log names its object', 
   )
 })
 
+test('a failed assertion is logged and counted, and the node keeps running', async () => {
+  await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 } })
+  const { client, driver, said, node, id } = cluster.member(0)
+  // Only a faulty driver gives two requests the same number. The second is refused at once, so the answer to the first is one too many.
+  const input = { type: 'client.request', id: 1_000, request: { op: 'get', key: 'k' } } as const
+  driver.feed({ ...input, caller: { id } })
+  driver.feed({ ...input, caller: { id, proof: 'none' } })
+  await until(() => said.length > 0)
+  assert.deepEqual(
+    said.map(({ level, event }) => [level, event]),
+    [['error', 'invariant-broken']]
+  )
+  await client.put('k', { value: 1 })
+  assert.equal(node.counts.invariantsBroken, 1)
+})
+
 test('an object whose only copy is damaged is told as lost', async () => {
   await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, checkEveryMs: 50 })
   await cluster.member(0).client.put('alone', { value: 'x', n: 1 })

@@ -11,7 +11,7 @@ const BEGIN = `
         to C: read 1 k
         to B: request 2 get k, checked`
 
-describe('a get with a second', () => {
+describe('a checked get', () => {
   it('is answered when the second home has said that it knows no more', () => {
     scenario(`${BEGIN}
       > from B response 2 alone {a1 b1} b1=x
@@ -30,7 +30,7 @@ describe('a get with a second', () => {
     `)
   })
 
-  it('is repeated without a second if that one knows a later version, or that a version was superseded', () => {
+  it('is forwarded if the second home knows a later version, or that a version was superseded', () => {
     for (const copy of ['{a1 b1 c1} c1=y', '{a1 b1 c1} '])
       scenario(`${BEGIN}
       > from C record 1 ${copy}
@@ -50,7 +50,7 @@ describe('a get with a second', () => {
       `)
   })
 
-  it('is answered by the coordinator alone if the handler does more than answer; such a key has no second again', () => {
+  it('is answered by the coordinator alone if the handler does more than answer; such a key is not checked again', () => {
     scenario(`${BEGIN}
       > from B response 2 ok
         answer 5: ok {}
@@ -60,7 +60,7 @@ describe('a get with a second', () => {
     `)
   })
 
-  it('goes to the next coordinator if the first is lost, with another second', () => {
+  it('goes to the next coordinator if the first is lost, with another second home', () => {
     scenario(`${BEGIN}
       > from C record 1 {a1} a1=x
       > down B

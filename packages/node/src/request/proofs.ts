@@ -7,7 +7,7 @@
 //               iat      when it was signed, in seconds since 1970
 //               jti      id of the request, the same for its retries (repeats.ts)
 //               aud      names of the cluster that it is for, as GET /v1/hello gives them (halley/src/audience.ts). Absent: any cluster
-//               nbf, exp optional: they shorten the time for which the proof is good
+//               nbf, exp optional: they shorten the time for which the proof is valid
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
 import {
@@ -90,7 +90,7 @@ export class Proofs {
     return { ...caller, user, request: jti, attempt: { id: jti, scope: '', ...caller.attempt, ...lifetime } }
   }
 
-  /** Undefined unless the user has signed just this request. */
+  /** Undefined unless the user has signed exactly this request. */
   #claimsOf(request: ClientRequest, proof: string): Claims | undefined {
     const [header = '', text = '', signature = '', ...more] = proof.split('.')
     try {
@@ -134,7 +134,7 @@ function isId(jti: unknown): boolean {
   return typeof jti === 'string' && jti.isWellFormed() && Buffer.byteLength(jti) <= IDEMPOTENCY_KEY_CHARACTERS
 }
 
-/** Why the proof is not good at this time, if so. */
+/** Why the proof is not valid at this time, if so. */
 function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
   const now = nowMs / 1_000
   const seconds = Math.round(iat - now)
@@ -172,7 +172,7 @@ export function signedPart(request: ClientRequest): string {
   ])
 }
 
-/** Whether the request has the lifetime and the numbers of copies that the user wants. @param base those of nodes, for missing ones */
+/** Whether the request has the lifetime and the numbers of copies that the user wants. @param base the nodes' defaults */
 function hasTerms(request: ClientRequest, { iat, ttl, n, r, w }: Claims, base: Quorum): boolean {
   if (request.op !== 'put') return true
   const { quorum, expiresAt, keeps } = request

@@ -28,7 +28,7 @@ for (const [what, isCounting] of [
     cluster.traffic.length = 0
     runs = 0
     for (let count = 1; count <= 10; count++) assert.deepEqual(values(cluster.get('E', 'k')), [count])
-    const seconds = cluster.traffic.filter((sent) => /^E>. read/.test(sent)).length
-    assert.equal(seconds, isCounting ? 0 : 10)
+    const checks = cluster.traffic.filter((sent) => /^E>. read/.test(sent)).length
+    assert.equal(checks, isCounting ? 0 : 10)
   })
 }
