@@ -1,4 +1,4 @@
-// npm run upgrade [COMMIT]: replaces the five nodes of a released version by current ones and back again, one after the other and under
+// npm run upgrade [COMMIT …]: replaces the five nodes of each earlier version by current ones and back again, one after the other and under
 // load, and looks whether anything was lost. Then one folder is opened by both versions in turn.
 //
 //   --placement ring|xor    only this one
@@ -16,7 +16,7 @@ import { load } from './load.ts'
 import { Network } from './network.ts'
 import { releasedLauncher } from './released.ts'
 
-const RELEASED = '2a835b8'
+const EARLIER = ['2a835b8', 'e101958']
 const CURRENT = fileURLToPath(new URL('../../packages/cli/bin/halley.js', import.meta.url))
 const PLACEMENTS = ['ring', 'xor']
 
@@ -55,7 +55,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   await network.end()
   const faults = [...network.faults, ...(await exchangeFolder(processes, placement, [current, released]))]
   const total = totalOf(clients.tallies)
-  say(`\nplacement ${placement}`)
+  say(`\n${released[0]}, placement ${placement}`)
   for (const line of table([...clients.tallies, total])) say(line)
   for (const [remark, times] of [...clients.remarks].sort((a, b) => b[1] - a[1])) say(`  ${times} ${remark}`)
   for (const [loss, seen] of [...clients.losses].slice(0, 20)) say(`LOST ${loss}; ${seen.join(', ')}`)
@@ -104,23 +104,26 @@ async function main(signal: AbortSignal): Promise<boolean> {
     options: { placement: { type: 'string' } }
   })
   const { placement } = values
-  const [commit = RELEASED] = positionals
   const placements = PLACEMENTS.filter((name) => placement === undefined || name === placement)
   if (placements.length === 0)
     throw new Error(`no such placement: ${placement}; there are ${PLACEMENTS.join(' and ')}`)
-  const released: Version = [commit, await releasedLauncher(commit, signal)]
-  const processes = await Processes.create()
+  const versions: Version[] = []
+  for (const commit of positionals.length > 0 ? positionals : EARLIER)
+    versions.push([commit, await releasedLauncher(commit, signal)])
   const interrupted = once(signal, 'abort').then(() => signal.throwIfAborted())
-  try {
-    let isGood = true
-    for (const name of placements) {
-      const done = await Promise.race([upgrade(processes, name, released), interrupted])
-      isGood &&= done === true
+  let isGood = true
+  for (const released of versions) {
+    const processes = await Processes.create()
+    try {
+      for (const name of placements) {
+        const done = await Promise.race([upgrade(processes, name, released), interrupted])
+        isGood &&= done === true
+      }
+    } finally {
+      await processes.close()
     }
-    return isGood
-  } finally {
-    await processes.close()
   }
+  return isGood
 }
 
 const ending = new AbortController()
