@@ -1,10 +1,14 @@
 // A get that changes its object does so once. So an object that counts its gets never counts more than there were.
 import { decodeValue } from '@halley/model'
 import { VISITS } from '../plan/draw/counting.ts'
+import { overtaken } from './once.ts'
 import { type Checker, successOf } from './story.ts'
 
-export const counted: Checker = ({ operations }) => {
-  const gets = operations.filter(({ request }) => request.key === VISITS && request.op === 'get')
+export const counted: Checker = (story) => {
+  // A first attempt that its retry has overtaken may count as well (once.ts).
+  const gets = [...story.operations, ...overtaken(story)].filter(
+    ({ request }) => request.key === VISITS && request.op === 'get'
+  )
   return gets.flatMap((operation) => {
     const success = successOf(operation)
     const counts =

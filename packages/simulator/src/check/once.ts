@@ -1,16 +1,37 @@
 // A call with an id has at most one effect, however often it is retried (docs/client.md, "Retries").
 //
-// The ledger (world/programs.ts) counts how often each call has changed it, and names the call that made each version. The manual has one
-// exception that applies to it: two coordinators that do not see each other's write may both carry out the call.
+// The ledger (world/programs.ts) counts how often each call has changed it, and names the call that made each version. Two of the manual's
+// exceptions apply to it: two coordinators that do not see each other's write, and a first attempt that its own retry has overtaken.
 import { decodeValue, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
-import { type Checker, type Story, successOf, type Violation } from './story.ts'
+import { type Checker, type Operation, type Story, successOf, type Violation } from './story.ts'
+import { tagOf } from './tags.ts'
 import { nameOf } from './versions.ts'
 
 export const once: Checker = (story) => [...ledgerRuns(story), ...blindDeletes(story)]
 
-function ledgerRuns({ events }: Story): Violation[] {
+/** First attempts that were still in flight when their retry was sent, and that another coordinator than the retry's may have served. */
+export function overtaken({ byCall }: Story): Operation[] {
+  const attempts = [...byCall.values()].filter(({ id }) => id !== undefined)
+  return attempts.filter((first) => {
+    if (first.isRetry) return false
+    const endedAt = first.answers[0]?.at ?? first.crashedAt ?? Number.POSITIVE_INFINITY
+    const servedBy = successOf(first)?.coordinator
+    return attempts.some(
+      (retry) =>
+        retry.id === first.id &&
+        retry.isRetry &&
+        retry.askedAt < endedAt &&
+        (servedBy === undefined || servedBy !== successOf(retry)?.coordinator)
+    )
+  })
+}
+
+function ledgerRuns(story: Story): Violation[] {
+  const late = overtaken(story)
+  const isOvertaken = (call: string, node: NodeId): boolean =>
+    late.some((first) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node)
   const violations = new Map<string, Violation>()
   const seen = new Set<string>()
   /** The record in which a node first showed a version that a call had made, by `node call`. */
@@ -26,17 +47,22 @@ function ledgerRuns({ events }: Story): Violation[] {
       // One run may make several versions: one for each sibling.
       const isAgain = (made.get(`${node} ${call}`) ?? record) !== record
       made.set(`${node} ${call}`, record)
-      if (violations.has(call) || (!isAgain && runsIn(ledger)[call] === 1)) continue
+      if (violations.has(call) || (!isAgain && (runsIn(ledger)[call] === 1 || isOvertaken(call, node))))
+        continue
       violations.set(call, { check: 'once', message: `${node} carries out ${call} again, as ${name}`, at })
     }
   }
   // The node that first sends or stores a version has made it.
-  for (const event of events) {
+  for (const event of story.events) {
     const written = event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
     const { key, record } = event.type === 'stored' ? event : (written ?? {})
     if (key === LEDGER && record !== undefined) look(event.node, record, event.at)
   }
   return [...violations.values()]
+}
+
+function callOf({ request }: Operation): unknown {
+  return request.op === 'get' ? request.payload && decodeValue(request.payload) : tagOf(request)
 }
 
 /** A delete without a context removes whatever is there, so its second run would remove later writes. */

@@ -457,8 +457,8 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'writes under the same name after each start',
     file: 'model/src/record/version.ts',
-    find: 'return sha256(',
-    replace: 'if (start > 0) return database; return sha256('
+    find: 'start: number): Actor {',
+    replace: 'start: number): Actor { if (start > 1) return database;'
   },
   {
     what: 'keeps dropped copies in its trees',
