@@ -1,4 +1,5 @@
 // Commands run inside the test's process, and what they wrote; and real processes, waited for by what they say.
+import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import type { FakeNode } from '../../gateway/test/fake-node.ts'
 import { run } from '../src/program.ts'
 
 export const LAUNCHER = fileURLToPath(new URL('../bin/halley.js', import.meta.url))
@@ -26,6 +28,14 @@ export async function captured(...args: string[]): Promise<Captured> {
     colour: false
   })
   return { code, out: out.join('\n'), err: err.join('\n') }
+}
+
+/** The node's latest request, without the random id that each command has to give it. */
+export function lastRequest(node: FakeNode): unknown {
+  const { options, ...request } = node.asked.at(-1) as { options: Record<string, unknown> }
+  const { idempotencyKey, idempotencyScope: _, ...others } = options
+  assert.match(String(idempotencyKey), /^[\da-f-]{36}$/)
+  return { ...request, options: others }
 }
 
 export async function temporaryFolder(t: TestContext): Promise<string> {

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
-import { captured, temporaryFolder } from './captured.ts'
+import { captured, lastRequest, temporaryFolder } from './captured.ts'
 
 const PIN = '5e'.repeat(32)
 
@@ -22,16 +22,16 @@ test('put --update reaches the node', async (t) => {
   const { node, ask } = await served(t)
   assert.equal((await ask('put', 'k', '--value', '1', '--update')).code, 0)
   const options = { address: '127.0.0.1', update: true, value: 1 }
-  assert.deepEqual(node.asked.at(-1), { op: 'put', key: 'k', options })
+  assert.deepEqual(lastRequest(node), { op: 'put', key: 'k', options })
 })
 
 test('put --pin reaches the node, and needs a complete hash', async (t) => {
   const { node, ask } = await served(t)
   assert.equal((await ask('get', 'k', '--pin', PIN)).code, 0)
-  assert.deepEqual(node.asked.at(-1), { op: 'get', key: 'k', options: { address: '127.0.0.1', pin: PIN } })
+  assert.deepEqual(lastRequest(node), { op: 'get', key: 'k', options: { address: '127.0.0.1', pin: PIN } })
   assert.equal((await ask('put', 'k', '--value', '1', '--pin', PIN)).code, 0)
   const options = { address: '127.0.0.1', pin: PIN, value: 1 }
-  assert.deepEqual(node.asked.at(-1), { op: 'put', key: 'k', options })
+  assert.deepEqual(lastRequest(node), { op: 'put', key: 'k', options })
   assert.equal((await ask('get', 'k', '--pin', '5e')).code, 2)
 })
 
@@ -41,7 +41,7 @@ test('put removes the types of TypeScript', async (t) => {
   await writeFile(file, 'export default { n: 1 as number }')
   assert.equal((await ask('put', 'k', '--code', file)).code, 0)
   const options = { address: '127.0.0.1', code: 'export default { n: 1           }' }
-  assert.deepEqual(node.asked.at(-1), { op: 'put', key: 'k', options })
+  assert.deepEqual(lastRequest(node), { op: 'put', key: 'k', options })
 })
 
 test('source prints only the code of a single version, so that it can be saved', async (t) => {

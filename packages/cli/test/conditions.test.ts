@@ -4,7 +4,7 @@ import test from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { encodeContext } from '@halley/model'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
-import { captured } from './captured.ts'
+import { captured, lastRequest } from './captured.ts'
 
 const SEEN = encodeContext('k', { aaaaaaaaaaaaaaaa: 3 })
 
@@ -22,7 +22,7 @@ test('conditions reach the node, and invalid ones are refused before', async (t)
     const { code, err } = await captured(...words, '--node', gateway.url)
     assert.equal(code, 0, err)
     const [op, key] = words
-    assert.deepEqual(node.last, { op, key, options: { address: '127.0.0.1', ...options } })
+    assert.deepEqual(lastRequest(node), { op, key, options: { address: '127.0.0.1', ...options } })
   }
   const asked = node.asked.length
   for (const words of [

@@ -181,7 +181,8 @@ describe('a node under attack', () => {
       const stream = await open(KAD_PROTOCOL)
       stream.send(Buffer.from([6, 8, type, 0x12, 2, 65, 66]))
       await hungUp()
-      assert.equal(stream.status, 'reset')
+      // A node that stores the record sends it back.
+      assert.equal(stream.readBufferLength, 0)
     }
   })
 })
