@@ -96,7 +96,7 @@ export async function startTarget(
 
 /** Every event of the log is a line of JSON. Other lines are stacks and the warnings of Node.js. */
 function isInternalError(line: string): boolean {
-  return !line.startsWith('{') || /"event":"fault"|could not be handled/.test(line)
+  return !line.startsWith('{') || /"event":"(fault|invariant-broken)"|could not be handled/.test(line)
 }
 
 /** Writes the files of a guarded node. Without openssl it has no certificate. */

@@ -12,8 +12,16 @@ export function logLine({ at, details, ...said }: LogEvent, form: LogForm): stri
   const time = new Date(at).toISOString()
   const { level, message, cause, remedy } = said
   // `said` comes again, so that no detail can replace a part of it.
-  if (form === 'json') return JSON.stringify({ time, ...said, ...details, ...said })
+  if (form === 'json') return oneLine(JSON.stringify({ time, ...said, ...details, ...said }))
   const why = cause === undefined ? '' : `: ${cause}`
   const advice = remedy === undefined ? '' : `. ${remedy}`
   return printableLine(`${time} ${level.padEnd(5)} ${message}${why}${advice}`)
+}
+
+/** JSON allows these line ends inside a string. Keys and request ids may contain them, and many readers of logs split lines there. */
+function oneLine(json: string): string {
+  return json.replace(
+    /[\u0085\u2028\u2029]/g,
+    (end) => `\\u${end.charCodeAt(0).toString(16).padStart(4, '0')}`
+  )
 }
