@@ -65,10 +65,17 @@ export function quoted(text: string): string {
  * as `\u{1b}`; tabs and line ends stay.
  */
 export function printable(text: string): string {
-  return text.replace(/[^\P{C}\n\t]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
+  return text.replace(/[^\P{C}\n\t]/gu, escaped)
+}
+
+function escaped(character: string): string {
+  return `\\u{${character.codePointAt(0)?.toString(16)}}`
 }
 
 /** The same, in one line. */
 export function printableLine(text: string): string {
-  return printable(text).replaceAll('\n', '\\n').replaceAll('\t', ' ')
+  return printable(text)
+    .replace(/[\u2028\u2029]/g, escaped)
+    .replaceAll('\n', '\\n')
+    .replaceAll('\t', ' ')
 }
