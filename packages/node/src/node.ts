@@ -378,7 +378,7 @@ export class Node {
       case 'reconciled':
         return this.#coordinator.reconciled(effect.turn, effect.reconciled)
       case 'refreshed':
-        return this.#objects.refreshed(effect.turn, effect.copy, this.#now)
+        return this.#coordinator.refreshed(effect.turn, effect.copy)
       case 'unread':
         return this.#objects.unread(effect.turn, effect.failure)
       case 'committed':

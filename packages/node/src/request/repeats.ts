@@ -67,6 +67,9 @@ interface Open {
   doubt?: 'reads' | 'acts'
 }
 
+/** What a turn has read. The list is absent if it has only read its own copy again. */
+type Read = Pick<ReadObject, 'record'> & Partial<Pick<ReadObject, 'list'>>
+
 /** A retry may have been on its way for this long, which its age does not include. */
 const TRANSIT_MS = 10_000
 
@@ -134,7 +137,7 @@ export class Repeats {
   }
 
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
-  read(turn: number, object: ReadObject, now: Millis): Failure | undefined {
+  read(turn: number, object: Read, now: Millis): Failure | undefined {
     const open = this.#byTurn.get(turn)
     if (open?.firstSentAt === undefined || !this.#isInDoubt(open.firstSentAt, object, now)) return undefined
     if (open.request.op === 'get') open.doubt = 'reads'
@@ -142,8 +145,8 @@ export class Repeats {
     return undefined
   }
 
-  #isInDoubt(firstSentAt: Millis, { record, list }: ReadObject, now: Millis): boolean {
-    if (firstSentAt < this.#completeSince || list[0] !== this.#init.self) return true
+  #isInDoubt(firstSentAt: Millis, { record, list }: Read, now: Millis): boolean {
+    if (firstSentAt < this.#completeSince || (list !== undefined && list[0] !== this.#init.self)) return true
     const since = this.#init.wall() - (now - firstSentAt) - SKEW_MS
     return Object.entries(record.times ?? {}).some(
       ([actor, second]) => second * 1_000 >= since && this.#ownActors.peek(actor) === undefined
