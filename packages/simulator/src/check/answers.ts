@@ -1,4 +1,6 @@
 // What clients are told is true: they get one answer, no needless error, and only values that a client wrote.
+
+import type { Dot } from '@halley/model'
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
 import { isCalm, quorumOf } from '../plan/plan.ts'
@@ -98,14 +100,22 @@ export const available: Checker = (story, plan) => {
 /**
  * A put that was refused with PRECONDITION_FAILED has written nothing. The danger is a retry: a second coordinator must not refuse the put
  * because of the object that the same put has just created at the first one.
+ *
+ * When the client itself retries, two coordinators that do not see each other may each decide about one attempt (docs/client.md,
+ * "Retries"). Then the refusal is wrong only if it names the put's own version.
  */
 export const conditions: Checker = (story) => {
   const tags = new TagHistory(story)
-  return story.operations.flatMap(({ call, request, answers: [first] }): Violation[] => {
+  const retried = new Set(story.operations.flatMap(({ id, isRetry }) => (isRetry ? [id] : [])))
+  return story.operations.flatMap(({ call, id, request, answers: [first] }): Violation[] => {
     const tag = tagOf(request)
     if (tag === undefined || first?.response.ok !== false) return []
     if (first.response.failure.code !== 'PRECONDITION_FAILED') return []
-    if (tags.dotsOf(request.key, tag).length === 0) return []
+    const { message: refusal } = first.response.failure
+    const isNamed = ({ actor, counter }: Dot) =>
+      new RegExp(`${actor.slice(0, 8)}:${counter}\\b`).test(refusal)
+    const dots = tags.dotsOf(request.key, tag)
+    if (retried.has(id) ? !dots.some(isNamed) : dots.length === 0) return []
     const message = `call ${call} was refused for its condition, and ${tag} was written all the same`
     return [{ check: 'conditions', message, at: first.at }]
   })
