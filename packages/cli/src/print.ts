@@ -65,17 +65,14 @@ export function quoted(text: string): string {
  * as `\u{1b}`; tabs and line ends stay.
  */
 export function printable(text: string): string {
-  return text.replace(/[^\P{C}\n\t]/gu, escaped)
+  return text.replace(/[^\P{C}\n\t]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)
 }
 
-function escaped(character: string): string {
-  return `\\u{${character.codePointAt(0)?.toString(16)}}`
-}
-
-/** The same, in one line. */
+/** The same, in one line. Unicode's line ends are escaped as in JSON, so that a line of JSON stays valid. */
 export function printableLine(text: string): string {
   return printable(text)
-    .replace(/[\u2028\u2029]/g, escaped)
+    .replaceAll('\u2028', '\\u2028')
+    .replaceAll('\u2029', '\\u2029')
     .replaceAll('\n', '\\n')
     .replaceAll('\t', ' ')
 }
