@@ -1,7 +1,7 @@
 // The libp2p hosts of the fuzzer. A few are members of the node's cluster for the whole run, and listen on the same ports throughout.
 // Strangers have a new identity each, and last for one turn.
 import { noise } from '@chainsafe/libp2p-noise'
-import { ownProgram, type Prng, showProgram } from '@halley/model'
+import { formatPeerVersion, ownPeerVersion, type Prng } from '@halley/model'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import { identify } from '@libp2p/identify'
 import type { Connection, Libp2p, PrivateKey, Stream, Upgrader } from '@libp2p/interface'
@@ -154,7 +154,7 @@ export class Peers {
       },
       connectionManager: { inboundConnectionThreshold: 1_000 },
       connectionMonitor: { enabled: false },
-      nodeInfo: { userAgent: showProgram(ownProgram('0.0.0')) },
+      nodeInfo: { userAgent: formatPeerVersion(ownPeerVersion('0.0.0')) },
       services: {
         identify: identify({ runOnConnectionOpen: false }),
         ping: ping(),

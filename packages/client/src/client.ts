@@ -3,7 +3,7 @@
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
 import { steadyMs } from '@halley/clock'
-import { Connection, pause, type Question, type Reply, type Terms } from './connection.ts'
+import { Connection, type HttpRequest, pause, type Reply, type Terms } from './connection.ts'
 import { errorOf, HalleyError } from './errors.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
 import { States } from './states.ts'
@@ -79,12 +79,12 @@ export class Client {
     const { pin, wait, signal, repeatable = false } = options
     const payload = payloadOf(options)
     const path = pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait })
-    const question = { method: 'GET', path, headers: headersOf({ pin }) } as const
+    const http = { method: 'GET', path, headers: headersOf({ pin }) } as const
     const signed = { op: 'get', key, payload, pin } as const
     // A node says itself when the time for a later reply is over.
     const endMs = wait === undefined ? steadyMs() + this.#timeoutMs : Infinity
     const ask = (isRepeatable: boolean) =>
-      this.#ask(question, signed, {
+      this.#ask(http, signed, {
         isRepeatable,
         idempotencyKey: isRepeatable ? undefined : this.#nextId(),
         timeoutMs: endMs - steadyMs(),
@@ -224,8 +224,8 @@ export class Client {
     const { context, ifMatch, ifNoneMatch } = options
     const payload = payloadOf(options)
     const bound = { context, ifMatch, ifNoneMatch }
-    const question = { method: 'DELETE', path: pathOf(key, { payload }), headers: headersOf(bound) } as const
-    const reply = await this.#ask(question, { op: 'delete', key, payload, ...bound }, this.#termsOf(options))
+    const http = { method: 'DELETE', path: pathOf(key, { payload }), headers: headersOf(bound) } as const
+    const reply = await this.#ask(http, { op: 'delete', key, payload, ...bound }, this.#termsOf(options))
     return reply.status === 404
       ? { found: false, versions: [], context: '' }
       : { ...resultOf(reply), found: true }
@@ -244,14 +244,14 @@ export class Client {
       set: ['PUT', pathOf(key, { set: 'true' })],
       deploy: ['POST', pathOf(key, {}, '/code')],
       rehearse: ['POST', pathOf(key, { dryRun: 'true' }, '/code')]
-    }[over ?? 'put'] as [Question['method'], string]
+    }[over ?? 'put'] as [HttpRequest['method'], string]
     if (typeof code === 'string') checkText(code, 'code', 'CODE_TOO_LARGE')
     const value = given === undefined ? undefined : toJson(given, 'the value')
     const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
-    const question = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
+    const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
     const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
     const signed = { op: 'put', key, value, code, signature, over, ...bound } as const
-    return resultOf(checked(await this.#ask(question, signed, terms, claims)))
+    return resultOf(checked(await this.#ask(http, signed, terms, claims)))
   }
 
   #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): Terms {
@@ -267,8 +267,8 @@ export class Client {
   }
 
   async #inspect(key: string, signal: AbortSignal | undefined, timeoutMs: number): Promise<Inspected> {
-    const question = { method: 'GET', path: pathOf(key, {}, '/inspect') } as const
-    const reply = foundOrNot(await this.#connection.ask(question, { isRepeatable: true, timeoutMs, signal }))
+    const http = { method: 'GET', path: pathOf(key, {}, '/inspect') } as const
+    const reply = foundOrNot(await this.#connection.ask(http, { isRepeatable: true, timeoutMs, signal }))
     return reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
   }
 
@@ -276,14 +276,14 @@ export class Client {
    * Sends a request, signed if there is a user.
    * @throws HalleyError unless the answer is a success, or NOT_FOUND
    */
-  async #ask(question: Question, signed: Signed, terms: Terms, claims?: Claims): Promise<Reply> {
+  async #ask(http: HttpRequest, signed: Signed, terms: Terms, claims?: Claims): Promise<Reply> {
     const user = this.#user
-    if (user === undefined) return foundOrNot(await this.#connection.ask(question, terms))
+    if (user === undefined) return foundOrNot(await this.#connection.ask(http, terms))
     const endMs = steadyMs() + terms.timeoutMs
     const ask = async () => {
       const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
-      const headers = { ...question.headers, 'halley-proof': await prove(user, signed, { ...claims, aud }) }
-      return this.#connection.ask({ ...question, headers }, { ...terms, timeoutMs: endMs - steadyMs() })
+      const headers = { ...http.headers, 'halley-proof': await prove(user, signed, { ...claims, aud }) }
+      return this.#connection.ask({ ...http, headers }, { ...terms, timeoutMs: endMs - steadyMs() })
     }
     const reply = await ask()
     if (reply.status !== 403 || errorOf(reply).details.claim !== 'aud') return foundOrNot(reply)

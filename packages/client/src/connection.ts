@@ -13,7 +13,7 @@ import { type Carried, Link, type Reply, TIMES } from './link.ts'
 
 export type { Reply }
 
-export interface Question {
+export interface HttpRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   readonly path: string
   readonly headers?: Readonly<Record<string, string>>
@@ -31,7 +31,7 @@ export interface Terms extends Pick<Carried, 'onPart'> {
 }
 
 interface Request extends Terms, Carried {
-  readonly question: Question
+  readonly http: HttpRequest
   /** The question as JSON, without its headers. */
   readonly text: string
   readonly done: (outcome: Reply | HalleyError) => void
@@ -91,10 +91,10 @@ export class Connection {
    * Resolves with the answer of a node, which may be an error.
    * @throws HalleyError if there is none, or the reason of the signal
    */
-  ask(question: Question, terms: Terms): Promise<Reply> {
+  ask(http: HttpRequest, terms: Terms): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs } = terms
-      const { method, path, body } = question
+      const { method, path, body } = http
       const text = JSON.stringify({ method, path, body })
       checkText(text, 'request', 'VALUE_TOO_LARGE')
       if (this.isClosed) throw new HalleyError('STOPPING', 'this client is closed')
@@ -106,7 +106,7 @@ export class Connection {
       const request: Request = {
         ...terms,
         id: ++this.#lastId,
-        question,
+        http,
         text,
         endMs: steadyMs() + timeoutMs,
         attempts: 0,
@@ -161,14 +161,14 @@ export class Connection {
 
   #send(link: Link<Request>, request: Request): void {
     if (!link.takesIds) request.idempotencyKey = undefined
-    const { id, question, text, idempotencyKey, isPerhapsMade } = request
-    if (isPerhapsMade && !isSafeToRetry(request)) return request.done(unknownFate(question))
+    const { id, http, text, idempotencyKey, isPerhapsMade } = request
+    if (isPerhapsMade && !isSafeToRetry(request)) return request.done(unknownFate(http))
     if (!isPerhapsMade) request.sentMs = steadyMs()
     const elapsed = isPerhapsMade ? String(Math.floor(steadyMs() - request.sentMs) + 1) : '0'
     const headers =
       idempotencyKey === undefined
-        ? question.headers
-        : { ...question.headers, 'idempotency-key': idempotencyKey, 'halley-elapsed': elapsed }
+        ? http.headers
+        : { ...http.headers, 'idempotency-key': idempotencyKey, 'halley-elapsed': elapsed }
     link.send(request, `{"id":${id},"headers":${JSON.stringify(headers ?? {})},${text.slice(1)}`)
   }
 
@@ -244,9 +244,9 @@ export class Connection {
       if (isFinal) request.done(lastError(request, error))
       else if (isSafeToRetry(request)) {
         request.isPerhapsMade = true
-        request.error = unknownFate(request.question)
+        request.error = unknownFate(request.http)
         this.#waiting.add(request)
-      } else request.done(unknownFate(request.question))
+      } else request.done(unknownFate(request.http))
     }
     link.sent.clear()
     if (isFinal) {
@@ -266,7 +266,7 @@ export class Connection {
       for (const request of link.sent.values()) {
         if (request.endMs > nowMs) continue
         link.cancel(request)
-        request.done(unknownFate(request.question))
+        request.done(unknownFate(request.http))
       }
       link.check(nowMs, this.#times)
     }
@@ -298,11 +298,11 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
 }
 
 /** The error that a request ends with. A write that may have been made must not look like one that was refused. */
-function lastError({ question, isPerhapsMade }: Request, error: HalleyError): HalleyError {
-  return isPerhapsMade && question.method !== 'GET' ? unknownFate(question) : error
+function lastError({ http, isPerhapsMade }: Request, error: HalleyError): HalleyError {
+  return isPerhapsMade && http.method !== 'GET' ? unknownFate(http) : error
 }
 
-function unknownFate({ method, path }: Question): HalleyError {
+function unknownFate({ method, path }: HttpRequest): HalleyError {
   const message =
     method === 'GET'
       ? `no node answered ${path.slice(0, 200)} in time`

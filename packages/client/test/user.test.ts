@@ -241,7 +241,7 @@ test('a node that cannot read proofs gets the request without the user', async (
     return new Set(await Promise.all(users))
   }
   assert.deepEqual(await usersOf('abcdefgh'), new Set([user.id]))
-  for (const other of ['node-1', 'node-2']) node.peers.programs.met(other, { version: '0.2.0', forms: 4 })
+  for (const other of ['node-1', 'node-2']) node.peers.versions.met(other, { version: '0.2.0', forms: 4 })
   assert.deepEqual([...(await usersOf('ijklmnop'))].sort(), [user.id, 'nobody'].sort())
 })
 

@@ -5,10 +5,10 @@ import { every, wallMs } from '@halley/clock'
 import {
   actorOfStart,
   FRAME_BYTES,
+  formatPeerVersion,
   type ObjectLimits,
   sandboxLimits,
-  sha256,
-  showProgram
+  sha256
 } from '@halley/model'
 import {
   createIdentity,
@@ -23,7 +23,7 @@ import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/stor
 import { AddressBook } from './adapters/address-book.ts'
 import { clusterOptions, clusterSettings } from './adapters/cluster.ts'
 import { prepareDataFolder } from './adapters/data-folder.ts'
-import { attendanceOf, epochOf, VITAL_NOTES } from './adapters/disk.ts'
+import { epochOf, readUptime, VITAL_NOTES } from './adapters/disk.ts'
 import { dropLocals } from './adapters/disk-copied.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
@@ -43,8 +43,8 @@ import { Health } from './health/health.ts'
 import { Logs } from './logs.ts'
 import { Operators } from './operators.ts'
 import { type CreateNodeOptions, nodeOptions, withAddressLists } from './options.ts'
-import { PROGRAM } from './programs.ts'
 import { RunningNode } from './running-node.ts'
+import { OWN_VERSION } from './versions.ts'
 
 /** Close what was opened, to be called last first. */
 type Closers = (() => Promise<void>)[]
@@ -85,7 +85,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     boot,
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
-    attendance: attendanceOf(storage),
+    uptime: readUptime(storage),
     options: chosen,
     verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
@@ -205,7 +205,7 @@ async function joinNetwork(
     listen: listen ?? ['/ip4/127.0.0.1/tcp/0'],
     lastPorts,
     announce,
-    agent: showProgram(PROGRAM),
+    agent: formatPeerVersion(OWN_VERSION),
     bootstrap,
     met: book.nodes,
     // Nodes from the address book may be gone, so the start waits longer only for those that the operator named.
@@ -268,15 +268,15 @@ const LOOK_MS = 1_000
  * @returns a function that ends this
  */
 function watchNeighbours(network: Network, feed: (input: Input) => void): () => Promise<void> {
-  let told = ''
+  let reported = ''
   const look = (): void => {
     const neighbours = network.neighbours()
     const found = neighbours
       .map(({ id }) => id)
       .sort()
       .join(' ')
-    if (found === told) return
-    told = found
+    if (found === reported) return
+    reported = found
     feed({ type: 'placement.neighbours', neighbours })
   }
   look()

@@ -14,14 +14,14 @@ import {
   type Message,
   type MessageId,
   ModelError,
+  parsePeerVersion,
   REPLICAS,
-  readProgram,
   TransitMap
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
 import { type Effect, type Input, type Seen, undeliverable } from '@halley/node'
 import type { Storage } from '@halley/storage'
-import { Alarm, Standstill, steadyNow, watchWallClock } from './adapters/clock.ts'
+import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { owe } from './adapters/debts.ts'
 import { known, type Read, read, remember, store } from './adapters/disk.ts'
 import { feedIndex } from './adapters/disk-index.ts'
@@ -56,7 +56,7 @@ export class Driver {
   /** The time that lifetimes count from. If this machine's clock is far off, it is the time that most nodes agree on. */
   readonly now = (): number => wallMs() + this.#init.node.clockAhead(steadyNow(), wallMs())
   readonly #alarm: Alarm
-  readonly #standstill = new Standstill(() => this.#resume())
+  readonly #pauseDetector = new PauseDetector(() => this.#resume())
   /** Handlers that are to run, and the followed requests that they belong to. */
   readonly #handlers: { readonly effect: Run; readonly request: string | undefined }[] = []
   /** Inputs wait, because the process has just gone on after a standstill. */
@@ -80,7 +80,7 @@ export class Driver {
   readonly events: NetworkEvents = {
     onFrame: (from, frame) => this.#receive(from, frame),
     onConnected: (peer, agent) =>
-      this.#changed({ type: 'peer.connected', peer, program: readProgram(agent) }),
+      this.#changed({ type: 'peer.connected', peer, version: parsePeerVersion(agent) }),
     onDisconnected: (peer) => this.#changed({ type: 'peer.lost', peer }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed(peer),
@@ -158,7 +158,7 @@ export class Driver {
   async stop(): Promise<void> {
     this.#stopped = true
     this.#alarm.stop()
-    this.#standstill.stop()
+    this.#pauseDetector.stop()
     this.#unwatch()
     for (const resolve of this.#clients.values()) resolve(STOPPING)
     this.#clients.clear()
@@ -184,12 +184,12 @@ export class Driver {
   }
 
   #answered({ id }: Message): void {
-    const question = this.#asked.get(id)
-    if (question === undefined) return
+    const rpc = this.#asked.get(id)
+    if (rpc === undefined) return
     this.#asked.delete(id)
-    this.#init.counters.timings.add('peer', question.type, steadyMs() - question.at)
+    this.#init.counters.timings.add('peer', rpc.type, steadyMs() - rpc.at)
     // Questions to nodes that are gone are never answered.
-    if (this.#asked.size > QUESTIONS) this.#asked.clear()
+    if (this.#asked.size > MAX_TRACKED_RPCS) this.#asked.clear()
   }
 
   #progressed(peer: NodeId): void {
@@ -210,7 +210,7 @@ export class Driver {
    * @param request the followed request that the input belongs to
    */
   feed(input: Input, request?: string): void {
-    if (!this.#stepping) this.#standstill.look()
+    if (!this.#stepping) this.#pauseDetector.look()
     this.#inputs.push(input)
     if (request !== undefined) this.#followed.add(input, request)
     this.#run()
@@ -266,7 +266,7 @@ export class Driver {
       case 'storage.wakes':
         return this.#read(effect, storage, request)
       case 'storage.remember':
-        return remember(storage, effect.attendance)
+        return remember(storage, effect.uptime)
       case 'storage.owe':
         return owe(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
@@ -342,8 +342,8 @@ export class Driver {
 
   #send(to: NodeId, message: Message, network: Network, request: string | undefined): void {
     if (isWaitedFor(message)) this.#asked.set(message.id, { type: message.type, at: steadyMs() })
-    const { programs } = this.#init.node.peers
-    const before = this.#followed.sent(to, message, request, () => programs.formsOf([to]))
+    const { versions } = this.#init.node.peers
+    const before = this.#followed.sent(to, message, request, () => versions.formsOf([to]))
     this.#init.counters.add('messagesSent', before === undefined ? 1 : 2)
     if (before !== undefined) network.send(to, encodeMessage(before))
     if (network.send(to, ...encodeMessageInPieces(message))) return
@@ -361,7 +361,7 @@ const PROGRESS_MS = 200
 const PEERS = 1_024
 
 /** More than a node has open at a time. */
-const QUESTIONS = 10_000
+const MAX_TRACKED_RPCS = 10_000
 
 /** A few rounds of the event loop: in the first ones, Node.js reads the ends of connections. */
 const HELD_MS = 20

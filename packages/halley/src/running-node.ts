@@ -45,7 +45,7 @@ import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 import type { Logs } from './logs.ts'
-import { programsView, versionOf } from './programs.ts'
+import { programsView, versionOf } from './versions.ts'
 
 export interface Parts {
   readonly client: Client
@@ -145,7 +145,7 @@ export class RunningNode implements HalleyNode {
       return {
         ...peer,
         ...(estimatedRttMs === undefined ? {} : { estimatedRttMs }),
-        ...versionOf(node.peers.programs.of(peer.id))
+        ...versionOf(node.peers.versions.of(peer.id))
       }
     })
   }
@@ -156,7 +156,7 @@ export class RunningNode implements HalleyNode {
 
   status(): Status {
     const { network, storage, node, counters, quorum, limits, health } = this.#parts
-    const { underWay, leftovers } = node.copies.comparisons
+    const { inFlight, leftovers } = node.copies.comparisons
     const coordinates = this.coordinates()
     const disk = health.disk.space
     const cluster = network.cluster?.()
@@ -181,7 +181,7 @@ export class RunningNode implements HalleyNode {
       ...(disk === undefined ? {} : { disk }),
       records: storage.count('record'),
       uptimeMs: Math.round(steadyMs() - this.#startedAt),
-      load: { ...node.load, background: underWay, leftovers, watchers: node.watchers },
+      load: { ...node.load, background: inFlight, leftovers, watchers: node.watchers },
       budgets: node.budgets(steadyNow()),
       counters: { ...counters.all(), ...node.counts }
     }

@@ -16,7 +16,7 @@ import {
 import type { Input } from '@halley/node'
 import { createMemoryStorage, type Storage } from '@halley/storage'
 import { record } from '../../model/test/words.ts'
-import { attendanceOf, epochOf, load, remember, store } from '../src/adapters/disk.ts'
+import { epochOf, load, readUptime, remember, store } from '../src/adapters/disk.ts'
 import { feedIndex, list } from '../src/adapters/disk-index.ts'
 import { Counters } from '../src/counters.ts'
 
@@ -169,18 +169,18 @@ describe('disk: the index', () => {
 
 it('disk: remembers that the node was there', async () => {
   const storage = createMemoryStorage()
-  assert.equal(attendanceOf(storage), undefined)
+  assert.equal(readUptime(storage), undefined)
   const doubt = { since: 1_900_000_000_789, wasAwake: true }
-  const attendance = { since: 1_900_000_000_123, seenAt: 1_900_000_099_456, heardAt: doubt.since, doubt }
-  remember(storage, attendance)
+  const uptime = { since: 1_900_000_000_123, seenAt: 1_900_000_099_456, heardAt: doubt.since, doubt }
+  remember(storage, uptime)
   // Writes become durable in their order.
   await storage.write([{ space: 'meta', key: Buffer.from('next'), value: null }])
-  assert.deepEqual(attendanceOf(storage), attendance)
+  assert.deepEqual(readUptime(storage), uptime)
 
   // An earlier version runs on the folder, and renews only the entry that it knows.
   const value = Buffer.alloc(16)
-  value.writeDoubleBE(attendance.since, 0)
+  value.writeDoubleBE(uptime.since, 0)
   value.writeDoubleBE(1_950_000_000_000, 8)
   await storage.write([{ space: 'meta', key: Buffer.from('attendance'), value }])
-  assert.deepEqual(attendanceOf(storage), { since: attendance.since, seenAt: 1_950_000_000_000 })
+  assert.deepEqual(readUptime(storage), { since: uptime.since, seenAt: 1_950_000_000_000 })
 })

@@ -112,7 +112,7 @@ test('as long as a node near the object runs an earlier version, larger values a
   await using cluster = three()
   const { client, driver } = cluster.member(0)
   const earlier = (forms: number): void =>
-    driver.feed({ type: 'peer.connected', peer: 'node-1', program: { version: '0.2.0', forms } })
+    driver.feed({ type: 'peer.connected', peer: 'node-1', version: { version: '0.2.0', forms } })
   await client.put('k', { value: 'small' })
   earlier(FORMS.largeValues - 1)
   const value = bytesOf(VALUE_BYTES + 1)

@@ -1,7 +1,7 @@
 // Nodes with real cores, driver and client over the memory twins of network and storage, in one process.
 import { after, before, type TestContext } from 'node:test'
 import { wallMs } from '@halley/clock'
-import { actorOfStart, DEFAULT_QUORUM, FRAME_BYTES, showProgram } from '@halley/model'
+import { actorOfStart, DEFAULT_QUORUM, FRAME_BYTES, formatPeerVersion } from '@halley/model'
 import { createMemoryNetwork, type MemoryHub } from '@halley/network'
 import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/node'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
@@ -16,7 +16,7 @@ import { Driver } from '../src/driver.ts'
 import type { Said } from '../src/health/watch.ts'
 import { Logs } from '../src/logs.ts'
 import { Operators } from '../src/operators.ts'
-import { PROGRAM } from '../src/programs.ts'
+import { OWN_VERSION } from '../src/versions.ts'
 
 /** Timeouts that a busy machine does not reach. A test that waits for one sets it. */
 const PATIENT = {
@@ -104,7 +104,7 @@ export function createCluster(
     const network = hub.createNode({
       id,
       events: driver.events,
-      agent: showProgram(PROGRAM),
+      agent: formatPeerVersion(OWN_VERSION),
       maxFrameBytes: FRAME_BYTES,
       maxQueuedBytes: 8 * FRAME_BYTES
     })

@@ -96,7 +96,7 @@ test('an object stays within the default sizes while a node that may hold it run
       cluster.member(at).driver.feed({
         type: 'peer.connected',
         peer: `node-${(at + 1) % 3}`,
-        program: { version: '0.2.0', forms }
+        version: { version: '0.2.0', forms }
       })
   }
   const { client } = cluster.member(0)

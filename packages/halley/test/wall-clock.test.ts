@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { Standstill } from '../src/adapters/clock.ts'
+import { PauseDetector } from '../src/adapters/clock.ts'
 import { createNode } from '../src/index.ts'
 
 const HOUR = 3_600_000
@@ -58,12 +58,12 @@ test('a standstill is noticed once, before the next input', (t) => {
   let stoodMs = 0
   t.mock.method(performance, 'now', () => real() + stoodMs)
   let resumed = 0
-  const standstill = new Standstill(() => resumed++)
-  t.after(() => standstill.stop())
-  standstill.look()
+  const pauseDetector = new PauseDetector(() => resumed++)
+  t.after(() => pauseDetector.stop())
+  pauseDetector.look()
   assert.equal(resumed, 0)
   stoodMs = 1_000
-  standstill.look()
-  standstill.look()
+  pauseDetector.look()
+  pauseDetector.look()
   assert.equal(resumed, 1)
 })

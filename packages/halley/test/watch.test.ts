@@ -1,12 +1,12 @@
 // What the log of a node says, and how often: the watch is shown one scene after the other.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Said, type Scene, type SeenPeer, shortageWithoutOne, Watch } from '../src/health/watch.ts'
+import { type Said, type SeenPeer, type Snapshot, shortageWithoutOne, Watch } from '../src/health/watch.ts'
 
 const UP: Omit<SeenPeer, 'id'> = { up: true, connected: true }
 const GONE: Omit<SeenPeer, 'id'> = { up: false, connected: false }
 
-const CALM: Scene = {
+const CALM: Snapshot = {
   peers: [
     { id: 'b', ...UP },
     { id: 'c', ...UP }
@@ -31,11 +31,11 @@ class Watched {
   }
 
   /** The scene stays for some seconds. Returns the kinds of the events. */
-  see(scene: Partial<Scene>, seconds = 1): string[] {
+  see(snapshot: Partial<Snapshot>, seconds = 1): string[] {
     this.said.length = 0
     for (let left = seconds; left > 0; left--) {
       this.#now += 1_000
-      this.watch.look({ ...CALM, ...scene }, this.#now)
+      this.watch.look({ ...CALM, ...snapshot }, this.#now)
     }
     return this.said.map(({ event }) => event)
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { toldNodes, whereaboutsOf } from '../src/adapters/calls.ts'
+import { describeNodes, whereaboutsOf } from '../src/adapters/calls.ts'
 
 const peer = (id: string, ...addresses: string[]) => ({ id, addresses, connected: true })
 
@@ -10,13 +10,13 @@ test('handlers are told where nodes are, the one that runs them among them, wher
     peer('B', '/dns4/b.example.org/tcp/1')
   ]
   const known = () => whereaboutsOf(peers, { id: 'C', address: '192.0.2.3' })
-  assert.deepEqual(toldNodes(['A', 'B', 'C'], known), [
+  assert.deepEqual(describeNodes(['A', 'B', 'C'], known), [
     { id: 'A', address: '192.0.2.1' },
     { id: 'B' },
     { id: 'C', address: '192.0.2.3' }
   ])
   assert.deepEqual(
-    toldNodes(['C'], () => whereaboutsOf(peers, { id: 'C', address: '' })),
+    describeNodes(['C'], () => whereaboutsOf(peers, { id: 'C', address: '' })),
     [{ id: 'C' }]
   )
 })

@@ -28,7 +28,7 @@ export function distance(a: Coordinate, b: Coordinate): number {
  * The coordinate as it is sent to other nodes: within its bounds, and rounded to 1/64 ms, the error to 1/1024. Finer steps would not mean
  * anything, and these numbers fit into four bytes each.
  */
-export function toldCoordinate({ vector, height, error }: Coordinate): Coordinate {
+export function roundCoordinate({ vector, height, error }: Coordinate): Coordinate {
   return {
     vector: vector.map((number) => rounded(number, -COORDINATE_MS, COORDINATE_MS, 64)),
     height: rounded(height, 0, COORDINATE_MS, 64),

@@ -28,7 +28,7 @@ export interface Membership {
   readonly partitions: number
   readonly members: readonly Member[]
   /** This node has left the ring, and another member knows that. */
-  readonly told?: true
+  readonly announced?: true
 }
 
 /** Positive if `a` is the later record, negative if `b` is, 0 if they are equal. */

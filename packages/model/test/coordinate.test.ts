@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { type Coordinate, distance, toldCoordinate } from '../src/coordinate.ts'
+import { type Coordinate, distance, roundCoordinate } from '../src/coordinate.ts'
 import { COORDINATE_MS } from '../src/limits.ts'
 import { decodeMessage, encodeMessage } from '../src/wire/codec.ts'
 
@@ -29,7 +29,7 @@ describe('the distance of two coordinates', () => {
 
 describe('a coordinate that is sent', () => {
   it('is rounded to 1/64 ms, and its error to 1/1024', () => {
-    const told = toldCoordinate({ vector: [1 / 3, -100.01, -0.001], height: 0.1, error: 1 / 3 })
+    const told = roundCoordinate({ vector: [1 / 3, -100.01, -0.001], height: 0.1, error: 1 / 3 })
     assert.deepEqual(told, { vector: [21 / 64, -6_401 / 64, 0], height: 6 / 64, error: 341 / 1_024 })
   })
 
@@ -38,7 +38,7 @@ describe('a coordinate that is sent', () => {
       fc.property(
         coordinates.filter((found) => ![...found.vector, found.height, found.error].some(Number.isNaN)),
         (wild) => {
-          const message = { type: 'pong', id: 2 ** 16, coordinates: toldCoordinate(wild) } as const
+          const message = { type: 'pong', id: 2 ** 16, coordinates: roundCoordinate(wild) } as const
           const bytes = encodeMessage(message)
           assert.ok(bytes.length <= 25, `${bytes.length} bytes`)
           assert.deepEqual(decodeMessage(bytes), message)

@@ -229,7 +229,7 @@ describe('a membership is refused', () => {
     const membership = {
       partitions: 16,
       members: [member, { ...member, id: 'B', zone: 'z' }],
-      told: true
+      announced: true
     } as const
     assert.deepEqual(decodeMembership(encodeMembership(membership)), membership)
   })

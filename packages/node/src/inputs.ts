@@ -9,7 +9,7 @@ import type {
   Message,
   Millis,
   NodeId,
-  Program,
+  PeerVersion,
   Wake
 } from '@halley/model'
 import type { Debt, Outcome, Waiting } from '@halley/objects'
@@ -40,8 +40,8 @@ export type Input =
    */
   | { readonly type: 'client.gone'; readonly id: number }
   | { readonly type: 'message.received'; readonly from: NodeId; readonly message: Message }
-  /** There is a channel to the peer. Without `program`, the peer runs the first release. */
-  | { readonly type: 'peer.connected'; readonly peer: NodeId; readonly program?: Program }
+  /** There is a channel to the peer. Without `version`, the peer runs the first release. */
+  | { readonly type: 'peer.connected'; readonly peer: NodeId; readonly version?: PeerVersion }
   /** The channel broke, or could not be set up. What was sent may not have arrived. */
   | { readonly type: 'peer.lost'; readonly peer: NodeId }
   /** A large message is on its way to the peer, or from it. Answers that the peer owes come later. */

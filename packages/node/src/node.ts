@@ -22,12 +22,12 @@ import {
 } from '@halley/model'
 import { Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
 import {
-  type Attendance,
   type ComparisonState,
   type HintsState,
   Replication,
   type ReplicationEffect,
-  type StorageState
+  type StorageState,
+  type UptimeRecord
 } from '@halley/replication'
 import { BackgroundEvents } from './background-events.ts'
 import { Calls } from './calls.ts'
@@ -51,14 +51,14 @@ export interface NodeInit {
   readonly actor: Actor
   /** The database's own name (see replication/replica/revision.ts). */
   readonly database?: Actor
-  /** Where message ids begin: a whole number below 2^52, drawn anew at each start (see replication/questions.ts). */
+  /** Where message ids begin: a whole number below 2^52, drawn anew at each start (see replication/rpc.ts). */
   readonly boot: number
   /** The source of the handlers' randomness. Drawn anew at each start, and known to no other node. */
   readonly secret: string
   /** The highest epoch that the disk knows of (see model/record/version.ts); 0 for an empty disk. */
   readonly epoch?: number
   /** When this node was running, as the disk remembers it. Undefined for an empty disk. */
-  readonly attendance?: Attendance | undefined
+  readonly uptime?: UptimeRecord | undefined
   readonly options: NodeOptions
   /** Absent: signed requests are refused. */
   readonly verifier?: Verifier
@@ -67,7 +67,7 @@ export interface NodeInit {
 /** A coordinator keeps a copy of what it writes, and a node that leaves is about to hand over its last copies. */
 const LEAVING: Failure = { code: 'STOPPING', message: 'this node is leaving the ring' }
 
-function misfitOf(reason: string | undefined): Failure | undefined {
+function mismatchFailure(reason: string | undefined): Failure | undefined {
   if (reason === undefined) return undefined
   return { code: 'CLUSTER_MISMATCH', message: `this node does not fit into its cluster: ${reason}` }
 }
@@ -91,7 +91,7 @@ export class Node {
   readonly #calls: Calls
   readonly #watchers: Watchers
   /** Why this node does not fit into its cluster. */
-  #misfit: string | undefined
+  #clusterMismatch: string | undefined
   #effects: Effect[] = []
   /** Inputs that this step has caused. They are taken when the cores have finished with the present one. */
   readonly #followUps: Input[] = []
@@ -100,18 +100,18 @@ export class Node {
   #now: Millis = 0
   #wall: Millis = 0
 
-  constructor({ self, actor, database, boot, secret, epoch = 0, attendance, options, verifier }: NodeInit) {
+  constructor({ self, actor, database, boot, secret, epoch = 0, uptime, options, verifier }: NodeInit) {
     const wall = (): Millis => this.#wall
     const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
-    const reads = (node: NodeId, form: number): boolean => this.peers.programs.formsOf([node]) >= form
-    const lacks = (node: NodeId, form: number): boolean => this.peers.programs.lacks(node, form)
+    const reads = (node: NodeId, form: number): boolean => this.peers.versions.formsOf([node]) >= form
+    const lacks = (node: NodeId, form: number): boolean => this.peers.versions.lacks(node, form)
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
     this.#replication = new Replication({
       self,
       actor,
       database,
       epoch,
-      attendance,
+      uptime,
       boot,
       options,
       wall,
@@ -142,7 +142,8 @@ export class Node {
       reads,
       coordinates,
       nextTurn: () => this.#nextTurn++,
-      declines: () => (this.membership?.leaving === undefined ? misfitOf(this.#misfit) : LEAVING),
+      declines: () =>
+        this.membership?.leaving === undefined ? mismatchFailure(this.#clusterMismatch) : LEAVING,
       firstUp: (list: readonly NodeId[]) => list.find((node) => node === self || !this.isDown(node)),
       permits: (client: number) => this.#origin.permits(client, self),
       broken: (message: string) => this.#out({ type: 'invariant.broken', message }),
@@ -287,7 +288,7 @@ export class Node {
       case 'message.received':
         return this.#receive(input.from, input.message, now)
       case 'peer.connected':
-        this.peers.connected(input.peer, now, input.program)
+        this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
         return replication.up(input.peer, now)
       case 'peer.lost':
@@ -298,7 +299,7 @@ export class Node {
       case 'peer.transferring':
         return replication.transferring(input.peer, now)
       case 'cluster.misfit':
-        this.#misfit = input.reason
+        this.#clusterMismatch = input.reason
         return
       case 'placement.found':
         return replication.located(input.key, input.list, now)
@@ -385,7 +386,7 @@ export class Node {
         this.#coordinator.repeats.wrote(effect.dots)
         return this.#objects.committed(effect.turn, effect.record, effect.dots)
       case 'uncommitted':
-        return this.#objects.uncommitted(effect.turn, effect.failure, effect.told)
+        return this.#objects.uncommitted(effect.turn, effect.failure, effect.mayBeVisible)
       case 'silent':
         return this.peers.liveness.suspect(effect.peer, this.#now)
       case 'missed':

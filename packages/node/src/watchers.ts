@@ -262,9 +262,9 @@ export class Watchers {
 
   #serve(watched: Watched, watcher: Watcher, seen: Seen): void {
     const { failingSince } = watched
-    const isTold = failingSince === undefined || this.#now - failingSince >= FAILING_MS
+    const isReported = failingSince === undefined || this.#now - failingSince >= FAILING_MS
     const isKnown = watcher.seen !== undefined && isSame(watcher.seen.response, seen.response)
-    if (isTold && !isKnown) {
+    if (isReported && !isKnown) {
       this.#remove(watcher)
       this.counts.add('changesShown')
       return this.#init.answer(watcher.client, seen)

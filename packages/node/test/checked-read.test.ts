@@ -1,7 +1,7 @@
 // Gets of active objects through a node that is no home, across whole nodes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { encodeValue, ownProgram } from '@halley/model'
+import { encodeValue, ownPeerVersion } from '@halley/model'
 import { sourceOf } from '../../model/test/words.ts'
 import { Cluster } from './cluster.ts'
 import { values } from './words.ts'
@@ -21,7 +21,7 @@ for (const [what, isCounting] of [
     })
     for (const to of cluster.list)
       for (const peer of cluster.list)
-        if (peer !== to) cluster.feed(to, { type: 'peer.connected', peer, program: ownProgram('0.0.0') })
+        if (peer !== to) cluster.feed(to, { type: 'peer.connected', peer, version: ownPeerVersion('0.0.0') })
     cluster.settle()
     cluster.put('A', 'k', {}, { code: sourceOf('get') })
     cluster.get('E', 'k')

@@ -86,7 +86,7 @@ it('membership is told each time that an operation has to do without a node that
     self: 'A',
     actor: actor('a'),
     epoch: 0,
-    attendance: undefined,
+    uptime: undefined,
     boot: 0,
     options: REPLICATION_DEFAULTS,
     wall: () => 0,

@@ -31,7 +31,7 @@ it('a node that does not fit refuses its clients and its peers, until it fits ag
   assert.equal(codeOf(putByClient(1)), 'CLUSTER_MISMATCH')
   const handedOver = { type: 'request', id: 1, request, caller: { id: 'B' } } as const
   const ask = (forms: number): Effect[] => {
-    feed({ type: 'peer.connected', peer: 'B', program: { version: '0', forms } })
+    feed({ type: 'peer.connected', peer: 'B', version: { version: '0', forms } })
     return feed({ type: 'message.received', from: 'B', message: handedOver })
   }
   assert.equal(codeOf(ask(4)), 'CLUSTER_MISMATCH')

@@ -1,7 +1,13 @@
 // What a node answers to nodes of earlier versions, which do not know all that it could say.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type ClientResponse, EMPTY_RECORD, encodeValue, ownProgram, type Program } from '@halley/model'
+import {
+  type ClientResponse,
+  EMPTY_RECORD,
+  encodeValue,
+  ownPeerVersion,
+  type PeerVersion
+} from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import type { Input } from '../src/inputs.ts'
 import { Node } from '../src/node.ts'
@@ -10,7 +16,7 @@ import { NODE_DEFAULTS } from '../src/options.ts'
 const PLACE = { vector: [0, 0, 0], height: 1, error: 1 }
 
 /** The code that a node with this program is answered. */
-function answered(program?: Program): string | undefined {
+function answered(version?: PeerVersion): string | undefined {
   const node = new Node({
     ...{ self: 'A', actor: 'a'.repeat(16), boot: 4_096, secret: 'A' },
     options: { ...NODE_DEFAULTS, quorum: { n: 1, r: 1, w: 1 } }
@@ -32,7 +38,7 @@ function answered(program?: Program): string | undefined {
       if (message.type === 'response' && !message.response.ok) code = message.response.failure.code
     }
   }
-  for (const peer of ['B', 'C', 'D']) feed({ type: 'peer.connected', peer, ...(program && { program }) })
+  for (const peer of ['B', 'C', 'D']) feed({ type: 'peer.connected', peer, ...(version && { version }) })
   for (
     ;
     node.clockAhead(now, now) === 0;
@@ -50,7 +56,7 @@ function answered(program?: Program): string | undefined {
 }
 
 test('a node with a wrong clock answers CLOCK_OFF, or STORAGE_FAILED to a node of the first release', () => {
-  assert.equal(answered(ownProgram('0.2.0')), 'CLOCK_OFF')
+  assert.equal(answered(ownPeerVersion('0.2.0')), 'CLOCK_OFF')
   assert.equal(answered(), 'STORAGE_FAILED')
 })
 
@@ -70,8 +76,8 @@ test('a put is answered with the versions that are there, but not to a node of t
         response = effect.message.response
     }
   }
-  const answerTo = (peer: string, program?: Program) => {
-    feed({ type: 'peer.connected', peer, ...(program && { program }) })
+  const answerTo = (peer: string, version?: PeerVersion) => {
+    feed({ type: 'peer.connected', peer, ...(version && { version }) })
     const request = { op: 'put', key: peer, value: encodeValue('y') } as const
     feed({
       ...{ type: 'message.received', from: peer },
@@ -80,6 +86,6 @@ test('a put is answered with the versions that are there, but not to a node of t
     assert(response?.ok && response.op === 'put')
     return response.concurrent?.length
   }
-  assert.equal(answerTo('B', ownProgram('0.2.0')), 2)
+  assert.equal(answerTo('B', ownPeerVersion('0.2.0')), 2)
   assert.equal(answerTo('C'), undefined)
 })

@@ -11,7 +11,7 @@ import {
   FORMS,
   NO_USAGE,
   OUTCOME_UNKNOWN,
-  ownProgram
+  ownPeerVersion
 } from '@halley/model'
 import { adapt } from '../src/older-peers.ts'
 import { REMEMBERED_MS, RememberedAnswers } from '../src/request/remembered-answers.ts'
@@ -27,7 +27,7 @@ const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
 function announceVersion(cluster: Cluster): void {
   for (const node of 'ABCD')
     for (const peer of 'ABCD'.replace(node, ''))
-      cluster.feed(node, { type: 'peer.connected', peer, program: ownProgram('0.2.0') })
+      cluster.feed(node, { type: 'peer.connected', peer, version: ownPeerVersion('0.2.0') })
 }
 
 /** The object under `k` counts its updates, and the gets that have a payload. */

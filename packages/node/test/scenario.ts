@@ -73,5 +73,5 @@ function requestOf(op: string, [key = '']: string[]): ClientRequest {
 
 // `client 5`, `B 7`
 function requesterOf(who: string, [id]: string[]): Requester {
-  return who === 'client' ? { client: Number(id) } : { peer: who, question: Number(id) }
+  return who === 'client' ? { client: Number(id) } : { peer: who, rpc: Number(id) }
 }

@@ -35,7 +35,7 @@ import type { CallErrorCode } from './errors.ts'
 import { mayWait } from './events/direct.ts'
 import { DECLINED } from './events/get.ts'
 import type { Failed, Invocation } from './invocation.ts'
-import { isForWatcher, rehearses, type Scene, type TurnRequest } from './step.ts'
+import { type EventContext, isDryRun, isForWatcher, type TurnRequest } from './step.ts'
 import { isUnasked, spenderOf, type Turn } from './turn.ts'
 
 export interface ChainsOptions extends OperationsOptions {
@@ -201,9 +201,9 @@ export class Chains {
     })
   }
 
-  #charge({ request, scene, invocation }: Turn, call: Call, now: Millis): Failure | undefined {
+  #charge({ request, ctx, invocation }: Turn, call: Call, now: Millis): Failure | undefined {
     const { key } = request
-    const { owner } = spenderOf(scene as Scene, invocation as Invocation)
+    const { owner } = spenderOf(ctx as EventContext, invocation as Invocation)
     const cost = costOf(call, key, this.#init.self)
     const isOwners = this.#owners.left(owner, now) < cost
     if (!isOwners && this.#budget.spend(key, cost, now)) {
@@ -244,7 +244,7 @@ export class Chains {
 function forbids(request: TurnRequest): Failure | undefined {
   if (!mayWait(request)) return DECLINED.failure
   const message = 'a handler calls other nodes, and a dry run makes no calls'
-  return rehearses(request) ? { code: 'REFUSED', message } : undefined
+  return isDryRun(request) ? { code: 'REFUSED', message } : undefined
 }
 
 function speakerOf({ request, caller }: Turn, privileged: boolean): Speaker {

@@ -19,7 +19,7 @@ import { restoreStep } from './events/restore.ts'
 import { selectStep } from './events/select.ts'
 import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
-import { type Answer, deploys, rehearses, type Scene, type Step, type TurnRequest } from './step.ts'
+import { type Answer, deploys, type EventContext, isDryRun, type Step, type TurnRequest } from './step.ts'
 import { isUnasked } from './turn.ts'
 
 /** The client has seen versions that no replica knows. */
@@ -42,7 +42,10 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
  * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
  * failed. Events without a client may be repeated, because their edits supersede exactly what they were made from.
  */
-export function isBlind({ request, record, outcomes }: Scene, edits: readonly Edit[]): boolean {
+export function needsPermission(
+  { request, record, outcomes }: EventContext,
+  edits: readonly Edit[]
+): boolean {
   if (isUnasked(request)) return false
   if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
@@ -54,52 +57,52 @@ export function isBlind({ request, record, outcomes }: Scene, edits: readonly Ed
 }
 
 /** The next step of an event at its object. */
-export function nextStep(scene: Scene): Step {
-  const found = stepOf(scene)
-  const step = found.do === 'commit' ? replicate(found, scene) : found
+export function nextStep(ctx: EventContext): Step {
+  const found = stepOf(ctx)
+  const step = found.do === 'commit' ? replicate(found, ctx) : found
   const edits = step.do === 'commit' ? step.edits : []
   const failure = edits.map(({ content }) => timersFull(content?.timers)).find((found) => found !== undefined)
   if (failure !== undefined) return { do: 'fail', failure, rejected: failure }
-  return step.do === 'commit' && rehearses(scene.request) ? rehearsed(scene, step) : step
+  return step.do === 'commit' && isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
 }
 
 /** Answers with the state that the step would have left, of several versions the latest one's, and writes nothing. */
-function rehearsed({ live }: Scene, { edits, quorum }: Step & { do: 'commit' }): Step {
+function dryRunStep({ live }: EventContext, { edits, quorum }: Step & { do: 'commit' }): Step {
   const value = (edits.at(-1)?.content ?? live.at(-1))?.state
   const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })
   return { do: 'commit', edits: [], quorum, answer }
 }
 
-function stepOf(scene: Scene): Step {
-  const { request, record } = scene
-  const mismatch = preconditionFailure(scene) ?? pinMismatch(scene)
+function stepOf(ctx: EventContext): Step {
+  const { request, record } = ctx
+  const mismatch = preconditionFailure(ctx) ?? pinMismatch(ctx)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
   switch (request.op) {
     case 'put': {
-      if (request.restored !== undefined) return restoreStep({ ...scene, request }, request.restored)
-      if (deploys(request)) return deployStep({ ...scene, request })
-      const step = mergeStep({ ...scene, request: informed(request, record) }, 'onUpdate')
-      return 'next' in step ? step.next : putStep(step.scene)
+      if (request.restored !== undefined) return restoreStep({ ...ctx, request }, request.restored)
+      if (deploys(request)) return deployStep({ ...ctx, request })
+      const step = mergeStep({ ...ctx, request: informed(request, record) }, 'onUpdate')
+      return 'next' in step ? step.next : putStep(step.ctx)
     }
     case 'get': {
-      if (request.source) return sourceStep({ ...scene, request })
-      if (request.alone) return getStep({ ...scene, request })
-      const step = mergeStep({ ...scene, request })
-      return 'next' in step ? step.next : getStep(step.scene)
+      if (request.source) return sourceStep({ ...ctx, request })
+      if (request.alone) return getStep({ ...ctx, request })
+      const step = mergeStep({ ...ctx, request })
+      return 'next' in step ? step.next : getStep(step.ctx)
     }
     case 'merge': {
-      const step = mergeStep({ ...scene, request })
-      return 'next' in step ? step.next : keepStep(step.scene)
+      const step = mergeStep({ ...ctx, request })
+      return 'next' in step ? step.next : keepStep(step.ctx)
     }
     case 'tick': {
-      if (request.on === 'replica') return tickStep({ ...scene, request })
-      const step = mergeStep({ ...scene, request }, 'onTimer')
-      return 'next' in step ? step.next : tickStep(step.scene)
+      if (request.on === 'replica') return tickStep({ ...ctx, request })
+      const step = mergeStep({ ...ctx, request }, 'onTimer')
+      return 'next' in step ? step.next : tickStep(step.ctx)
     }
     case 'select':
-      return selectStep({ ...scene, request })
+      return selectStep({ ...ctx, request })
     case 'delete':
-      return deleteStep({ ...scene, request: informed(request, record) })
+      return deleteStep({ ...ctx, request: informed(request, record) })
     case 'inspect':
       throw new Error('an inspection takes no step')
   }

@@ -45,24 +45,24 @@ import { checkTimers, type TimersOptions } from './events/timers.ts'
 import { inspection, type Room, spentOf } from './inspect.ts'
 import type { Invocation, Outcome } from './invocation.ts'
 import { Mailboxes } from './mailbox.ts'
-import { CONTEXT_AHEAD, isAhead, isBlind, nextStep } from './next-step.ts'
+import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
 import {
+  type EventContext,
+  isDryRun,
   isForWatcher,
   packedLocal,
-  rehearses,
   repliesOf,
-  type Scene,
   type Step,
   type TurnRequest
 } from './step.ts'
 import {
   ALONE,
+  eventContextOf,
   isAlone,
+  isOwnerWrite,
   isUnasked,
-  mends,
   responseOf,
-  sceneOf,
   scopeOf,
   spenderOf,
   type Turn
@@ -111,7 +111,7 @@ export class Objects {
     this.#now = now
     const failure = this.#refusal(request, caller, now)
     if (failure !== undefined) {
-      this.#emit(told(id, request, { ok: false, failure }))
+      this.#emit(resultEffect(id, request, { ok: false, failure }))
       return
     }
     const seenChanges = this.#mailboxes.changes(request.key)
@@ -146,8 +146,8 @@ export class Objects {
       return this.#lookFurther(turn)
     const failure = clockFailure(this.#clockAhead, request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
-    turn.scene = sceneOf(turn, object, this.#init.secret, this.#init.wall())
-    const { live } = turn.scene
+    turn.ctx = eventContextOf(turn, object, this.#init.secret, this.#init.wall())
+    const { live } = turn.ctx
     if (declines(request, object, live, this.#init.self)) return this.#end(turn, DECLINED, false)
     if (request.op === 'get' && runsNothing(live)) return this.#advance(turn)
     turn.phase = 'waiting'
@@ -159,12 +159,12 @@ export class Objects {
     const turn = this.#turns.get(id)
     if (turn !== undefined && isAlone(turn.request) && turn.phase === 'reading')
       return this.reconciled(id, { ...copy, quorum: ALONE, list: [], answers: new Map() }, now)
-    if (turn?.phase !== 'refreshing' || turn.scene === undefined) return
+    if (turn?.phase !== 'refreshing' || turn.ctx === undefined) return
     this.#now = now
-    const record = mergeToFit(turn.scene.record, copy.record)
-    turn.scene = sceneOf(
+    const record = mergeToFit(turn.ctx.record, copy.record)
+    turn.ctx = eventContextOf(
       turn,
-      { ...turn.scene, record, local: copy.local },
+      { ...turn.ctx, record, local: copy.local },
       this.#init.secret,
       this.#init.wall()
     )
@@ -181,12 +181,12 @@ export class Objects {
   /** A handler's outcome: answers `invoke` and `resume`. */
   finished(id: number, found: Outcome | Waiting, now: Millis): void {
     const turn = this.#turns.get(id)
-    if (turn?.phase !== 'deciding' || turn.scene === undefined) return
+    if (turn?.phase !== 'deciding' || turn.ctx === undefined) return
     this.#now = now
     this.spending.back(id)
     const { invocation } = turn
     if (invocation === undefined) throw new Error(`turn ${id} decides without a handler`)
-    const spender = spenderOf(turn.scene, invocation)
+    const spender = spenderOf(turn.ctx, invocation)
     turn.measured += found.micros ?? 0
     if ('chain' in found) this.spending.chargeBytes(spender, bytesOf(found.calls), now)
     const outcome = 'chain' in found ? this.#chains.wait(turn, found, now) : confined(turn.request, found)
@@ -250,11 +250,11 @@ export class Objects {
    *
    * @param told the disk of this node refused it, but other nodes may have stored it
    */
-  uncommitted(id: number, failure: Failure, told = false): void {
+  uncommitted(id: number, failure: Failure, mayBeVisible = false): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'committing') return
     // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
-    const isUncertain = told && turn.permitted === true
+    const isUncertain = mayBeVisible && turn.permitted === true
     this.#end(turn, { ok: false, failure: isUncertain ? uncertain(failure) : failure }, true)
   }
 
@@ -326,7 +326,7 @@ export class Objects {
   }
 
   #advance(turn: Turn): void {
-    const step = this.#nextStep(turn.scene as Scene)
+    const step = this.#nextStep(turn.ctx as EventContext)
     if (step.do !== 'invoke' && step.rejected !== undefined && turn.invocation !== undefined)
       this.#emit(rejected(turn.id, turn.invocation, step.rejected))
     switch (step.do) {
@@ -345,14 +345,14 @@ export class Objects {
   }
 
   // Budgets are checked before the event's first handler. Once an event has begun, it may overdraw them; the next event waits for that.
-  #nextStep(scene: Scene): Step {
-    const step = nextStep(scene)
-    const { request, outcomes } = scene
+  #nextStep(ctx: EventContext): Step {
+    const step = nextStep(ctx)
+    const { request, outcomes } = ctx
     const unasked = isUnasked(request)
     if (step.do === 'commit' && unasked) this.#chargeCopies(request.key, step)
     if (step.do !== 'invoke' || outcomes.length > 0) return step
-    const spender = spenderOf(scene, step.invocation)
-    const occasion = { mends: mends(scene), isUnasked: unasked }
+    const spender = spenderOf(ctx, step.invocation)
+    const occasion = { isOwnerWrite: isOwnerWrite(ctx), isUnasked: unasked }
     const failure = this.spending.refusal(spender, occasion, this.#now)
     if (failure === undefined) return step
     if (failure.code === OVER) this.#refusals.note(request, spender.owner, failure, this.#now)
@@ -373,7 +373,7 @@ export class Objects {
     const { edits, local, ticks, quorum, answer } = step
     const failure = lifetimeFailure(this.#clockAhead, edits)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
-    const { record, quorum: former, now: at } = turn.scene as Scene
+    const { record, quorum: former, now: at } = turn.ctx as EventContext
     turn.afterwards = step
     if (edits.length === 0 && local === undefined) {
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
@@ -388,11 +388,11 @@ export class Objects {
       quorum,
       ...(record.siblings.length > 0 && former.n > quorum.n ? { formerN: former.n } : {}),
       ...(turn.request.op === 'get' ? { byGet: true as const } : {}),
-      ...packedLocal(turn.scene as Scene, edits, local, ticks)
+      ...packedLocal(turn.ctx as EventContext, edits, local, ticks)
     }
     const isOld =
       edits.length > 0 && !isUnasked(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
-    if (turn.permitted !== true && (isOld || isBlind(turn.scene as Scene, edits))) {
+    if (turn.permitted !== true && (isOld || needsPermission(turn.ctx as EventContext, edits))) {
       turn.phase = 'permitting'
       this.#emit({ type: 'permit', turn: turn.id })
     } else this.#write(turn, turn.commit)
@@ -412,7 +412,7 @@ export class Objects {
     for (const released of release(turn, response, affords)) this.#emit(released)
     if (turn.request.op === 'select')
       this.counts.add(response === undefined ? 'selections' : 'selectionsFailed')
-    this.#emit(told(turn.id, turn.request, response))
+    this.#emit(resultEffect(turn.id, turn.request, response))
     const called = next === undefined ? undefined : this.#turns.get(next)
     if (called !== undefined) this.#begin(called)
   }
@@ -453,7 +453,7 @@ function release(
   response: ClientResponse | undefined,
   affords: (nodes: number) => boolean
 ): readonly ObjectsEffect[] {
-  if (response?.ok === false || isForWatcher(turn.request) || rehearses(turn.request)) return []
+  if (response?.ok === false || isForWatcher(turn.request) || isDryRun(turn.request)) return []
   const { id, request, outcomes, copies, afterwards = {} } = turn
   const { selects, chosen } = afterwards
   const { key } = request
@@ -468,7 +468,11 @@ function release(
 }
 
 /** The response to the client. An event without a client only ends. */
-function told(turn: number, request: TurnRequest, response: ClientResponse | undefined): ObjectsEffect {
+function resultEffect(
+  turn: number,
+  request: TurnRequest,
+  response: ClientResponse | undefined
+): ObjectsEffect {
   if (response === undefined || isUnasked(request))
     return { type: 'ended', turn, done: response === undefined }
   return { type: 'respond', turn, response }

@@ -76,16 +76,16 @@ export type TurnRequest =
 
 /** Whether the request gives the object new code and keeps its state, or shows what that would do. */
 export function deploys(request: TurnRequest): boolean {
-  return request.op === 'put' && (request.over === 'deploy' || rehearses(request))
+  return request.op === 'put' && (request.over === 'deploy' || isDryRun(request))
 }
 
 /** Whether the request only shows what a deploy would do. Nothing of the event may last. */
-export function rehearses(request: TurnRequest): boolean {
+export function isDryRun(request: TurnRequest): boolean {
   return request.op === 'put' && request.over === 'rehearse'
 }
 
 /** All that decides the next step. */
-export interface Scene<Request extends TurnRequest = TurnRequest> {
+export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
   readonly caller: Caller
   /** The object, reconciled from a quorum. */
@@ -172,19 +172,19 @@ export function contextAfter(
 
 /** The sibling's handler for `event`, to be run next. */
 export function invoke(
-  scene: Scene,
+  ctx: EventContext,
   { source, hash, signature }: Omit<Code, 'handlers'>,
   event: Invocation['event'],
   parts: Partial<Invocation>
 ): Step {
-  const failure = beyondLimits(scene, source, event, parts)
+  const failure = beyondLimits(ctx, source, event, parts)
   if (failure !== undefined) return { do: 'fail', failure }
-  const { request, caller, now, seed, outcomes } = scene
+  const { request, caller, now, seed, outcomes } = ctx
   const before = outcomes.length
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
   // the rate of gets, for example, so only the coordinator's counts.
   const isDirect = request.op === 'get' && request.restriction === 'no-side-effects'
-  const local = event === 'merge' || isDirect ? null : localAfter(scene)
+  const local = event === 'merge' || isDirect ? null : localAfter(ctx)
   const invocation: Invocation = {
     key: request.key,
     source,
@@ -204,7 +204,7 @@ export function invoke(
 
 /** Why the code or the value that a put brings is refused. What is stored already runs whatever the limits are now. */
 function beyondLimits(
-  { request, bounds: { limits } }: Scene,
+  { request, bounds: { limits } }: EventContext,
   source: string,
   event: Invocation['event'],
   { state, incoming }: Partial<Invocation>
@@ -238,15 +238,15 @@ export function handles(sibling: Sibling, handler: string): boolean {
 }
 
 /** `local` after the invocations so far. */
-function localAfter({ local, outcomes }: Scene): EncodedValue | null {
+function localAfter({ local, outcomes }: EventContext): EncodedValue | null {
   const last = outcomes.at(-1)
   return last?.ok === true ? last.local : local
 }
 
 /** `{ local }` where an invocation changed it. */
-export function localChange(scene: Scene): { local?: EncodedValue } {
-  const changed = scene.outcomes.some((outcome) => outcome.ok && outcome.localChanged)
-  const local = localAfter(scene)
+export function localChange(ctx: EventContext): { local?: EncodedValue } {
+  const changed = ctx.outcomes.some((outcome) => outcome.ok && outcome.localChanged)
+  const local = localAfter(ctx)
   return changed && local !== null ? { local } : {}
 }
 
@@ -256,7 +256,7 @@ export function localChange(scene: Scene): { local?: EncodedValue } {
  * Steps are rounded up to a power of two, at least STEPS_TOLD. The exact number depends on the compared data, so it would tell a client how
  * much of a guessed secret is right.
  */
-export function toldUsage(outcomes: readonly Outcome[]): Usage {
+export function reportedUsage(outcomes: readonly Outcome[]): Usage {
   const usage = outcomes.reduce(
     (sum: Usage, { usage }) => ({
       instructions: sum.instructions + usage.instructions,
@@ -267,11 +267,11 @@ export function toldUsage(outcomes: readonly Outcome[]): Usage {
   )
   return usage.steps === 0
     ? usage
-    : { ...usage, steps: Math.max(STEPS_TOLD, 2 ** Math.ceil(Math.log2(usage.steps))) }
+    : { ...usage, steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(usage.steps))) }
 }
 
 /** About 5 µs of native code, which is more than comparing any secret takes. */
-const STEPS_TOLD = 1_024
+const MIN_REPORTED_STEPS = 1_024
 
 /** Replies of the invocations to earlier callers. */
 export function repliesOf(outcomes: readonly Outcome[]): readonly LateReply[] {
@@ -279,23 +279,26 @@ export function repliesOf(outcomes: readonly Outcome[]): readonly LateReply[] {
 }
 
 /** The dots that an edit of a live version supersedes: of its equals, or of the versions that it was merged from. */
-export function dotsOf({ record, made }: Pick<Scene, 'record' | 'made'>, sibling: Sibling): readonly Dot[] {
+export function dotsOf(
+  { record, made }: Pick<EventContext, 'record' | 'made'>,
+  sibling: Sibling
+): readonly Dot[] {
   return made.get(sibling) ?? dotsOfEquals(record.siblings, sibling)
 }
 
 /** The edit with the handler's changes to its object, or with what a merge made. Undefined: nothing has changed. */
-export function ownEdit(scene: Scene, sibling: Sibling, outcome: Yielded): Edit | undefined {
+export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Yielded): Edit | undefined {
   if (!outcome.deleteSelf && !outcome.stateChanged && outcome.timers === undefined)
-    return mergeEdit(scene, sibling)
-  const supersedes = dotsOf(scene, sibling)
-  if (outcome.deleteSelf) return { supersedes, content: tombstone(scene.now, sibling) }
+    return mergeEdit(ctx, sibling)
+  const supersedes = dotsOf(ctx, sibling)
+  if (outcome.deleteSelf) return { supersedes, content: tombstone(ctx.now, sibling) }
   const { dot: _, timers, ...content } = sibling
-  const armed = arm(timers, outcome.timers, scene.setting)
-  return { supersedes, content: { ...content, ...armed, state: outcome.state, writtenAt: scene.now } }
+  const armed = arm(timers, outcome.timers, ctx.setting)
+  return { supersedes, content: { ...content, ...armed, state: outcome.state, writtenAt: ctx.now } }
 }
 
 /** The edit that stores a version which onMerge made. Undefined for other versions. */
-export function mergeEdit({ made }: Scene, sibling: Sibling): Edit | undefined {
+export function mergeEdit({ made }: EventContext, sibling: Sibling): Edit | undefined {
   const supersedes = made.get(sibling)
   if (supersedes === undefined) return undefined
   const { dot: _, ...content } = sibling
@@ -323,7 +326,11 @@ export function refused(handler: string, details: Failure['details'] = {}): Step
 export const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CHAIN_LOST', 'SANDBOX_FAULT'])
 
 /** The end of a put that brings code, because a handler has failed. The failure says in which code: the stored or the new one. */
-export function stoppedBy({ outcomes }: Scene, at: number, whose: 'stored' | 'new'): Step & { do: 'fail' } {
+export function stoppedBy(
+  { outcomes }: EventContext,
+  at: number,
+  whose: 'stored' | 'new'
+): Step & { do: 'fail' } {
   const { failure } = outcomes[at] as Failed
   if (NOT_ITS_FAULT.has(failure.code)) return { do: 'fail', failure }
   const { code, message, details } = failure
@@ -332,13 +339,13 @@ export function stoppedBy({ outcomes }: Scene, at: number, whose: 'stored' | 'ne
 }
 
 /** The name of the object's life that begins with this event. */
-export function bornFrom({ seed }: Scene): string {
+export function bornFrom({ seed }: EventContext): string {
   return seed().slice(0, BORN_DIGITS)
 }
 
 /** `local` as it is stored: with the name of the object's present life, or of the one that begins with this commit. */
 export function packedLocal(
-  { live, ticks: before }: Scene,
+  { live, ticks: before }: EventContext,
   edits: readonly Edit[],
   local: EncodedValue | null | undefined,
   ticks: Ticks = before

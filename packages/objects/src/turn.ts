@@ -30,11 +30,11 @@ import type { Invocation, Outcome } from './invocation.ts'
 import {
   type Answer,
   type Answered,
+  type EventContext,
   isForWatcher,
-  type Scene,
+  reportedUsage,
   type Step,
-  type TurnRequest,
-  toldUsage
+  type TurnRequest
 } from './step.ts'
 
 export type TurnPhase =
@@ -58,14 +58,14 @@ export interface Turn {
   readonly request: TurnRequest
   readonly caller: Caller
   readonly startedAt: Millis
-  readonly options: TimersOptions & Scene['bounds']
+  readonly options: TimersOptions & EventContext['bounds']
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase
   /** Whether every replica was asked, because a quorum knew less than the client. */
   askedEveryone: boolean
   /** All that decides the next step, once the object is read. */
-  scene?: Scene
+  ctx?: EventContext
   readonly outcomes: Outcome[]
   /** Microseconds of the parts of the invocation that have ended. */
   measured: number
@@ -84,12 +84,12 @@ export interface Turn {
 }
 
 /** The scene of a turn, from what was read of the object. */
-export function sceneOf(
+export function eventContextOf(
   turn: Turn,
   { record, local, quorum }: Pick<ReadObject, 'record' | 'local' | 'quorum'>,
   secret: string,
   now: Millis
-): Scene {
+): EventContext {
   const { request, caller, options, outcomes } = turn
   const there = afterSetBack(liveSiblings(record, now), now)
   const live = distinctSiblings(there).map((sibling) => withTimersOfEquals(sibling, there))
@@ -128,8 +128,8 @@ function withTimersOfEquals(sibling: Sibling, there: readonly Sibling[]): Siblin
 }
 
 /** Who pays for a handler: the object, and the caller that put the code of its latest version. */
-export function spenderOf(scene: Scene, invocation: Invocation): Spender {
-  const { live, caller, request } = scene
+export function spenderOf(ctx: EventContext, invocation: Invocation): Spender {
+  const { live, caller, request } = ctx
   return ownedBy({ siblings: bringsCode(invocation) ? [] : live }, { caller, request })
 }
 
@@ -143,19 +143,19 @@ export function ownedBy(
 }
 
 /** Whether the owner itself, and not another object, puts or deletes the object. */
-export function mends({ live, caller, request }: Scene): boolean {
+export function isOwnerWrite({ live, caller, request }: EventContext): boolean {
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false
   return live.length > 0 && live.at(-1)?.owner === caller.id
 }
 
 /** The client's response; undefined for an event without a client. */
 export function responseOf(
-  { request, outcomes, scene }: Turn,
+  { request, outcomes, ctx }: Turn,
   { context, replies = [], dots = [], signed, value }: Answered,
   record: ObjectRecord,
   coordinator: NodeId
 ): ClientResponse | undefined {
-  const response = { ok: true as const, coordinator, context, usage: toldUsage(outcomes) }
+  const response = { ok: true as const, coordinator, context, usage: reportedUsage(outcomes) }
   const { op } = request
   if (op === 'merge' || op === 'tick' || op === 'select') return undefined
   if (op === 'get') return { ...response, op, replies }
@@ -166,7 +166,7 @@ export function responseOf(
     dots,
     ...(signed === undefined ? {} : { signed }),
     ...(value === undefined ? {} : { value }),
-    ...(request.op === 'put' ? standing(record, request, scene?.now ?? 0) : {})
+    ...(request.op === 'put' ? standing(record, request, ctx?.now ?? 0) : {})
   }
 }
 

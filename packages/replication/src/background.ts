@@ -22,12 +22,11 @@ import {
 import type { ReplicationCounts } from './counts.ts'
 import { Merges } from './duties/merges.ts'
 import { Timers } from './duties/timers.ts'
-import type { Attendance, Collection, Page, ReplicationEffect } from './effects.ts'
+import type { Collection, Page, ReplicationEffect, UptimeRecord } from './effects.ts'
 import { Handoff } from './hints/handoff.ts'
 import { Leases } from './leases/leases.ts'
 import type { ReplicationOptions } from './options.ts'
 import type { PreferenceLists } from './preference-lists.ts'
-import type { Questions, RemoteCopies } from './questions.ts'
 import { collect } from './repair/collect.ts'
 import { type CopyCount, countCopies } from './repair/count-copies.ts'
 import { Exchanges } from './repair/exchanges.ts'
@@ -44,6 +43,7 @@ import type { Replica } from './replica/replica.ts'
 import { Serving } from './replica/serving.ts'
 import type { StoredBytes } from './replica/stored-bytes.ts'
 import type { Trees } from './replica/trees.ts'
+import type { RemoteCopies, Rpcs } from './rpc.ts'
 import { Throttle } from './throttle.ts'
 
 /** Inputs that concern only the background work. */
@@ -68,9 +68,9 @@ export type BackgroundInput =
 /** How the comparing of replicas stands. */
 export interface ComparisonState {
   /** Pieces of background work under way. */
-  readonly underWay: number
+  readonly inFlight: number
   /** Questions to other nodes that belong to them. */
-  readonly questions: number
+  readonly rpcs: number
   /** Copies of keys that this node is no home of. */
   readonly leftovers: number
   /** Memory that the hash trees take. */
@@ -80,21 +80,21 @@ export interface ComparisonState {
 export interface BackgroundInit {
   readonly self: NodeId
   readonly boot: number
-  readonly attendance: Attendance | undefined
+  readonly uptime: UptimeRecord | undefined
   readonly options: ReplicationOptions
   readonly trees: Trees
   readonly counts: ReplicationCounts
   readonly replica: Replica
-  readonly questions: Questions
+  readonly rpcs: Rpcs
   /** For copies that no request waits for. */
   readonly remote: RemoteCopies
   /** Until when to wait for the answer to a background question that is asked now. */
-  readonly patience: () => Millis
+  readonly rpcDeadline: () => Millis
   readonly preferences: PreferenceLists
   readonly isDown: (node: NodeId) => boolean
   readonly isPurgeable: (record: ObjectRecord) => boolean
   /** Reads and writes of requests under way. */
-  readonly underWay: () => number
+  readonly inFlight: () => number
   readonly now: () => Millis
   readonly wall: () => Millis
   readonly send: (to: NodeId, message: Message) => void
@@ -118,7 +118,7 @@ export class Background {
   #ranges: Ranges | undefined
 
   constructor(init: BackgroundInit) {
-    const { self, options, questions, emit } = init
+    const { self, options, rpcs, emit } = init
     const { graceMs } = options
     const prng = createPrng(`${self}/${init.boot}`)
     const throttle = new Throttle({ ...init, free: () => this.#advance() })
@@ -136,13 +136,13 @@ export class Background {
     const keepsFor = (home: NodeId, key: Key): boolean => this.handoff.keepsFor(home, key)
     this.#absence = new Absence({
       graceMs,
-      known: init.attendance,
+      known: init.uptime,
       doubted: () => {
         this.#quarantine.distrustAll()
         // What was compared before the absence counts no more.
         this.#exchanges.compareAll()
       },
-      resumed: () => questions.expire(Number.POSITIVE_INFINITY),
+      resumed: () => rpcs.expire(Number.POSITIVE_INFINITY),
       emit
     })
     this.#quarantine = new Quarantine({
@@ -266,7 +266,7 @@ export class Background {
     this.#leftovers.sweepNow()
     const uncounted = this.#init.trees.ready ? 0 : 1
     return (
-      this.#leftovers.count + uncounted + this.handoff.size + this.#init.underWay() + this.#throttle.running
+      this.#leftovers.count + uncounted + this.handoff.size + this.#init.inFlight() + this.#throttle.running
     )
   }
 
@@ -318,8 +318,8 @@ export class Background {
 
   get state(): ComparisonState {
     return {
-      underWay: this.#throttle.running,
-      questions: this.#init.questions.background,
+      inFlight: this.#throttle.running,
+      rpcs: this.#init.rpcs.background,
       leftovers: this.#leftovers.count,
       treeBytes: this.#init.trees.bytes
     }

@@ -32,7 +32,7 @@ export type ReplicationEffect =
   | { readonly type: 'storage.list'; readonly id: number; readonly listing: Listing }
   /** The next `most` timers after `after`. Answered by `upcoming`. */
   | { readonly type: 'storage.wakes'; readonly after?: Wake; readonly most: number }
-  | { readonly type: 'storage.remember'; readonly attendance: Attendance }
+  | { readonly type: 'storage.remember'; readonly uptime: UptimeRecord }
 
   // ── for this node's operators ──
   | { readonly type: 'operator.repaired'; readonly id: number; readonly report: KeyRepair | AllRepair }
@@ -61,12 +61,12 @@ export type ReplicationEffect =
       readonly record: ObjectRecord
       readonly dots: readonly Dot[]
     }
-  /** `told`: other nodes may have stored the write, although this one refused it. */
+  /** `mayBeVisible`: other nodes may have stored the write, although this one refused it. */
   | {
       readonly type: 'uncommitted'
       readonly turn: number
       readonly failure: Failure
-      readonly told?: true
+      readonly mayBeVisible?: true
     }
   /** The object's onMerge is to run on versions that met here. Answered by `merged`. */
   | { readonly type: 'merge'; readonly key: Key }
@@ -98,7 +98,7 @@ export interface Page {
 }
 
 /** When this node was running, as its disk remembers it (see repair/long-absence.ts). */
-export interface Attendance {
+export interface UptimeRecord {
   /** When this database began, or when the node returned from its latest long absence. */
   readonly since: Millis
   /** The last time at which the node is known to have run. */

@@ -3,14 +3,14 @@ export { Hedging, ResponseTimes } from './coordinate/response-times.ts'
 export { REPLICATION_COUNTS, type ReplicationCount } from './counts.ts'
 export type {
   AllRepair,
-  Attendance,
   Collected,
   Collection,
   KeyRepair,
   ListedKey,
   Listing,
   Page,
-  ReplicationEffect
+  ReplicationEffect,
+  UptimeRecord
 } from './effects.ts'
 export type { HintsState } from './hints/handoff.ts'
 export type { ExtraCopies, Given } from './leases/extra-copies.ts'

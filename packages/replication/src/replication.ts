@@ -23,22 +23,22 @@ import {
   type ReadScope
 } from '@halley/model'
 import { Background } from './background.ts'
-import { Reads, type Told } from './coordinate/reads.ts'
+import { type OriginKnowledge, Reads } from './coordinate/reads.ts'
 import { SharedReads } from './coordinate/shared-reads.ts'
 import { Writes } from './coordinate/writes.ts'
 import { REPLICATION_COUNTS } from './counts.ts'
 import type { Timers } from './duties/timers.ts'
-import type { Attendance, ReplicationEffect } from './effects.ts'
+import type { ReplicationEffect, UptimeRecord } from './effects.ts'
 import type { HintsState } from './hints/handoff.ts'
 import { ExtraCopies } from './leases/extra-copies.ts'
 import type { ReplicationOptions } from './options.ts'
 import { type PreferenceList, PreferenceLists } from './preference-lists.ts'
-import { Questions, RemoteCopies } from './questions.ts'
 import type { Copy, Damage } from './replica/copy.ts'
 import { createIsPurgeable } from './replica/grace.ts'
 import { Replica } from './replica/replica.ts'
 import { StoredBytes } from './replica/stored-bytes.ts'
 import { Trees } from './replica/trees.ts'
+import { RemoteCopies, Rpcs } from './rpc.ts'
 import { Subscribers } from './watch/subscribers.ts'
 import { WatchedKeys } from './watch/watched-keys.ts'
 
@@ -50,15 +50,15 @@ export interface ReplicationInit {
   /** The highest epoch that the disk knows of (see model/record/version.ts). */
   readonly epoch: number
   /** When this node was running, as the disk remembers it. */
-  readonly attendance: Attendance | undefined
-  /** Where message ids begin: drawn anew at each start (see questions.ts). */
+  readonly uptime: UptimeRecord | undefined
+  /** Where message ids begin: drawn anew at each start (see rpc.ts). */
   readonly boot: number
   readonly options: ReplicationOptions
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis
   /** By how much the clock that most nodes agree on is ahead of it. */
   readonly clockAhead?: () => Millis
-  /** Whether the program of a node reads a form (see model/program.ts). Absent: each node reads all. */
+  /** Whether the program of a node reads a form (see model/peer-version.ts). Absent: each node reads all. */
   readonly reads?: (node: NodeId, form: number) => boolean
   /** Whether it is known not to. Absent: each node reads all. */
   readonly lacks?: (node: NodeId, form: number) => boolean
@@ -66,13 +66,13 @@ export interface ReplicationInit {
 }
 
 /** A replica may take so many times longer for background work, which waits in a queue there, than for a request. */
-const BACKGROUND_PATIENCE = 5
+const BACKGROUND_TIMEOUT_FACTOR = 5
 
 export class Replication {
   readonly counts = new Counts(REPLICATION_COUNTS)
   /** What the request path (packages/node/src/request) shares with this core. */
   readonly shared: {
-    readonly questions: Questions
+    readonly rpcs: Rpcs
     readonly replica: Pick<Replica, 'read'>
     /** Also makes membership check whether a node that is down has come back. */
     readonly isDown: (node: NodeId) => boolean
@@ -82,7 +82,7 @@ export class Replication {
   readonly #down = new Set<NodeId>()
   readonly #replica: Replica
   readonly #preferences: PreferenceLists
-  readonly #questions: Questions
+  readonly #rpcs: Rpcs
   readonly #reads: Reads
   readonly #sharedReads: SharedReads
   readonly #writes: Writes
@@ -97,7 +97,7 @@ export class Replication {
     actor,
     database,
     epoch,
-    attendance,
+    uptime,
     boot,
     options,
     wall,
@@ -143,15 +143,15 @@ export class Replication {
       emit
     })
     const preferences = new PreferenceLists(options, (key) => emit({ type: 'locate', key }))
-    const questions = new Questions(boot, send)
-    const patience = (): Millis => now() + BACKGROUND_PATIENCE * options.replicaTimeoutMs
+    const rpcs = new Rpcs(boot, send)
+    const rpcDeadline = (): Millis => now() + BACKGROUND_TIMEOUT_FACTOR * options.replicaTimeoutMs
     const parts = {
       self,
       options,
       counts,
       replica,
       preferences,
-      questions,
+      rpcs,
       isDown,
       reads,
       now,
@@ -162,12 +162,12 @@ export class Replication {
     const background = {
       ...parts,
       boot,
-      attendance,
+      uptime,
       trees,
       isPurgeable,
-      patience,
-      remote: new RemoteCopies(questions, patience, true),
-      underWay: () => this.#reads.size + this.#writes.size
+      rpcDeadline,
+      remote: new RemoteCopies(rpcs, rpcDeadline, true),
+      inFlight: () => this.#reads.size + this.#writes.size
     }
     const requests = {
       ...parts,
@@ -175,12 +175,12 @@ export class Replication {
       strict: options.strict,
       hedgeLeastMs: options.hedgeLeastMs,
       graceMs: options.graceMs,
-      remote: new RemoteCopies(questions, (until) => Math.min(until, now() + options.replicaTimeoutMs))
+      remote: new RemoteCopies(rpcs, (until) => Math.min(until, now() + options.replicaTimeoutMs))
     }
     this.#replica = replica
     this.#preferences = preferences
-    this.#questions = questions
-    this.shared = { questions, replica, isDown }
+    this.#rpcs = rpcs
+    this.shared = { rpcs, replica, isDown }
     this.#background = new Background(background)
     this.#extraCopies = new ExtraCopies(background)
     this.#subscribers = new Subscribers(parts)
@@ -230,13 +230,13 @@ export class Replication {
    *
    * @param told what another node of the quorum has said already
    */
-  read(turn: number, key: Key, scope: ReadScope, now: Millis, told?: Told): void {
+  read(turn: number, key: Key, scope: ReadScope, now: Millis, origin?: OriginKnowledge): void {
     this.#now = now
     const copied = scope.shared ? this.#watchedKeys.copyOf(key) : undefined
     if (copied !== undefined) return this.#reads.know(turn, key, copied)
     if (scope.shared && this.#sharedReads.joins(turn, key, now)) return
     this.#background.requestBegan()
-    this.#reads.read(turn, key, scope, now + this.#options.requestTimeoutMs, told)
+    this.#reads.read(turn, key, scope, now + this.#options.requestTimeoutMs, origin)
   }
 
   /** Reads this node's own copy again. Answered by the effect `refreshed` or `unread`. */
@@ -258,7 +258,7 @@ export class Replication {
     if (this.#background.receive(from, message, now)) return
     if (message.type === 'watch') return this.#subscribers.watch(from, message)
     if (message.type === 'present') this.#watchedKeys.heard(from, message)
-    this.#questions.answer(from, message)
+    this.#rpcs.answer(from, message)
   }
 
   /** A node is down. Whatever it was asked is asked elsewhere. */
@@ -266,21 +266,21 @@ export class Replication {
     this.#now = now
     this.#down.add(node)
     this.#background.down(node, now)
-    this.#questions.silent(node)
+    this.#rpcs.silent(node)
     this.#subscribers.down(node)
-    this.#watchedKeys.turned(node)
+    this.#watchedKeys.livenessChanged(node)
   }
 
   /** The channel to a node broke, so it will not answer what it was asked through it. */
   lost(node: NodeId, now: Millis): void {
     this.#now = now
-    this.#questions.lost(node)
+    this.#rpcs.lost(node)
   }
 
   /** A large message is on its way to the node, or from it. Its answers are waited for from now on. */
   transferring(node: NodeId, now: Millis): void {
     this.#now = now
-    this.#questions.postpone(node, now + this.#options.replicaTimeoutMs)
+    this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
   }
 
   /** A node is up, or up again. */
@@ -288,7 +288,7 @@ export class Replication {
     this.#now = now
     this.#down.delete(node)
     this.#background.up(node, now)
-    this.#watchedKeys.turned(node)
+    this.#watchedKeys.livenessChanged(node)
   }
 
   // ── from the overlay ──
@@ -377,7 +377,7 @@ export class Replication {
 
   deadline(): Deadline | undefined {
     return earliest(
-      this.#questions.deadline(),
+      this.#rpcs.deadline(),
       this.#reads.deadline(),
       this.#writes.deadline(),
       this.#background.deadline(),
@@ -388,7 +388,7 @@ export class Replication {
   /** Gives up the questions whose time is up. */
   expire(now: Millis): void {
     this.#now = now
-    for (const peer of this.#questions.expire(now)) {
+    for (const peer of this.#rpcs.expire(now)) {
       this.counts.add('questionsLapsed')
       this.#emit({ type: 'silent', peer })
     }
@@ -409,7 +409,7 @@ export class Replication {
     return {
       reads: this.#reads.size,
       writes: this.#writes.size + this.#writes.late,
-      questions: this.#questions.size,
+      questions: this.#rpcs.size,
       hints: this.#background.handoff.size
     }
   }

@@ -14,7 +14,7 @@ export interface ThrottleOptions {
 export interface ThrottleInit {
   readonly options: ThrottleOptions
   /** Reads and writes of requests under way. */
-  readonly underWay: () => number
+  readonly inFlight: () => number
   readonly now: () => Millis
   /** Called when a piece of work has ended, if `begin` returned false since the last call. */
   readonly free: () => void
@@ -73,7 +73,7 @@ export class Throttle {
   begin(): boolean {
     const now = this.#init.now()
     const rate = this.#rate(now)
-    const isBusy = this.#init.underWay() > FEW_OPERATIONS || rate >= MANY_REQUESTS
+    const isBusy = this.#init.inFlight() > FEW_OPERATIONS || rate >= MANY_REQUESTS
     const atOnce = isBusy ? 1 : Math.ceil(this.#init.options.transfersAtOnce * (1 - rate / MANY_REQUESTS))
     if (isBusy && this.#running === 0 && now < this.#resumeAt) this.#isPausing = true
     else if (this.#running < atOnce) {

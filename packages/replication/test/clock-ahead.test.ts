@@ -16,7 +16,7 @@ const SECONDS = NOW / 1_000
 function stores(held: ObjectRecord, act: (core: Replication) => void): ObjectRecord[] {
   const stored: ObjectRecord[] = []
   const core = new Replication({
-    ...{ self: 'A', actor: actor('a'), epoch: 0, attendance: undefined, boot: 0 },
+    ...{ self: 'A', actor: actor('a'), epoch: 0, uptime: undefined, boot: 0 },
     options: { ...REPLICATION_DEFAULTS, vectorKeep: 1 },
     wall: () => NOW + MONTH,
     clockAhead: () => -MONTH,

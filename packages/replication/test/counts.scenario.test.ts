@@ -203,7 +203,7 @@ describe('the hints that operators see', () => {
     const options = { ...REPLICATION_DEFAULTS, handoffRetryMs: 10_000 }
     const emitted: string[] = []
     const core = new Replication({
-      ...{ self: 'A', actor: 'aaaaaaaaaaaaaaaa', epoch: 0, attendance: undefined, boot: 0 },
+      ...{ self: 'A', actor: 'aaaaaaaaaaaaaaaa', epoch: 0, uptime: undefined, boot: 0 },
       options,
       wall: () => 0,
       emit: ({ type }) => emitted.push(type)

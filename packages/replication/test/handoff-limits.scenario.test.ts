@@ -366,7 +366,7 @@ describe('hinted handoff: the limits on hints', () => {
       self: 'A',
       actor: 'aaaaaaaaaaaaaaaa',
       epoch: 0,
-      attendance: undefined,
+      uptime: undefined,
       boot: 0,
       options: { ...REPLICATION_DEFAULTS, hintsAtMost: 1 },
       wall: () => 0,

@@ -30,7 +30,7 @@ import {
   type Ranges,
   regionStart
 } from '@halley/model'
-import type { Attendance, Collected, Listing, Page, ReplicationEffect } from '../src/effects.ts'
+import type { Collected, Listing, Page, ReplicationEffect, UptimeRecord } from '../src/effects.ts'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '../src/options.ts'
 import type { CopyCount } from '../src/repair/count-copies.ts'
 import type { Copy, Store } from '../src/replica/copy.ts'
@@ -181,7 +181,7 @@ export class Homes {
       self: name,
       actor: actorNamed(name),
       epoch: disk.epoch,
-      attendance: disk.attendance,
+      uptime: disk.uptime,
       boot: 1_000_000 * ++this.#boots,
       options: this.#options,
       wall: () => this.now,
@@ -236,7 +236,7 @@ export class Homes {
         this.collected.push(effect.page)
         return
       case 'storage.remember':
-        disk.attendance = effect.attendance
+        disk.uptime = effect.uptime
         return
       case 'locate':
         return later((core) => core.located(effect.key, this.list, this.now))
@@ -276,7 +276,7 @@ const DAMAGED: Failure = { code: 'STORAGE_FAILED', message: 'the copy is damaged
 /** A disk in memory, with its index. */
 export class Disk {
   epoch = 0
-  attendance: Attendance | undefined
+  uptime: UptimeRecord | undefined
   /** Copies that cannot be read until they are written again. */
   readonly damaged = new Map<Key, IndexEntry>()
   readonly #n: number

@@ -281,8 +281,8 @@ describe('a node that was away for longer than the grace time', () => {
     homes.hold('A', 'k', record('{a1} a1=x'))
     homes.hold('B', 'k', record('{a1 b1} b1=†'))
     homes.now = 10 * GRACE
-    homes.disk('A').attendance = { since: 1, seenAt: GRACE }
-    for (const home of 'BCD') homes.disk(home).attendance = { since: 1, seenAt: homes.now }
+    homes.disk('A').uptime = { since: 1, seenAt: GRACE }
+    for (const home of 'BCD') homes.disk(home).uptime = { since: 1, seenAt: homes.now }
     for (const home of 'ABCD') homes.restart(home)
     homes.start(placed('BCD'))
     const said: string[] = []
@@ -397,7 +397,7 @@ describe('a node that was away for longer than the grace time', () => {
     const homes = new Homes('BCD', OPTIONS)
     for (const home of 'BCD') {
       homes.hold(home, 'k', record('{a1} a1=x'))
-      homes.disk(home).attendance = { since: 1, seenAt: GRACE }
+      homes.disk(home).uptime = { since: 1, seenAt: GRACE }
     }
     homes.now = 10 * GRACE
     for (const home of 'BCD') homes.restart(home)
@@ -433,7 +433,7 @@ function old(copies: readonly string[], since: number, options = OPTIONS): Homes
   copies.forEach((copy, at) => {
     homes.hold(names[at] as string, 'k', record(copy))
   })
-  for (const home of `A${names}`) homes.disk(home).attendance = { since, seenAt: homes.now }
+  for (const home of `A${names}`) homes.disk(home).uptime = { since, seenAt: homes.now }
   for (const home of `A${names}`) homes.restart(home)
   homes.start(placed(names))
   return homes
@@ -450,12 +450,12 @@ function spent(copies: readonly string[]): Homes {
 }
 
 /**
- * D comes back after ten grace times, with this copy, written at `writtenAt`; B and C were there as `attendance` says, and C may know
+ * D comes back after ten grace times, with this copy, written at `writtenAt`; B and C were there as `uptime` says, and C may know
  * something.
  */
 function returned(
   copy: string,
-  attendance: { since: number; seenAt: number },
+  uptime: { since: number; seenAt: number },
   known = '{} ',
   writtenAt = 0
 ): Homes {
@@ -464,8 +464,8 @@ function returned(
   homes.hold('D', 'k', { ...held, siblings: held.siblings.map((sibling) => ({ ...sibling, writtenAt })) })
   homes.hold('C', 'k', record(known))
   homes.now = 10 * GRACE
-  homes.disk('D').attendance = { since: 1, seenAt: GRACE }
-  for (const home of 'BC') homes.disk(home).attendance = { since: attendance.since, seenAt: homes.now }
+  homes.disk('D').uptime = { since: 1, seenAt: GRACE }
+  for (const home of 'BC') homes.disk(home).uptime = { since: uptime.since, seenAt: homes.now }
   for (const home of 'BCD') homes.restart(home)
   return homes
 }

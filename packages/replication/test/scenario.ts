@@ -30,7 +30,7 @@ export function scenario(scenario: string, options: Partial<ReplicationOptions> 
     self: 'A',
     actor: actor('a'),
     epoch: 0,
-    attendance: undefined,
+    uptime: undefined,
     boot: 0,
     options: { ...REPLICATION_DEFAULTS, ...options },
     wall: () => player.now,
@@ -198,7 +198,7 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
     case 'operator.collected':
       return `collected ${effect.id}: ${effect.page.objects.map(({ key }) => key).join(', ')}`
     case 'storage.remember':
-      return `remember ${effect.attendance.seenAt}`
+      return `remember ${effect.uptime.seenAt}`
     case 'storage.wakes':
       return `wakes ${effect.most}${effect.after === undefined ? '' : ` after ${effect.after.due} ${effect.after.key}`}`
     case 'timer':
@@ -229,7 +229,7 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
     case 'unread':
       return `unread ${effect.turn}: ${showFailure(effect.failure)}`
     case 'uncommitted':
-      return `uncommitted ${effect.turn}: ${showFailure(effect.failure)}${effect.told ? ', others may have it' : ''}`
+      return `uncommitted ${effect.turn}: ${showFailure(effect.failure)}${effect.mayBeVisible ? ', others may have it' : ''}`
   }
 }
 

@@ -16,7 +16,7 @@ describe('a write during which the node stood still for weeks', () => {
     const clock = { wall: NOW }
     const effects: ReplicationEffect[] = []
     const core = new Replication({
-      ...{ self: 'A', actor: actor('a'), epoch: 0, attendance: undefined, boot: 0 },
+      ...{ self: 'A', actor: actor('a'), epoch: 0, uptime: undefined, boot: 0 },
       options: REPLICATION_DEFAULTS,
       wall: () => clock.wall,
       emit: (effect) => effects.push(effect)

@@ -7,14 +7,14 @@ import { BackgroundQueue, Throttle } from '../src/throttle.ts'
 
 class Clock {
   now = 1_000
-  underWay = 0
+  inFlight = 0
   work(operations: number): void {
-    this.underWay = operations
+    this.inFlight = operations
   }
 
   readonly init = {
     options: { transfersAtOnce: 3, repairPercent: 25 },
-    underWay: (): number => this.underWay,
+    inFlight: (): number => this.inFlight,
     now: (): number => this.now
   }
 }
@@ -64,7 +64,7 @@ describe('the throttle of background work', () => {
   for (const [took, resumes] of pauses) {
     it(`after a piece of ${took} ms the next one may begin ${resumes} ms after it began`, () => {
       const { clock, throttle } = throttled()
-      clock.underWay = 5
+      clock.inFlight = 5
       throttle.begin()
       clock.now += took
       throttle.ended()

@@ -38,7 +38,7 @@ export function resultOf(result: CallResult, whereabouts?: () => Whereabouts): S
 function answerOf(answer: CallAnswer, whereabouts: (() => Whereabouts) | undefined): { value?: Value } {
   if ('absent' in answer) return {}
   if ('value' in answer) return { value: decodeValue(answer.value, 'the answer') }
-  if ('nodes' in answer) return { value: toldNodes(answer.nodes, whereabouts) }
+  if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts) }
   return { value: answer.answers.map(nodeAnswer) }
 }
 
@@ -70,7 +70,7 @@ export function whereaboutsOf(
 }
 
 /** Nodes as handlers see them. */
-export function toldNodes(ids: readonly string[], whereabouts: (() => Whereabouts) | undefined): Value {
+export function describeNodes(ids: readonly string[], whereabouts: (() => Whereabouts) | undefined): Value {
   const known = whereabouts?.()
   return ids.map((id): Value => {
     const address = known?.get(id)

@@ -90,7 +90,7 @@ const LATE_MS = 20
  *
  * When the process goes on, the first event may be a message and not the timer. So `look` is called before each input as well.
  */
-export class Standstill {
+export class PauseDetector {
   readonly #resumed: () => void
   /** Ends the looks. */
   readonly stop: () => void
@@ -109,7 +109,7 @@ export class Standstill {
     const passed = Math.max(steady - this.#steadyAt, wall - this.#wallAt)
     this.#steadyAt = steady
     this.#wallAt = wall
-    if (passed >= STANDSTILL_MS) this.#resumed()
+    if (passed >= PAUSE_MS) this.#resumed()
   }
 }
 
@@ -117,7 +117,7 @@ export class Standstill {
 const BEAT_MS = 500
 
 /** Other nodes give up a silent one after a second (`replicaTimeoutMs`). */
-const STANDSTILL_MS = 1_000
+const PAUSE_MS = 1_000
 
 /** The longest delay that setTimeout takes. */
 const LONGEST_WAIT = 2 ** 31 - 1

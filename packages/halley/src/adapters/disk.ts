@@ -24,7 +24,7 @@ import { list, markOf, noteN } from './disk-index.ts'
 
 type Store = Extract<Effect, { type: 'storage.store' }>['store']
 type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
-type Attendance = Extract<Effect, { type: 'storage.remember' }>['attendance']
+type UptimeRecord = Extract<Effect, { type: 'storage.remember' }>['uptime']
 
 /** Answers `storage.load`. @param fresh reads the disk even if the copy is in the cache */
 export function load(storage: Storage, key: Key, fresh = false): Input {
@@ -140,38 +140,38 @@ export function epochOf(storage: Storage): number {
 const EPOCH = new TextEncoder().encode('epoch')
 
 /** Since when this node has been present, as an earlier run has stored it. */
-export function attendanceOf(storage: Storage): Attendance | undefined {
-  const bytes = storage.read('meta', ATTENDANCE)
+export function readUptime(storage: Storage): UptimeRecord | undefined {
+  const bytes = storage.read('meta', UPTIME)
   if (bytes?.length !== 16) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset)
-  const attendance = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
+  const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
   const text = storage.read('meta', ABSENCE)
-  const whole = text && (JSON.parse(Buffer.from(text).toString()) as Attendance)
+  const whole = text && (JSON.parse(Buffer.from(text).toString()) as UptimeRecord)
   // They differ if an earlier version has run since, which writes only the first entry.
-  return whole?.seenAt === attendance.seenAt ? whole : attendance
+  return whole?.seenAt === uptime.seenAt ? whole : uptime
 }
 
 /** Carries out `storage.remember`. A refusal is ignored: a disk that refuses this refuses requests as well, which report it. */
-export function remember(storage: Storage, attendance: Attendance): void {
+export function remember(storage: Storage, uptime: UptimeRecord): void {
   const value = new Uint8Array(16)
   const view = new DataView(value.buffer)
-  view.setFloat64(0, attendance.since)
-  view.setFloat64(8, attendance.seenAt)
+  view.setFloat64(0, uptime.since)
+  view.setFloat64(8, uptime.seenAt)
   storage
     .write([
-      { space: 'meta', key: ATTENDANCE, value },
-      { space: 'meta', key: ABSENCE, value: Buffer.from(JSON.stringify(attendance)) }
+      { space: 'meta', key: UPTIME, value },
+      { space: 'meta', key: ABSENCE, value: Buffer.from(JSON.stringify(uptime)) }
     ])
     .catch((error: unknown) => failureOf(error))
 }
 
-const ATTENDANCE = new TextEncoder().encode('attendance')
+const UPTIME = new TextEncoder().encode('attendance')
 
-/** The whole attendance as JSON. Earlier versions accept only 16 bytes under `ATTENDANCE`. */
+/** The whole attendance as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
 const ABSENCE = new TextEncoder().encode('absence')
 
 /** Without these entries a database is refused: it could issue dots twice, or answer for writes that it has missed. */
-export const VITAL_NOTES: readonly Uint8Array[] = [EPOCH, ATTENDANCE, ABSENCE]
+export const VITAL_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, ABSENCE]
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5

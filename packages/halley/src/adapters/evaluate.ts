@@ -31,7 +31,7 @@ import type { GetCache } from '../caches/get-cache.ts'
 import { type Counters, countInvocation } from '../counters.ts'
 import type { Logs } from '../logs.ts'
 import type { Operators } from '../operators.ts'
-import { callOf, resultOf, toldNodes, type Whereabouts, whereaboutsOf } from './calls.ts'
+import { callOf, describeNodes, resultOf, type Whereabouts, whereaboutsOf } from './calls.ts'
 import { outcomeOf, refused, usageOf } from './outcomes.ts'
 
 /** What handlers may know about the node that runs them. */
@@ -115,9 +115,9 @@ function begin(
   } catch (error) {
     return logged(invocation, node, refused(error, NO_USAGE))
   }
-  const told = (outcome: SandboxOutcome): Outcome | Waiting => found(sandbox, invocation, node, outcome)
+  const convert = (outcome: SandboxOutcome): Outcome | Waiting => found(sandbox, invocation, node, outcome)
   const attempted = sandbox.attempt(asked)
-  return attempted === undefined ? sandbox.invoke(asked).then(told) : told(attempted)
+  return attempted === undefined ? sandbox.invoke(asked).then(convert) : convert(attempted)
 }
 
 function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocation {
@@ -219,7 +219,7 @@ function eventOf(
       ? {}
       : { incoming: decodeValue(incoming, 'the incoming state', PLAIN_VALUE_BYTES) }),
     ...(siblings === undefined ? {} : { siblings: siblings.map(siblingOf) }),
-    ...(neighbors === undefined ? {} : { neighbors: toldNodes(neighbors, whereabouts) }),
+    ...(neighbors === undefined ? {} : { neighbors: describeNodes(neighbors, whereabouts) }),
     ...(timer === undefined ? {} : { timer: { ...timer } }),
     time,
     seed: seed()

@@ -6,7 +6,7 @@ import { type Input, type Node, type NodeOptions, standingOf } from '@halley/nod
 import type { MemberView, RingView } from '../api.ts'
 import { HalleyError } from '../errors.ts'
 import type { CreateNodeOptions } from '../options.ts'
-import { PROGRAM, versionOf } from '../programs.ts'
+import { OWN_VERSION, versionOf } from '../versions.ts'
 
 /**
  * @param records how many records the disk holds
@@ -50,7 +50,7 @@ export function ringStart(
   const profile = {
     weight,
     ...(zone === undefined ? {} : { zone }),
-    addresses: tellable(network.addresses())
+    addresses: advertisable(network.addresses())
   }
   const seeds = bootstrap.flatMap((address) => /\/p2p\/([^/]+)$/.exec(address.trim())?.[1] ?? [])
   return {
@@ -85,7 +85,7 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
     const { first, homes } = shares.get(member.id) ?? { first: 0, homes: 0 }
     const isSelf = member.id === self
     const view = { ...member, self: isSelf, up: !node.isDown(member.id), first, homes }
-    return { ...view, ...versionOf(isSelf ? PROGRAM : node.peers.programs.of(member.id)) }
+    return { ...view, ...versionOf(isSelf ? OWN_VERSION : node.peers.versions.of(member.id)) }
   })
   return {
     partitions: ring.partitions,
@@ -99,7 +99,7 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
 }
 
 // Addresses that are valid on other machines come first.
-function tellable(addresses: readonly string[]): string[] {
+function advertisable(addresses: readonly string[]): string[] {
   const isLocal = (address: string): number => (/^\/ip4\/127\.|^\/ip6\/::1\//.test(address) ? 1 : 0)
   return addresses
     .filter((address) => address.length <= MEMBER_ADDRESS_CHARACTERS)

@@ -19,7 +19,7 @@ export class Condition {
   #since: Millis | undefined
   #overSince: Millis | undefined
   #endedAt = Number.NEGATIVE_INFINITY
-  #isTold = false
+  #isReported = false
   /** How long it lasted the last time. */
   lastedMs: Millis = 0
 
@@ -34,8 +34,8 @@ export class Condition {
   }
 
   /** Whether it has begun, and is not over. */
-  get isTold(): boolean {
-    return this.#isTold
+  get isReported(): boolean {
+    return this.#isReported
   }
 
   /** @param holds whether it holds now. Undefined: nobody knows, so nothing changes */
@@ -47,17 +47,17 @@ export class Condition {
   #holds(now: Millis): 'begins' | undefined {
     this.#overSince = undefined
     this.#since ??= now
-    if (this.#isTold || now - this.#since < this.#afterMs) return undefined
+    if (this.#isReported || now - this.#since < this.#afterMs) return undefined
     const returns = now - this.#endedAt < LONGEST_WAIT_MS
     this.#waitMs = returns
       ? Math.min(LONGEST_WAIT_MS, Math.max(FIRST_WAIT_MS, 2 * this.#waitMs))
       : this.#calmMs
-    this.#isTold = true
+    this.#isReported = true
     return 'begins'
   }
 
   #isOver(now: Millis): 'ends' | undefined {
-    if (!this.#isTold) {
+    if (!this.#isReported) {
       this.#since = undefined
       return undefined
     }
@@ -67,7 +67,7 @@ export class Condition {
     this.#since = undefined
     this.#overSince = undefined
     this.#endedAt = now
-    this.#isTold = false
+    this.#isReported = false
     return 'ends'
   }
 }

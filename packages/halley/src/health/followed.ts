@@ -28,7 +28,7 @@ export interface RequestName {
 }
 
 /** Questions of followed requests that are remembered. An answer that comes later than so many others has no line. */
-const QUESTIONS = 1_000
+const MAX_TRACKED_RPCS = 1_000
 
 /**
  * How many requests are logged at once, and the time after which there may be one more. Proxies can ask for all requests to be traced, and
@@ -62,9 +62,9 @@ export class Followed {
   /** Inputs that belong to followed requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
   /** Questions that this node has asked for such requests, by node and id. */
-  readonly #asked = new LruMap<string, string>(QUESTIONS)
+  readonly #asked = new LruMap<string, string>(MAX_TRACKED_RPCS)
   /** Questions that it was asked. */
-  readonly #served = new LruMap<string, Served>(QUESTIONS)
+  readonly #served = new LruMap<string, Served>(MAX_TRACKED_RPCS)
   readonly #traced = new Allowance(...TRACED)
   readonly #failed = new Allowance(...FAILED)
   readonly #foreign = new Allowance(...FOREIGN)
@@ -186,20 +186,18 @@ function nameOf(node: NodeId, { id }: Message): string {
   return `${id} ${node}`
 }
 
-type Question = Extract<Message, { type: 'request' | 'read' | 'write' }>
+type Rpc = Extract<Message, { type: 'request' | 'read' | 'write' }>
 
 /** Whether a client's request waits for the answer to this message. */
-export function isWaitedFor(message: Message): message is Question {
+export function isWaitedFor(message: Message): message is Rpc {
   return (
     message.type === 'request' ||
     ((message.type === 'read' || message.type === 'write') && !message.background)
   )
 }
 
-function textOf(question: Question): string {
-  return question.type === 'request'
-    ? operationOf(question.request)
-    : `${question.type} ${JSON.stringify(question.key)}`
+function textOf(rpc: Rpc): string {
+  return rpc.type === 'request' ? operationOf(rpc.request) : `${rpc.type} ${JSON.stringify(rpc.key)}`
 }
 
 function operationOf({ op, key }: ClientRequest): string {

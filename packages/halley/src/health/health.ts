@@ -12,7 +12,7 @@ import { HalleyError } from '../errors.ts'
 import { type Copies, CountTimes, copiesText, isSound } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
 import { Refusals } from './refusals.ts'
-import { type LogEvent, type Said, type Scene, shortage, shortageWithoutOne, Watch } from './watch.ts'
+import { type LogEvent, type Said, type Snapshot, shortage, shortageWithoutOne, Watch } from './watch.ts'
 
 const LOOK_MS = 2_000
 
@@ -23,7 +23,7 @@ const DRAIN_MS = 10_000
 /** Most keys in a warning. */
 const NAMED = 3
 
-interface Patient {
+interface MonitoredNode {
   readonly node: Node
   readonly network: Network
   readonly counters: Counters
@@ -39,7 +39,7 @@ export class Health {
   readonly #watch: Watch
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
-  #patient: Patient | undefined
+  #monitored: MonitoredNode | undefined
   readonly #counts = new CountTimes()
   #isDraining = false
   /** When somebody asked last whether the node is ready. */
@@ -60,10 +60,10 @@ export class Health {
   }
 
   /** Looks at the node every two seconds. Returns a function that ends this. */
-  begin(patient: Patient): () => Promise<void> {
-    this.#patient = patient
+  begin(monitored: MonitoredNode): () => Promise<void> {
+    this.#monitored = monitored
     this.#counts.changed(steadyNow())
-    const end = every(LOOK_MS, () => this.#look(patient))
+    const end = every(LOOK_MS, () => this.#look(monitored))
     return async () => end()
   }
 
@@ -83,20 +83,20 @@ export class Health {
 
   /** The copies of objects, as counted last. */
   get copies(): CopiesView | undefined {
-    return this.#patient?.copies.last
+    return this.#monitored?.copies.last
   }
 
   /** Counts the copies of all objects now. */
   async view(): Promise<HealthView> {
-    const patient = this.#patient as Patient
-    const copies = await patient.copies.look()
-    const scene = this.#sceneOf(patient)
+    const monitored = this.#monitored as MonitoredNode
+    const copies = await monitored.copies.look()
+    const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
     const reasons = [
       isSound(copies) ? undefined : text,
-      shortage(scene) ?? shortageWithoutOne(scene),
-      scene.isLeaving ? 'this node is leaving the ring' : undefined,
-      refusedBy(scene)
+      shortage(snapshot) ?? shortageWithoutOne(snapshot),
+      snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
+      refusedBy(snapshot)
     ]
     // The warning about copies is older than the text.
     const warnings = [...this.#watch.warnings].flatMap(([name, warning]) =>
@@ -115,15 +115,15 @@ export class Health {
   /** Whether a load balancer should send requests to this node. */
   readiness(): Readiness {
     this.#askedAt = steadyNow()
-    const patient = this.#patient as Patient
-    const scene = this.#sceneOf(patient)
-    const misfit = patient.network.cluster?.().misfit
+    const monitored = this.#monitored as MonitoredNode
+    const snapshot = this.#snapshotOf(monitored)
+    const misfit = monitored.network.cluster?.().misfit
     const reasons = [
       this.#isDraining ? 'the node is about to stop' : undefined,
-      scene.isLeaving ? 'the node is leaving the ring' : undefined,
-      shortage(scene),
+      snapshot.isLeaving ? 'the node is leaving the ring' : undefined,
+      shortage(snapshot),
       misfit === undefined ? undefined : `the node does not fit into its cluster: ${misfit}`,
-      refusedBy(scene)
+      refusedBy(snapshot)
     ].filter((reason) => reason !== undefined)
     return { ready: reasons.length === 0, reasons }
   }
@@ -137,11 +137,11 @@ export class Health {
 
   // ── looking ──
 
-  #look(patient: Patient): void {
+  #look(monitored: MonitoredNode): void {
     const now = steadyNow()
-    this.#watch.look(this.#sceneOf(patient), now)
+    this.#watch.look(this.#snapshotOf(monitored), now)
     void this.disk.tryAgain(now)
-    if (this.#counts.isDue(now, this.disk.copiesWritten)) void this.#count(patient.copies)
+    if (this.#counts.isDue(now, this.disk.copiesWritten)) void this.#count(monitored.copies)
   }
 
   async #count(copies: Copies): Promise<void> {
@@ -154,7 +154,7 @@ export class Health {
     }
   }
 
-  #sceneOf({ node, network, counters, quorum, copies }: Patient): Scene {
+  #snapshotOf({ node, network, counters, quorum, copies }: MonitoredNode): Snapshot {
     const { membership } = node
     const all = network.peers()
     const connected = new Set(all.flatMap((peer) => (peer.connected ? [peer.id] : [])))
@@ -176,6 +176,6 @@ export class Health {
   }
 }
 
-function refusedBy({ disk }: Scene): string | undefined {
+function refusedBy({ disk }: Snapshot): string | undefined {
   return disk === undefined ? undefined : `the disk refuses writes: ${disk.message}`
 }

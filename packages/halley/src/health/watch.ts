@@ -27,7 +27,7 @@ export interface LogEvent {
 export type Said = Omit<LogEvent, 'at'>
 
 /** What the watch looks at. */
-export interface Scene {
+export interface Snapshot {
   /** In a ring the other members, otherwise the nodes that this one knows. */
   readonly peers: readonly SeenPeer[]
   readonly isRing: boolean
@@ -72,7 +72,7 @@ const REST = (Object.keys(COUNTERS) as CounterName[]).filter(
 )
 
 /** What is said of a condition. */
-interface Words {
+interface Messages {
   readonly begins: () => Said
   readonly ends: (lastedMs: Millis) => Said
 }
@@ -84,8 +84,8 @@ export class Watch {
   /** The warnings that hold at present, by the names of their conditions. */
   readonly #warnings = new Map<string, string>()
   /** The counters at the last look, and for each condition that counts something, when it began. */
-  #counters: Scene['counters'] | undefined
-  readonly #countersThen = new Map<string, Scene['counters']>()
+  #counters: Snapshot['counters'] | undefined
+  readonly #countersThen = new Map<string, Snapshot['counters']>()
 
   constructor(say: (event: Said) => void) {
     this.#say = say
@@ -93,24 +93,24 @@ export class Watch {
 
   /** What an operator should know at present: a sentence for each condition. */
   get warnings(): ReadonlyMap<string, string> {
-    const down = [...this.#peers].flatMap(([id, condition]) => (condition.isTold ? [id] : []))
+    const down = [...this.#peers].flatMap(([id, condition]) => (condition.isReported ? [id] : []))
     return new Map([
       ...(down.length === 0 ? [] : [['nodes', `${nodes(down)} down`] as const]),
       ...this.#warnings
     ])
   }
 
-  look(scene: Scene, now: Millis): void {
-    this.#lookAtPeers(scene, now)
-    this.#lookAtDisk(scene, now)
-    this.#lookAtQuorums(scene, now)
-    this.#lookAtClock(scene, now)
-    this.#lookAtWork(scene, now)
-    for (const name of REST) this.#lookAtCounter(name, scene, now)
-    this.#counters = scene.counters
+  look(snapshot: Snapshot, now: Millis): void {
+    this.#lookAtPeers(snapshot, now)
+    this.#lookAtDisk(snapshot, now)
+    this.#lookAtQuorums(snapshot, now)
+    this.#lookAtClock(snapshot, now)
+    this.#lookAtWork(snapshot, now)
+    for (const name of REST) this.#lookAtCounter(name, snapshot, now)
+    this.#counters = snapshot.counters
   }
 
-  #lookAtPeers({ peers, isRing }: Scene, now: Millis): void {
+  #lookAtPeers({ peers, isRing }: Snapshot, now: Millis): void {
     const joined: string[] = []
     const down: SeenPeer[] = []
     const back: string[] = []
@@ -159,7 +159,7 @@ export class Watch {
     say('node-up', back, `back after ${showDuration(awayMs)}`)
   }
 
-  #lookAtDisk({ disk }: Scene, now: Millis): void {
+  #lookAtDisk({ disk }: Snapshot, now: Millis): void {
     this.#last('disk', disk !== undefined, 0, now, {
       begins: () => ({
         level: 'error',
@@ -180,8 +180,8 @@ export class Watch {
     })
   }
 
-  #lookAtQuorums(scene: Scene, now: Millis): void {
-    const missing = shortage(scene)
+  #lookAtQuorums(snapshot: Snapshot, now: Millis): void {
+    const missing = shortage(snapshot)
     this.#last('alone', missing !== undefined, ALONE_MS, now, {
       begins: () => ({
         level: 'error',
@@ -195,7 +195,7 @@ export class Watch {
         message: `enough nodes for reads and writes are up again, after ${showDuration(ms)}`
       })
     })
-    const failed = this.#growth(UNSERVED, scene)
+    const failed = this.#growth(UNSERVED, snapshot)
     this.#last('unserved', failed > 0, 0, now, {
       begins: () => ({
         level: 'error',
@@ -205,14 +205,14 @@ export class Watch {
         details: { failed }
       }),
       ends: (ms) => {
-        const all = this.#growth(UNSERVED, scene, this.#countersThen.get('unserved'))
+        const all = this.#growth(UNSERVED, snapshot, this.#countersThen.get('unserved'))
         const message = `no more requests fail; ${all} failed in ${showDuration(ms)}`
         return { level: 'info', event: 'requests-served', message, details: { failed: all } }
       }
     })
   }
 
-  #lookAtClock({ clockAheadMs }: Scene, now: Millis): void {
+  #lookAtClock({ clockAheadMs }: Snapshot, now: Millis): void {
     const side = clockAheadMs > 0 ? 'ahead of' : 'behind'
     this.#last('clock', clockAheadMs !== 0, 0, now, {
       begins: () => ({
@@ -230,8 +230,8 @@ export class Watch {
     })
   }
 
-  #lookAtWork(scene: Scene, now: Millis): void {
-    const { copies } = scene
+  #lookAtWork(snapshot: Snapshot, now: Millis): void {
+    const { copies } = snapshot
     this.#last('copies', copies !== undefined && copies.short.length > 0, ALONE_MS, now, {
       begins: () => ({
         level: 'warn',
@@ -246,7 +246,7 @@ export class Watch {
         message: `all objects have their copies again, after ${showDuration(ms)}`
       })
     })
-    this.#last('leaving', scene.isLeaving, 0, now, {
+    this.#last('leaving', snapshot.isLeaving, 0, now, {
       begins: () => ({
         level: 'info',
         event: 'leaving',
@@ -254,14 +254,14 @@ export class Watch {
       }),
       ends: () => ({ level: 'info', event: 'rejoined', message: 'this node is in the ring again' })
     })
-    this.#last('repair', this.#growth(MOVED, scene) >= REPAIRED_AT_ONCE, 0, now, {
+    this.#last('repair', this.#growth(MOVED, snapshot) >= REPAIRED_AT_ONCE, 0, now, {
       begins: () => ({
         level: 'info',
         event: 'repair-begins',
         message: 'copies are repaired: some nodes lack what others have'
       }),
       ends: (ms) => {
-        const copies = this.#growth(MOVED, scene, this.#countersThen.get('repair'))
+        const copies = this.#growth(MOVED, snapshot, this.#countersThen.get('repair'))
         const message = `${copies} copies were repaired in ${showDuration(ms)}`
         return { level: 'info', event: 'repair-ends', message, details: { copies } }
       }
@@ -269,9 +269,9 @@ export class Watch {
   }
 
   /** The sentence of a counter says what it counts, and then what to do. */
-  #lookAtCounter(name: CounterName, scene: Scene, now: Millis): void {
+  #lookAtCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
     const [what = '', ...remedy] = COUNTERS[name].split('. ')
-    this.#last(name, this.#growth([name], scene) > 0, 0, now, {
+    this.#last(name, this.#growth([name], snapshot) > 0, 0, now, {
       begins: () => ({
         level: 'warn',
         event: 'trouble',
@@ -280,7 +280,7 @@ export class Watch {
         details: { counter: name }
       }),
       ends: (ms) => {
-        const count = this.#growth([name], scene, this.#countersThen.get(name))
+        const count = this.#growth([name], snapshot, this.#countersThen.get(name))
         const message = `${name} grows no more: it counted ${count} in ${showDuration(ms)}`
         return { level: 'info', event: 'trouble-over', message, details: { counter: name, count } }
       }
@@ -288,14 +288,14 @@ export class Watch {
   }
 
   /** By how much the counters have grown since the last look, or since `before`. */
-  #growth(names: readonly string[], { counters }: Scene, before = this.#counters): number {
+  #growth(names: readonly string[], { counters }: Snapshot, before = this.#counters): number {
     let growth = 0
     for (const name of names) growth += (counters[name] ?? 0) - (before?.[name] ?? 0)
     return growth
   }
 
   /** Tells when a condition begins, and when it is over. */
-  #last(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Words): void {
+  #last(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Messages): void {
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
       if (!holds) return
@@ -307,7 +307,7 @@ export class Watch {
       this.#warnings.delete(name)
       this.#say(ends(condition.lastedMs))
     }
-    if (!holds || !condition.isTold) return
+    if (!holds || !condition.isReported) return
     const said = begins()
     // The figures in it may have changed.
     if (said.level !== 'info') this.#warnings.set(name, said.message)
@@ -318,7 +318,7 @@ export class Watch {
 }
 
 /** Why no quorum can be reached, if so: too few nodes are up. */
-export function shortage({ peers, quorum }: Pick<Scene, 'peers' | 'quorum'>): string | undefined {
+export function shortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
   const need = Math.max(quorum.r, quorum.w)
   const up = upIn(peers)
   if (up >= need) return undefined
@@ -326,7 +326,10 @@ export function shortage({ peers, quorum }: Pick<Scene, 'peers' | 'quorum'>): st
 }
 
 /** Why no quorum could be reached any more with one node less, if so. */
-export function shortageWithoutOne({ peers, quorum }: Pick<Scene, 'peers' | 'quorum'>): string | undefined {
+export function shortageWithoutOne({
+  peers,
+  quorum
+}: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
   const need = Math.max(quorum.r, quorum.w)
   if (upIn(peers) > need) return undefined
   return need === 1
@@ -335,7 +338,7 @@ export function shortageWithoutOne({ peers, quorum }: Pick<Scene, 'peers' | 'quo
 }
 
 /** How many nodes are up, this one included. */
-function upIn(peers: Scene['peers']): number {
+function upIn(peers: Snapshot['peers']): number {
   return 1 + peers.filter(({ up }) => up).length
 }
 

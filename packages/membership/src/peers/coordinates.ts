@@ -18,7 +18,7 @@ import {
   COORDINATE_MS,
   type Coordinate,
   type Prng,
-  toldCoordinate
+  roundCoordinate
 } from '@halley/model'
 
 /** The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is certain. */
@@ -56,7 +56,7 @@ export class Coordinates {
 
   /** The coordinate as it is told to others. */
   get own(): Coordinate {
-    return toldCoordinate({ vector: this.#vector, height: this.#height, error: this.#error })
+    return roundCoordinate({ vector: this.#vector, height: this.#height, error: this.#error })
   }
 
   /** Samples taken so far. Before the first one, the coordinate is the origin, where all nodes begin. */

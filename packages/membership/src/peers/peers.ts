@@ -5,15 +5,15 @@ import {
   createPrng,
   type Deadline,
   earliest,
-  FIRST_PROGRAM,
+  FIRST_RELEASE,
   type Message,
   type Millis,
   type NodeId
 } from '@halley/model'
 import { PeerClocks } from './clocks.ts'
 import { Liveness, type LivenessEffect, type LivenessOptions } from './liveness.ts'
-import { Programs } from './programs.ts'
 import { type CoordinatesOptions, RoundTrips } from './round-trips.ts'
+import { PeerVersions } from './versions.ts'
 
 export interface PeersInit {
   readonly options: LivenessOptions & CoordinatesOptions
@@ -33,7 +33,7 @@ export class Peers {
   readonly liveness: Liveness
   readonly coordinates: RoundTrips
   readonly clocks = new PeerClocks()
-  readonly programs = new Programs()
+  readonly versions = new PeerVersions()
 
   constructor({ self, boot, options, wall, emit }: PeersInit) {
     const send = (to: NodeId, message: Message): void => emit({ type: 'message.send', to, message })
@@ -46,8 +46,8 @@ export class Peers {
   }
 
   /** There is a channel to the peer, and the network has found that it is a node of the cluster. */
-  connected(peer: NodeId, now: Millis, program = FIRST_PROGRAM): void {
-    this.programs.met(peer, program)
+  connected(peer: NodeId, now: Millis, version = FIRST_RELEASE): void {
+    this.versions.met(peer, version)
     this.liveness.heard(peer)
     this.coordinates.connected(peer, now)
   }
@@ -65,7 +65,7 @@ export class Peers {
     if (message.type === 'ping') {
       this.coordinates.answer(from, message.id)
       // Anybody can send a ping. Only nodes that take part are measured, and so have a say about the time.
-      if (this.programs.of(from) !== undefined) this.coordinates.connected(from, now)
+      if (this.versions.of(from) !== undefined) this.coordinates.connected(from, now)
       return true
     }
     if (message.type !== 'pong') return false

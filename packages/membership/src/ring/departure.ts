@@ -61,7 +61,7 @@ export class Departure {
   }
 
   /** A member knows that this node has left, and the disk has written that down. */
-  told(now: Millis): void {
+  announced(now: Millis): void {
     if (this.phase !== 'telling') return
     this.phase = 'moving'
     this.#lookAt = now

@@ -147,7 +147,7 @@ export class Membership {
     this.#isOwnDurable = true
     for (const id of this.#removals.splice(0)) this.#init.emit({ type: 'membership.departed', id })
     this.#departure.stored()
-    if (this.#isLeavingKnown) this.#departure.told(now)
+    if (this.#isLeavingKnown) this.#departure.announced(now)
   }
 
   /** Answers `membership.store`: the disk refused it. */
@@ -291,7 +291,7 @@ export class Membership {
     this.#isStoring = true
     const { partitions } = this.#init.options
     const members = this.#members.all()
-    const told = this.#isLeavingKnown ? { told: true as const } : {}
-    this.#init.emit({ type: 'membership.store', membership: { partitions, members, ...told } })
+    const announced = this.#isLeavingKnown ? { announced: true as const } : {}
+    this.#init.emit({ type: 'membership.store', membership: { partitions, members, ...announced } })
   }
 }

@@ -13,7 +13,7 @@ export type Standing = 'new' | 'joined' | 'leaving' | 'left'
 /** How the node stands to the ring, by what its disk says. */
 export function standingOf(membership: Membership | undefined, self: NodeId): Standing {
   const status = membership?.members.find(({ id }) => id === self)?.status ?? 'new'
-  return status === 'left' && membership?.told !== true ? 'leaving' : status
+  return status === 'left' && membership?.announced !== true ? 'leaving' : status
 }
 
 /** What a node says of itself. */

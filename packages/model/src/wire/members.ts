@@ -16,22 +16,22 @@ import type { Draft } from './parts.ts'
 import { type Reader, WireError } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-const TOLD = 1
+const ANNOUNCED = 1
 
 /** flags (told) · partitions · number of members · the members */
-export function writeMembership(to: Writer, { partitions, members, told }: Membership): void {
-  to.byte(told ? TOLD : 0)
+export function writeMembership(to: Writer, { partitions, members, announced }: Membership): void {
+  to.byte(announced ? ANNOUNCED : 0)
   to.whole(partitions)
   writeMembers(to, members)
 }
 
 export function readMembership(from: Reader): Membership {
-  const flags = from.flags('the membership', TOLD)
+  const flags = from.flags('the membership', ANNOUNCED)
   const membership: Draft<Membership> = {
     partitions: readPartitions(from),
     members: from.list('members', MEMBERS, readMember)
   }
-  if (flags & TOLD) membership.told = true
+  if (flags & ANNOUNCED) membership.announced = true
   return membership
 }
 

@@ -121,7 +121,7 @@ export function readTimers(from: Reader): readonly Timer[] {
   })
 }
 
-/** the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds them exactly; see `toldCoordinate`. */
+/** the COORDINATE_DIMENSIONS numbers of the vector · height · error. Each is a float32, which holds them exactly; see `roundCoordinate`. */
 export function writeCoordinate(to: Writer, { vector, height, error }: Coordinate): void {
   for (const number of vector) to.float32(number)
   to.float32(height)

@@ -44,18 +44,18 @@ const ADJUST_REQUESTS = 16
 const TIMES_AT_MOST = 256
 
 /** A request that begins while fewer than LONELY others are in flight is nearly alone. The times of the last LONELY_TIMES of them are kept. */
-const LONELY = 2
-const LONELY_TIMES = 16
+const UNCONTENDED = 2
+const UNCONTENDED_SAMPLES = 16
 
 /** The patience is at least this many times what a request takes that is nearly alone, but at most LONGEST_FACTOR times the option. */
-const LONELY_FACTOR = 3
+const UNCONTENDED_FACTOR = 3
 const LONGEST_FACTOR = 8
 
 /** A request in flight. */
 interface Open {
   readonly from: string
   readonly since: Millis
-  readonly isLonely: boolean
+  readonly isUncontended: boolean
 }
 
 export class Admission {
@@ -67,8 +67,8 @@ export class Admission {
   #allowed: number
   /** How long requests took since the last adjustment. */
   #times: Millis[] = []
-  readonly #lonelyTimes: Millis[] = []
-  #lonelyRequests = 0
+  readonly #uncontendedTimes: Millis[] = []
+  #uncontendedRequests = 0
   /** Most requests in flight at a time since the last adjustment. */
   #peak = 0
   #adjustedAt: Millis = 0
@@ -90,7 +90,7 @@ export class Admission {
       const message = `this node has ${used} requests under way, and no room for more at the moment; try again`
       return { code: 'BUSY', message, details: { used, allowed: this.#allowed } }
     }
-    this.#open.set(name, { from, since: now, isLonely: this.#open.size < LONELY })
+    this.#open.set(name, { from, since: now, isUncontended: this.#open.size < UNCONTENDED })
     this.#byOrigin.set(from, own + 1)
     this.#peak = Math.max(this.#peak, this.#open.size)
     return undefined
@@ -108,7 +108,7 @@ export class Admission {
     const left = (this.#byOrigin.get(request.from) ?? 1) - 1
     if (left === 0) this.#byOrigin.delete(request.from)
     else this.#byOrigin.set(request.from, left)
-    if (!refused) this.#note(now - request.since, request.isLonely)
+    if (!refused) this.#note(now - request.since, request.isUncontended)
     if (this.#times.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
   }
 
@@ -117,19 +117,22 @@ export class Admission {
     return this.#allowed
   }
 
-  #note(ms: Millis, isLonely: boolean): void {
+  #note(ms: Millis, isUncontended: boolean): void {
     if (this.#times.length < TIMES_AT_MOST) this.#times.push(ms)
-    if (isLonely) this.#lonelyTimes[this.#lonelyRequests++ % LONELY_TIMES] = ms
+    if (isUncontended) this.#uncontendedTimes[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
   }
 
   #adjust(now: Millis): void {
     const { requestsAtMost, requestsAtLeast, requestPatienceMs } = this.#options
-    const distant = Math.min(LONGEST_FACTOR * requestPatienceMs, LONELY_FACTOR * medianOf(this.#lonelyTimes))
-    const patience = Math.max(requestPatienceMs, distant)
+    const distant = Math.min(
+      LONGEST_FACTOR * requestPatienceMs,
+      UNCONTENDED_FACTOR * medianOf(this.#uncontendedTimes)
+    )
+    const targetMs = Math.max(requestPatienceMs, distant)
     const median = medianOf(this.#times)
     const isUsed = this.#peak >= 0.75 * this.#allowed
-    if (median > patience) this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
-    else if (isUsed && median < patience / 2)
+    if (median > targetMs) this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
+    else if (isUsed && median < targetMs / 2)
       this.#allowed = Math.min(requestsAtMost, Math.ceil(this.#allowed * 1.25))
     this.#times = []
     this.#peak = this.#open.size

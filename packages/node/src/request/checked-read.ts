@@ -57,15 +57,10 @@ export class CheckedReads {
       check.copy = copy
       done()
     }
-    replication.shared.questions.ask(
-      home,
-      since + options.replicaTimeoutMs,
-      (id) => ({ type: 'read', id, key }),
-      {
-        answered: (answer) => end(answer.type === 'record' ? answer.record : null),
-        unanswered: () => end(null)
-      }
-    )
+    replication.shared.rpcs.ask(home, since + options.replicaTimeoutMs, (id) => ({ type: 'read', id, key }), {
+      answered: (answer) => end(answer.type === 'record' ? answer.record : null),
+      unanswered: () => end(null)
+    })
     return this.#hedging.begin() ?? LATE_MS
   }
 

@@ -111,7 +111,7 @@ export class Coordinator {
     const turn = nextTurn()
     const failure = unproven(caller, from) ?? declines() ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#reply(from, id, { ok: false, failure })
-    this.#requesters.set(turn, { peer: from, question: id, knows })
+    this.#requesters.set(turn, { peer: from, rpc: id, knows })
     if (request.op !== 'get' || via === undefined) {
       if ('alone' in request) took('one-replica')
       return this.#beginForPeer(turn, request, caller)
@@ -222,7 +222,7 @@ export class Coordinator {
     this.permissions.ended(turn)
     this.#admission.ended(turn, now, isBusy(response))
     if ('client' in requester) this.#init.answer(requester.client, response)
-    else this.#reply(requester.peer, requester.question, response)
+    else this.#reply(requester.peer, requester.rpc, response)
   }
 
   #reply(to: NodeId, id: MessageId, response: ClientResponse): void {

@@ -193,12 +193,12 @@ export class Origin {
     const { replication, options, now } = this.#init
     const { id, request, caller, until, check } = route
     replication.counts.add('handedOver')
-    replication.shared.questions.ask(
+    replication.shared.rpcs.ask(
       to,
       now() + options.coordinatorTimeoutMs,
-      (question) => ({
+      (rpc) => ({
         type: 'request',
-        id: question,
+        id: rpc,
         request,
         caller,
         ...(knows === undefined ? {} : { knows }),
@@ -229,7 +229,7 @@ export class Origin {
     if (route.state !== 'asking' || to === undefined || to === self || this.#pinged.has(to)) return
     this.#pinged.add(to)
     replication.counts.add('coordinatorsChecked')
-    replication.shared.questions.ask(to, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
+    replication.shared.rpcs.ask(to, now() + options.replicaTimeoutMs, (id) => ({ type: 'ping', id }), {
       background: true,
       answered: () => this.#pinged.delete(to),
       unanswered: () => {

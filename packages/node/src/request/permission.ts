@@ -29,7 +29,7 @@ import type { OriginInit } from './origin.ts'
 /** Whose request a coordinator works on: its own client's, or a peer's, which may have sent its versions of the object along. */
 export type Requester =
   | { readonly client: number }
-  | { readonly peer: NodeId; readonly question: MessageId; readonly knows?: Knowledge | undefined }
+  | { readonly peer: NodeId; readonly rpc: MessageId; readonly knows?: Knowledge | undefined }
 
 // ── the messages ──
 
@@ -52,10 +52,10 @@ export function requestPermission(
     done(granted)
   }
   if ('client' in requester) return answer(permits(requester.client))
-  replication.shared.questions.ask(
+  replication.shared.rpcs.ask(
     requester.peer,
     now() + options.replicaTimeoutMs,
-    (id) => ({ type: 'confirm', id, request: requester.question }),
+    (id) => ({ type: 'confirm', id, request: requester.rpc }),
     { answered: ({ type }) => answer(type === 'confirmed'), unanswered: () => answer(false) }
   )
 }
@@ -66,7 +66,7 @@ export function answerPermission(
   from: NodeId,
   { id, request }: Message & { type: 'confirm' }
 ): void {
-  if (replication.shared.questions.confirm(from, request)) return send(from, { type: 'confirmed', id })
+  if (replication.shared.rpcs.confirm(from, request)) return send(from, { type: 'confirmed', id })
   const message = 'no client waits for that request any more'
   send(from, { type: 'failed', id, failure: { code: 'TIMEOUT', message } })
 }

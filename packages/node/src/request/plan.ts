@@ -60,7 +60,7 @@ export interface Surroundings {
   readonly quorum: Quorum
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node's version reads a form (see model/program.ts). */
+  /** Whether the node's version reads a form (see model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
   /** How many gets have qualified for `checked` so far. */

@@ -34,7 +34,7 @@ export interface Spender {
 /** Why a handler runs. */
 export interface Occasion {
   /** The owner puts or deletes the object, for which there is a reserve. */
-  readonly mends: boolean
+  readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
   readonly isUnasked: boolean
 }
@@ -83,9 +83,9 @@ export class Spending {
   }
 
   /** Why handlers may not run now, if so. */
-  refusal(spender: Spender, { mends, isUnasked }: Occasion, now: Millis): Failure | undefined {
+  refusal(spender: Spender, { isOwnerWrite, isUnasked }: Occasion, now: Millis): Failure | undefined {
     const over = this.#overspent(spender, now)
-    const reservedMs = mends ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
+    const reservedMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
     if (over !== undefined && reservedMs > 0) {
       this.#counts.add(over.count)
       return exceeded(over, Math.min(over.statement.waitMs, reservedMs))

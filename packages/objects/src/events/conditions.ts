@@ -16,14 +16,14 @@ import {
   showDot,
   type VersionVector
 } from '@halley/model'
-import type { Scene, TurnRequest } from '../step.ts'
+import type { EventContext, TurnRequest } from '../step.ts'
 
 export function conditionsOf(request: TurnRequest): Conditions | undefined {
   return request.op === 'put' || request.op === 'delete' ? request.conditions : undefined
 }
 
 /** The condition that does not hold, if any, and what was found. */
-export function preconditionFailure({ request, record, live }: Scene): Failure | undefined {
+export function preconditionFailure({ request, record, live }: EventContext): Failure | undefined {
   const { match, noneMatch } = conditionsOf(request) ?? {}
   const isThere = live.length > 0
   const holds = (contexts: '*' | readonly VersionVector[]): boolean =>
@@ -72,7 +72,7 @@ function failure(what: string, details?: Failure['details']): Failure {
 }
 
 /** Why the pin does not hold, if so. A get of no object has no code that could differ. */
-export function pinMismatch({ request, live }: Scene): Failure | undefined {
+export function pinMismatch({ request, live }: EventContext): Failure | undefined {
   const pin = request.op === 'get' || request.op === 'put' ? request.pin : undefined
   if (pin === undefined) return undefined
   if (live.length === 0)

@@ -6,18 +6,18 @@ import {
   type Answer,
   contextAfter,
   dotsOf,
+  type EventContext,
   handles,
   invoke,
   localChange,
   refused,
-  type Scene,
   type Step,
   tombstone
 } from '../step.ts'
 import { answerOf } from './put.ts'
 
-export function deleteStep(scene: Scene<DeleteRequest>): Step {
-  const { request, record, live, outcomes } = scene
+export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
+  const { request, record, live, outcomes } = ctx
   const failed = outcomes.find((outcome) => !outcome.ok)
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
 
@@ -25,7 +25,7 @@ export function deleteStep(scene: Scene<DeleteRequest>): Step {
   const doomed =
     context === undefined
       ? live
-      : live.filter((sibling) => dotsOf(scene, sibling).some((dot) => covers(context, dot)))
+      : live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))
   if (doomed.length === 0 && live.length > 0) {
     const message =
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
@@ -35,20 +35,19 @@ export function deleteStep(scene: Scene<DeleteRequest>): Step {
   const next = doomed.filter((sibling) => handles(sibling, 'onDelete'))[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
-    return invoke(scene, next.code, 'delete', {
+    return invoke(ctx, next.code, 'delete', {
       state: next.state,
       ...(payload === undefined ? {} : { payload })
     })
   }
 
-  const supersedes = doomed.flatMap((sibling) => dotsOf(scene, sibling))
-  const edits =
-    doomed.length === 0 ? [] : [{ supersedes, content: tombstone(scene.now, doomed[0] as Sibling) }]
+  const supersedes = doomed.flatMap((sibling) => dotsOf(ctx, sibling))
+  const edits = doomed.length === 0 ? [] : [{ supersedes, content: tombstone(ctx.now, doomed[0] as Sibling) }]
   const known = context ?? record.context
   const answer: Answer = (after, dots) => ({
     context: contextAfter(known, after, dots),
     dots,
     ...answerOf(outcomes)
   })
-  return { do: 'commit', edits, ...localChange(scene), quorum: scene.quorum, answer }
+  return { do: 'commit', edits, ...localChange(ctx), quorum: ctx.quorum, answer }
 }

@@ -21,11 +21,11 @@ import type { Yielded } from '../invocation.ts'
 import {
   contextAfter,
   dotsOf,
+  type EventContext,
   handles,
   invoke,
   localChange,
   propertiesOf,
-  type Scene,
   type Step,
   siblingsFull,
   stoppedBy,
@@ -34,40 +34,40 @@ import {
 import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
 import { SELECTS, upgradedTimers } from './timers.ts'
 
-export function deployStep(scene: Scene<PutRequest>): Step {
-  const { request, live, outcomes, caller } = scene
-  if (live.length === 0) return putStep(scene)
+export function deployStep(ctx: EventContext<PutRequest>): Step {
+  const { request, live, outcomes, caller } = ctx
+  if (live.length === 0) return putStep(ctx)
   const code = codeOf(request, request.code ?? '')
   const judges = live.filter((version) => handles(version, 'onUpdate') && version.owner !== caller.id)
   const failed = outcomes.findIndex(({ ok }) => !ok)
   const failing = judges[failed - 1]
   if (failed >= 0) {
-    const stopped = stoppedBy(scene, failed, failing === undefined ? 'new' : 'stored')
+    const stopped = stoppedBy(ctx, failed, failing === undefined ? 'new' : 'stored')
     return stopped.failure.details?.whose === 'stored'
       ? unaccepted(failing as Sibling, stopped.failure)
       : stopped
   }
 
   const [loaded, ...others] = outcomes as readonly Yielded[]
-  if (loaded === undefined) return invoke(scene, code, 'load', {})
+  if (loaded === undefined) return invoke(ctx, code, 'load', {})
   const invalid = handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const refusing = judges.find((_, at) => others[at] !== undefined && others[at].decision !== 'accept')
   if (refusing !== undefined) return unaccepted(refusing)
   const judge = judges[others.length]
   if (judge?.code !== undefined)
-    return invoke(scene, judge.code, 'update', { state: judge.state, incoming: loaded.state })
+    return invoke(ctx, judge.code, 'update', { state: judge.state, incoming: loaded.state })
 
   const upgrades = others.slice(judges.length)
   const former = live.filter((version) => isReplaced(version, live, code))
   const next = former[upgrades.length]
-  if (next !== undefined) return upgrade(scene, code, loaded.handlers, next)
+  if (next !== undefined) return upgrade(ctx, code, loaded.handlers, next)
   if (upgrades.some(({ decision }) => decision === 'refuse')) return { do: 'fail', failure: NOT_UPGRADED }
   return commit(
-    scene,
+    ctx,
     former.map((version, at) => ({
-      supersedes: dotsOf(scene, version),
-      content: contentOf(scene, version, upgrades[at] as Yielded)
+      supersedes: dotsOf(ctx, version),
+      content: contentOf(ctx, version, upgrades[at] as Yielded)
     }))
   )
 }
@@ -83,27 +83,26 @@ function isReplaced(
 }
 
 function upgrade(
-  scene: Scene<PutRequest>,
+  ctx: EventContext<PutRequest>,
   code: ReturnType<typeof codeOf>,
   handlers: readonly string[],
   { state, code: former }: Sibling
 ): Step {
   // Only the signature is new.
   const isSame = former?.hash === code.hash
-  const failure =
-    former === undefined ? tooLargeForHandlers(state, scene.bounds.limits.stateBytes) : undefined
+  const failure = former === undefined ? tooLargeForHandlers(state, ctx.bounds.limits.stateBytes) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
-  if (handlers.includes('onUpgrade') && !isSame) return invoke(scene, code, 'upgrade', { incoming: state })
+  if (handlers.includes('onUpgrade') && !isSame) return invoke(ctx, code, 'upgrade', { incoming: state })
   if (former === undefined && propertiesOf({ state }) === undefined) return { do: 'fail', failure: NO_OBJECT }
-  return invoke(scene, code, 'load', { state })
+  return invoke(ctx, code, 'load', { state })
 }
 
 function contentOf(
-  scene: Scene<PutRequest>,
+  ctx: EventContext<PutRequest>,
   { dot: _, timers, ...version }: Sibling,
   outcome: Yielded
 ): Content {
-  const { request, caller, now, setting } = scene
+  const { request, caller, now, setting } = ctx
   const { handlers, state } = outcome
   return {
     ...version,
@@ -115,22 +114,22 @@ function contentOf(
   }
 }
 
-function commit(scene: Scene<PutRequest>, edits: readonly Edit[]): Step {
-  const { record, quorum, request } = scene
+function commit(ctx: EventContext<PutRequest>, edits: readonly Edit[]): Step {
+  const { record, quorum, request } = ctx
   const failure = siblingsFull(record, edits)
   if (failure !== undefined) return { do: 'fail', failure }
   const selects = edits.some(({ content }) => content?.code?.handlers.includes(SELECTS))
   return {
     do: 'commit',
     edits,
-    ...localChange(scene),
+    ...localChange(ctx),
     quorum,
     ...(selects ? { selects } : {}),
     answer: (after, dots) => ({
       context: contextAfter(request.context ?? EMPTY_VECTOR, after, dots),
       dots,
-      ...signedOf(scene),
-      ...answerOf(scene.outcomes)
+      ...signedOf(ctx),
+      ...answerOf(ctx.outcomes)
     })
   }
 }

@@ -18,6 +18,7 @@ import {
 } from '@halley/model'
 import {
   contextAfter,
+  type EventContext,
   handles,
   invoke,
   isForWatcher,
@@ -25,21 +26,20 @@ import {
   mergeEdit,
   ownEdit,
   propertiesOf,
-  type Scene,
   type Step,
   siblingsFull
 } from '../step.ts'
 import { merges } from './merge.ts'
 
-export function getStep(scene: Scene<GetRequest>): Step {
-  const { request, live, outcomes } = scene
+export function getStep(ctx: EventContext<GetRequest>): Step {
+  const { request, live, outcomes } = ctx
   const failed = outcomes.find((outcome) => !outcome.ok)
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
 
   const readers = live.filter((sibling) => handles(sibling, 'onGet'))
   const next = readers[outcomes.length]
   if (next?.code !== undefined) {
-    return invoke(scene, next.code, 'get', {
+    return invoke(ctx, next.code, 'get', {
       state: next.state,
       ...(request.payload === undefined ? {} : { payload: request.payload })
     })
@@ -53,25 +53,25 @@ export function getStep(scene: Scene<GetRequest>): Step {
     const ran = outcome?.ok === true ? outcome : undefined
     const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
     // If the handler returned nothing, a client with a capability waits for a later reply.
-    const silent = ran !== undefined && ran.reply === undefined && scene.caller.capability !== undefined
+    const silent = ran !== undefined && ran.reply === undefined && ctx.caller.capability !== undefined
     const reply: Reply = { value, dot: sibling.dot, ...(silent ? { silent } : {}) }
-    const edit = ran === undefined ? mergeEdit(scene, sibling) : ownEdit(scene, sibling, ran)
+    const edit = ran === undefined ? mergeEdit(ctx, sibling) : ownEdit(ctx, sibling, ran)
     if (edit !== undefined && !request.alone && !isForWatcher(request)) {
       edits = [edit]
       rewritten = reply
     }
     return reply
   })
-  const full = siblingsFull(scene.record, edits)
+  const full = siblingsFull(ctx.record, edits)
   const failure = full ?? repliesTooLarge(replies)
   if (failure !== undefined) return { do: 'fail', failure }
   return {
     do: 'commit',
     edits,
-    ...(isForWatcher(request) ? {} : localChange(scene)),
-    quorum: scene.quorum,
+    ...(isForWatcher(request) ? {} : localChange(ctx)),
+    quorum: ctx.quorum,
     answer: (record, dots) => ({
-      context: contextAfter(scene.record.context, record, dots),
+      context: contextAfter(ctx.record.context, record, dots),
       replies: replies.map((reply) => (reply === rewritten ? { ...reply, dot: dots[0] ?? reply.dot } : reply))
     })
   }
@@ -107,7 +107,7 @@ export function runsNothing(live: readonly Sibling[]): boolean {
  * A get of the source: the sources of all live versions with code, as texts. Each version must have `source: 'public'` in its state. No
  * handler runs.
  */
-export function sourceStep({ live, record, quorum }: Scene<GetRequest>): Step {
+export function sourceStep({ live, record, quorum }: EventContext<GetRequest>): Step {
   const active = live.filter(({ code }) => code !== undefined)
   const kept = active.find((sibling) => !isPublic(sibling))
   if (kept !== undefined) {

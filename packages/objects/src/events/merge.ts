@@ -9,7 +9,7 @@
 // - If replication finds concurrent versions without any request, the merge is an event of its own (keepStep).
 import { type Dot, dotsOfEquals, mergeGroups, type Sibling, showDot, uniteTimers } from '@halley/model'
 import type { MergedVersion, Outcome } from '../invocation.ts'
-import { deploys, handles, invoke, mergeEdit, type Scene, type Step, siblingsFull } from '../step.ts'
+import { deploys, type EventContext, handles, invoke, mergeEdit, type Step, siblingsFull } from '../step.ts'
 import { sorted } from './timers.ts'
 
 /** Versions with the same code, to be merged, in the order of their dots. */
@@ -26,38 +26,38 @@ export function merges(live: readonly Sibling[]): boolean {
  *
  * @param handler only versions that also define this handler are merged, because the event does not run the others
  */
-export function mergeStep<S extends Scene>(scene: S, handler?: string): { next: Step } | { scene: S } {
-  const groups = groupsOf(scene.live, handler)
-  const group = groups[scene.outcomes.length]
-  if (group !== undefined) return { next: invokeMerge(scene, group) }
-  if (groups.length === 0) return { scene }
+export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { next: Step } | { ctx: S } {
+  const groups = groupsOf(ctx.live, handler)
+  const group = groups[ctx.outcomes.length]
+  if (group !== undefined) return { next: invokeMerge(ctx, group) }
+  if (groups.length === 0) return { ctx }
   const made = new Map<Sibling, readonly Dot[]>()
-  let { live } = scene
+  let { live } = ctx
   groups.forEach((versions, at) => {
-    const merged = mergedVersion(versions, scene.outcomes[at] as Outcome)
+    const merged = mergedVersion(versions, ctx.outcomes[at] as Outcome)
     if (merged === undefined) return
     made.set(
       merged,
-      versions.flatMap((version) => dotsOfEquals(scene.record.siblings, version))
+      versions.flatMap((version) => dotsOfEquals(ctx.record.siblings, version))
     )
     live = live.flatMap((version) => {
       if (!versions.includes(version)) return version
       return version === versions.at(-1) ? merged : []
     })
   })
-  return { scene: { ...scene, live, made, outcomes: scene.outcomes.slice(groups.length) } }
+  return { ctx: { ...ctx, live, made, outcomes: ctx.outcomes.slice(groups.length) } }
 }
 
 /** Stores the merged versions, if there are any. */
-export function keepStep(scene: Scene): Step {
-  const edits = scene.live.flatMap((version) => mergeEdit(scene, version) ?? [])
-  const failure = siblingsFull(scene.record, edits)
+export function keepStep(ctx: EventContext): Step {
+  const edits = ctx.live.flatMap((version) => mergeEdit(ctx, version) ?? [])
+  const failure = siblingsFull(ctx.record, edits)
   if (failure !== undefined) return { do: 'fail', failure }
-  return { do: 'commit', edits, quorum: scene.quorum, answer: ({ context }) => ({ context }) }
+  return { do: 'commit', edits, quorum: ctx.quorum, answer: ({ context }) => ({ context }) }
 }
 
 /** The outcomes of the merges that ran before the event's own handlers. */
-export function mergedBy({ request, live, outcomes }: Scene): readonly Outcome[] {
+export function mergedBy({ request, live, outcomes }: EventContext): readonly Outcome[] {
   if (deploys(request)) return []
   const { op } = request
   const handler = op === 'put' ? 'onUpdate' : op === 'tick' ? 'onTimer' : undefined
@@ -68,12 +68,12 @@ function groupsOf(live: readonly Sibling[], handler: string | undefined): readon
   return mergeGroups(handler === undefined ? live : live.filter((version) => handles(version, handler)))
 }
 
-function invokeMerge(scene: Scene, group: Group): Step {
+function invokeMerge(ctx: EventContext, group: Group): Step {
   const latest = group.at(-1) as Sibling
   const siblings = group.map(
     ({ state, dot, writtenAt }): MergedVersion => ({ state, version: showDot(dot), writtenAt })
   )
-  return invoke(scene, latest.code as NonNullable<Sibling['code']>, 'merge', {
+  return invoke(ctx, latest.code as NonNullable<Sibling['code']>, 'merge', {
     state: latest.state,
     siblings
   })

@@ -23,16 +23,16 @@ import {
   sameDot,
   type Value
 } from '@halley/model'
-import type { ReplicationBounds, Scene, Step } from '../step.ts'
+import type { EventContext, ReplicationBounds, Step } from '../step.ts'
 import { mergedBy } from './merge.ts'
 import { arm, SELECT_TIMER, SELECTS } from './timers.ts'
 
 type Commit = Step & { do: 'commit' }
 
 /** The step with the replication that the objects choose, or a failure if they choose what is not allowed. */
-export function replicate(step: Commit, scene: Scene): Commit | { do: 'fail'; failure: Failure } {
+export function replicate(step: Commit, ctx: EventContext): Commit | { do: 'fail'; failure: Failure } {
   try {
-    const edits = step.edits.map((edit) => replicated(edit, scene))
+    const edits = step.edits.map((edit) => replicated(edit, ctx))
     if (edits.every((edit, at) => edit === step.edits[at])) return step
     return {
       ...step,
@@ -45,14 +45,14 @@ export function replicate(step: Commit, scene: Scene): Commit | { do: 'fail'; fa
   }
 }
 
-function replicated(edit: Edit, scene: Scene): Edit {
+function replicated(edit: Edit, ctx: EventContext): Edit {
   const { content } = edit
   if (content?.kind !== 'value') return edit
-  const { request, bounds, quorum } = scene
+  const { request, bounds, quorum } = ctx
   if (request.op === 'put') checkCopies(content.quorum, bounds)
-  if (content.code === undefined || isMerged(content, scene)) return edit
+  if (content.code === undefined || isMerged(content, ctx)) return edit
   if (request.op === 'put' && request.restored !== undefined) return edit
-  const before = scene.live.findLast(({ dot }) => edit.supersedes.some((gone) => sameDot(gone, dot)))
+  const before = ctx.live.findLast(({ dot }) => edit.supersedes.some((gone) => sameDot(gone, dot)))
   if (before !== undefined && Buffer.compare(before.state, content.state) === 0) return edit
   const choice = choiceOf(content)
   if (choice === undefined) return edit
@@ -63,14 +63,14 @@ function replicated(edit: Edit, scene: Scene): Edit {
     content: {
       ...content,
       ...(own === undefined ? {} : { quorum: own }),
-      ...lifetime(choice, content, before, scene),
-      ...interval(choice, content, scene)
+      ...lifetime(choice, content, before, ctx),
+      ...interval(choice, content, ctx)
     }
   }
 }
 
-function isMerged({ state }: Content, scene: Scene): boolean {
-  return mergedBy(scene).some((outcome) => outcome.ok && outcome.state === state)
+function isMerged({ state }: Content, ctx: EventContext): boolean {
+  return mergedBy(ctx).some((outcome) => outcome.ok && outcome.state === state)
 }
 
 type Choice = Readonly<Record<string, Value>>
@@ -111,7 +111,7 @@ function lifetime(
   { lifetime }: Choice,
   { expiresAt }: Content,
   before: Sibling | undefined,
-  { bounds, now }: Scene
+  { bounds, now }: EventContext
 ): Pick<Content, 'expiresAt'> {
   if (lifetime === undefined) return {}
   const ms = between('lifetime', lifetime, bounds.lifetimeLeastMs, bounds.lifetimeMostMs)
@@ -120,11 +120,11 @@ function lifetime(
   return at === undefined ? {} : { expiresAt: at }
 }
 
-function interval({ every }: Choice, { code, timers }: Content, scene: Scene): Pick<Content, 'timers'> {
+function interval({ every }: Choice, { code, timers }: Content, ctx: EventContext): Pick<Content, 'timers'> {
   if (every === undefined || !code?.handlers.includes(SELECTS)) return {}
-  const ms = between('every', every, scene.bounds.selectLeastMs, Number.POSITIVE_INFINITY)
+  const ms = between('every', every, ctx.bounds.selectLeastMs, Number.POSITIVE_INFINITY)
   if (timers?.find(({ name }) => name === SELECT_TIMER)?.every === ms) return {}
-  return arm(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], scene.setting)
+  return arm(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], ctx.setting)
 }
 
 function between(name: string, value: Value, least: number, most: number): number {

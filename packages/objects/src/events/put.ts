@@ -27,71 +27,71 @@ import {
   bornFrom,
   contextAfter,
   dotsOf,
+  type EventContext,
   handles,
   invoke,
   localChange,
   ownEdit,
   refused,
-  type Scene,
   type Step,
   siblingsFull,
   stoppedBy
 } from '../step.ts'
 import { firstTimers, SELECTS } from './timers.ts'
 
-export function putStep(scene: Scene<PutRequest>): Step {
-  const { request, outcomes, live } = scene
+export function putStep(ctx: EventContext<PutRequest>): Step {
+  const { request, outcomes, live } = ctx
   const at = outcomes.findIndex(({ ok }) => !ok)
   if (at >= 0 && request.code !== undefined && live.length > 0)
-    return stoppedBy(scene, at, at === 0 ? 'new' : 'stored')
+    return stoppedBy(ctx, at, at === 0 ? 'new' : 'stored')
   if (at >= 0) return { do: 'fail', failure: (outcomes[at] as Failed).failure }
-  return live.length === 0 ? createStep(scene) : updateStep(scene)
+  return live.length === 0 ? createStep(ctx) : updateStep(ctx)
 }
 
-function createStep(scene: Scene<PutRequest>): Step {
-  const { request, record } = scene
+function createStep(ctx: EventContext<PutRequest>): Step {
+  const { request, record } = ctx
   if (request.update) return { do: 'fail', failure: NOTHING_THERE }
   const supersedes = record.siblings.map(({ dot }) => dot)
   // The new object must not see the `local` of an earlier object with this key.
   const forgotten = supersedes.length === 0 ? {} : { local: null }
   if (request.code === undefined) {
-    return commit(scene, [{ supersedes, content: contentOf(scene, passiveValue(request)) }], forgotten)
+    return commit(ctx, [{ supersedes, content: contentOf(ctx, passiveValue(request)) }], forgotten)
   }
-  const outcome = yielded(scene.outcomes[0])
-  if (outcome === undefined) return invoke(scene, codeOf(request, request.code), 'put', stateOf(request))
+  const outcome = yielded(ctx.outcomes[0])
+  if (outcome === undefined) return invoke(ctx, codeOf(request, request.code), 'put', stateOf(request))
   const invalid = handlersInvalid(outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
   const local = outcome.localChanged ? { local: outcome.local } : forgotten
-  return commit(scene, [{ supersedes, content: contentOf(scene, outcome.state, outcome) }], local)
+  return commit(ctx, [{ supersedes, content: contentOf(ctx, outcome.state, outcome) }], local)
 }
 
-function updateStep(scene: Scene<PutRequest>): Step {
-  const { request, live } = scene
+function updateStep(ctx: EventContext<PutRequest>): Step {
+  const { request, live } = ctx
   const { code, over } = request
   if (over === 'set' && live.some((sibling) => sibling.code !== undefined && !handles(sibling, 'onUpdate')))
     return { do: 'fail', failure: NOT_SETTABLE }
-  const loaded = code === undefined ? undefined : yielded(scene.outcomes[0])
+  const loaded = code === undefined ? undefined : yielded(ctx.outcomes[0])
   if (code !== undefined && loaded === undefined)
-    return invoke(scene, codeOf(request, code), 'load', stateOf(request))
+    return invoke(ctx, codeOf(request, code), 'load', stateOf(request))
 
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const incoming = loaded?.state ?? passiveValue(request)
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
-  const decisions = scene.outcomes
+  const decisions = ctx.outcomes
     .slice(loaded === undefined ? 0 : 1)
     .map((outcome) => yielded(outcome) as Yielded)
   if (decisions.some(({ decision }) => decision === 'refuse'))
     return refused('onUpdate', code === undefined ? {} : { whose: 'stored' })
   const next = deciders[decisions.length]
-  if (next?.code !== undefined) return invoke(scene, next.code, 'update', { state: next.state, incoming })
+  if (next?.code !== undefined) return invoke(ctx, next.code, 'update', { state: next.state, incoming })
 
-  return commit(scene, updateEdits(scene, deciders, decisions, incoming, loaded))
+  return commit(ctx, updateEdits(ctx, deciders, decisions, incoming, loaded))
 }
 
 function updateEdits(
-  scene: Scene<PutRequest>,
+  ctx: EventContext<PutRequest>,
   deciders: readonly Sibling[],
   decisions: readonly Yielded[],
   incoming: EncodedValue,
@@ -103,38 +103,38 @@ function updateEdits(
   const kept = deciders
     .flatMap((sibling, at) => {
       const outcome = decisions[at] as Yielded
-      return outcome.decision === 'keep' ? (ownEdit(scene, sibling, outcome) ?? []) : []
+      return outcome.decision === 'keep' ? (ownEdit(ctx, sibling, outcome) ?? []) : []
     })
     .slice(-1)
   if (deciders.length > 0 && accepted === undefined)
-    return scene.request.over === 'set' ? alone(scene, deciders, kept) : kept
+    return ctx.request.over === 'set' ? alone(ctx, deciders, kept) : kept
   const acceptors = deciders.filter((_, at) => decisions[at]?.decision === 'accept')
-  const supersedes = supersededDots(scene, deciders, acceptors)
-  return [...kept, { supersedes, content: contentOf(scene, accepted?.state ?? incoming, loaded) }]
+  const supersedes = supersededDots(ctx, deciders, acceptors)
+  return [...kept, { supersedes, content: contentOf(ctx, accepted?.state ?? incoming, loaded) }]
 }
 
 /** The edit by which the object stays as the only version: `set` replaces the values without code that are beside it. */
-function alone(scene: Scene<PutRequest>, deciders: readonly Sibling[], [kept]: readonly Edit[]): Edit[] {
-  const values = scene.live.filter(({ code }) => code === undefined)
+function alone(ctx: EventContext<PutRequest>, deciders: readonly Sibling[], [kept]: readonly Edit[]): Edit[] {
+  const values = ctx.live.filter(({ code }) => code === undefined)
   if (values.length === 0) return kept === undefined ? [] : [kept]
   const latest = deciders.at(-1) as Sibling
   const { dot: _, ...content } = latest
-  const edit = kept ?? { supersedes: dotsOf(scene, latest), content }
-  return [{ ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(scene, value))] }]
+  const edit = kept ?? { supersedes: dotsOf(ctx, latest), content }
+  return [{ ...edit, supersedes: [...edit.supersedes, ...values.flatMap((value) => dotsOf(ctx, value))] }]
 }
 
 // Versions that the new object supersedes: those that are not live, those whose onUpdate accepted, and those without an onUpdate that the
 // client has seen, or which `set` replaces unseen. Equal versions share the decision of their onUpdate, but the client has to have seen
 // each of them.
 function supersededDots(
-  scene: Scene<PutRequest>,
+  ctx: EventContext<PutRequest>,
   deciders: readonly Sibling[],
   acceptors: readonly Sibling[]
 ): Dot[] {
-  const { record, request, live } = scene
+  const { record, request, live } = ctx
   const context = request.context ?? EMPTY_VECTOR
   const representative = new Map(
-    live.flatMap((sibling) => dotsOf(scene, sibling).map((dot) => [showDot(dot), sibling]))
+    live.flatMap((sibling) => dotsOf(ctx, sibling).map((dot) => [showDot(dot), sibling]))
   )
   const dots = record.siblings.map(({ dot }) => dot)
   return dots.filter((dot) => {
@@ -146,42 +146,42 @@ function supersededDots(
 }
 
 function commit(
-  scene: Scene<PutRequest>,
+  ctx: EventContext<PutRequest>,
   edits: readonly Edit[],
-  local: { local?: EncodedValue | null } = localChange(scene)
+  local: { local?: EncodedValue | null } = localChange(ctx)
 ): Step {
-  const full = siblingsFull(scene.record, edits)
+  const full = siblingsFull(ctx.record, edits)
   if (full !== undefined) return { do: 'fail', failure: full }
-  const quorum = edits.at(-1)?.content?.quorum ?? scene.quorum
-  const known = scene.request.context ?? EMPTY_VECTOR
-  const answered = { ...signedOf(scene), ...answerOf(scene.outcomes) }
+  const quorum = edits.at(-1)?.content?.quorum ?? ctx.quorum
+  const known = ctx.request.context ?? EMPTY_VECTOR
+  const answered = { ...signedOf(ctx), ...answerOf(ctx.outcomes) }
   const answer: Answer = (record, dots) => ({ context: contextAfter(known, record, dots), dots, ...answered })
-  const selects = edits.some(({ content }) => content !== undefined && isPlaced(scene, content))
+  const selects = edits.some(({ content }) => content !== undefined && isPlaced(ctx, content))
   return { do: 'commit', edits, ...local, quorum, ...(selects ? { selects } : {}), answer }
 }
 
 /** Whether the put made or replaced an object that chooses who holds its copies. */
-function isPlaced({ request }: Scene<PutRequest>, { code }: Content): boolean {
+function isPlaced({ request }: EventContext<PutRequest>, { code }: Content): boolean {
   return request.code !== undefined && (code?.handlers.includes(SELECTS) ?? false)
 }
 
-function contentOf(scene: Scene<PutRequest>, state: EncodedValue, code?: Yielded): Content {
-  const { request, now, live } = scene
+function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Yielded): Content {
+  const { request, now, live } = ctx
   const expiresAt = request.keeps === 'lifetime' ? lastEnd(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
-  const quorum = request.quorum ?? (live.at(-1) ?? scene.record.siblings.at(-1))?.quorum
+  const quorum = request.quorum ?? (live.at(-1) ?? ctx.record.siblings.at(-1))?.quorum
   return {
     kind: 'value',
     ...(request.code === undefined || code === undefined
       ? {}
       : {
           code: { ...codeOf(request, request.code), handlers: code.handlers },
-          ...firstTimers(code, live, scene.setting)
+          ...firstTimers(code, live, ctx.setting)
         }),
     state,
     ...(quorum === undefined ? {} : { quorum }),
-    born: live.at(-1)?.born ?? bornFrom(scene),
-    owner: scene.caller.id,
+    born: live.at(-1)?.born ?? bornFrom(ctx),
+    owner: ctx.caller.id,
     writtenAt: now,
     ...(expiresAt === undefined ? {} : { expiresAt })
   }
@@ -200,7 +200,7 @@ export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue }
 }
 
 /** The first outcome is that of the new code, whether it was loaded or put. */
-export function signedOf({ request, outcomes }: Scene<PutRequest>): { signed?: boolean } {
+export function signedOf({ request, outcomes }: EventContext<PutRequest>): { signed?: boolean } {
   return request.signature === undefined ? {} : { signed: yielded(outcomes[0])?.privileged === true }
 }
 

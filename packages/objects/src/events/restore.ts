@@ -4,13 +4,13 @@
 // The object begins a new life, so a `local` of an earlier one is not seen. The versions count as written now. With their old times they
 // would look like copies that have missed a deletion.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
-import { bornFrom, contextAfter, type Scene, type Step, siblingsFull } from '../step.ts'
+import { bornFrom, contextAfter, type EventContext, type Step, siblingsFull } from '../step.ts'
 import { SELECTS } from './timers.ts'
 
-export function restoreStep(scene: Scene<PutRequest>, { siblings }: ObjectRecord): Step {
-  const { record, caller, now } = scene
+export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectRecord): Step {
+  const { record, caller, now } = ctx
   const replaced = record.siblings.map(({ dot }) => dot)
-  const born = bornFrom(scene)
+  const born = bornFrom(ctx)
   const edits = siblings.map(({ dot: _, ...content }, at): Edit => {
     return {
       supersedes: at === 0 ? replaced : [],
@@ -23,7 +23,7 @@ export function restoreStep(scene: Scene<PutRequest>, { siblings }: ObjectRecord
     do: 'commit',
     edits,
     ...(replaced.length === 0 ? {} : { local: null }),
-    quorum: scene.request.quorum ?? scene.quorum,
+    quorum: ctx.request.quorum ?? ctx.quorum,
     ...(siblings.some(({ code }) => code?.handlers.includes(SELECTS)) ? { selects: true } : {}),
     answer: (after, dots) => ({ context: contextAfter(EMPTY_VECTOR, after, dots), dots })
   }

@@ -6,22 +6,22 @@
 // It sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Yielded } from '../invocation.ts'
-import { handles, invoke, localChange, type Scene, type SelectRequest, type Step } from '../step.ts'
+import { type EventContext, handles, invoke, localChange, type SelectRequest, type Step } from '../step.ts'
 import { SELECTS } from './timers.ts'
 
-export function selectStep(scene: Scene<SelectRequest>): Step {
-  const { live, outcomes, quorum, request } = scene
+export function selectStep(ctx: EventContext<SelectRequest>): Step {
+  const { live, outcomes, quorum, request } = ctx
   const version = live.findLast((sibling) => handles(sibling, SELECTS))
   const [outcome] = outcomes
   if (version?.code !== undefined && outcome === undefined) {
     const { neighbors } = request
-    return invoke(scene, version.code, 'select', { state: version.state, neighbors })
+    return invoke(ctx, version.code, 'select', { state: version.state, neighbors })
   }
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   const nodes = outcome === undefined ? [] : (returned(outcome) as readonly Value[])
   const chosen = new Set(nodes.map((node) => idOf(node) as NodeId))
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
-  return { do: 'commit', edits: [], ...localChange(scene), quorum, chosen: [...chosen], answer }
+  return { do: 'commit', edits: [], ...localChange(ctx), quorum, chosen: [...chosen], answer }
 }
 
 /** A failure if the handler returned anything but neighbors that it was given, each as it was given or by its id. */

@@ -22,11 +22,11 @@ import type { ObjectsCounts } from '../counts.ts'
 import type { Invocation, Outcome, Yielded } from '../invocation.ts'
 import {
   dotsOf,
+  type EventContext,
   handles,
   invoke,
   localChange,
   NOT_ITS_FAULT,
-  type Scene,
   type Step,
   siblingsFull,
   type TickRequest,
@@ -35,11 +35,11 @@ import {
 import { keepStep } from './merge.ts'
 import { advance, arm, SELECT_TIMER, SELECTS, sorted, tickOf, timersFull } from './timers.ts'
 
-export function tickStep(scene: Scene<TickRequest>): Step {
+export function tickStep(ctx: EventContext<TickRequest>): Step {
   // Such a tick is tried again.
-  const unheard = scene.outcomes.find((outcome) => !outcome.ok && NOT_ITS_FAULT.has(outcome.failure.code))
+  const unheard = ctx.outcomes.find((outcome) => !outcome.ok && NOT_ITS_FAULT.has(outcome.failure.code))
   if (unheard !== undefined && !unheard.ok) return { do: 'fail', failure: unheard.failure }
-  return scene.request.on === 'primary' ? primaryStep(scene) : replicaStep(scene)
+  return ctx.request.on === 'primary' ? primaryStep(ctx) : replicaStep(ctx)
 }
 
 /** Counts a tick that had its turn. */
@@ -48,28 +48,28 @@ export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): 
   if (last !== undefined) counts.add(last.ok ? 'ticks' : 'ticksFailed')
 }
 
-function primaryStep(scene: Scene<TickRequest>): Step {
-  const { live, now, outcomes } = scene
+function primaryStep(ctx: EventContext<TickRequest>): Step {
+  const { live, now, outcomes } = ctx
   const timer = earliest(uniteTimers(live), ({ on, due }) => (on === 'primary' ? due : undefined), now)
   const version = timer === undefined ? undefined : holderOf(live, timer.name)
-  if (timer === undefined || version === undefined) return keepStep(scene)
+  if (timer === undefined || version === undefined) return keepStep(ctx)
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
-  if (outcome === undefined && handles(version, 'onTimer')) return invokeTick(scene, version, tick)
-  const after = contentAfter(scene, version, tick, outcome)
+  if (outcome === undefined && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
+  const after = contentAfter(ctx, version, tick, outcome)
   const isDeleted = outcome?.ok === true && outcome.deleteSelf
   const edit = {
-    supersedes: dotsOf(scene, version),
+    supersedes: dotsOf(ctx, version),
     content: isDeleted ? tombstone(now, version) : after.content
   }
-  const failure = siblingsFull(scene.record, [edit])
+  const failure = siblingsFull(ctx.record, [edit])
   if (failure !== undefined) return { do: 'fail', failure }
-  const local = outcome?.ok === true ? localChange(scene) : {}
+  const local = outcome?.ok === true ? localChange(ctx) : {}
   return {
     do: 'commit',
     edits: [edit],
     ...local,
-    quorum: scene.quorum,
+    quorum: ctx.quorum,
     rejected: isDeleted ? undefined : after.rejected,
     answer: ({ context }) => ({ context })
   }
@@ -77,47 +77,46 @@ function primaryStep(scene: Scene<TickRequest>): Step {
 
 // Without an onTimer the timer is removed, because it could never do anything.
 function contentAfter(
-  scene: Scene,
+  ctx: EventContext,
   version: Sibling,
   tick: Tick,
   outcome: Outcome | undefined
 ): { readonly content: Content; readonly rejected?: Failure | undefined } {
   const { dot: _, timers, ...content } = version
-  const { now } = scene
+  const { now } = ctx
   if (outcome === undefined)
     return { content: { ...content, ...sorted((timers ?? []).filter(({ name }) => name !== tick.name)) } }
   const failed = { ...content, ...sorted(advance(timers, tick, true, now)) }
   if (!outcome.ok) return { content: failed }
-  const after = arm(advance(timers, tick, false, now), outcome.timers, scene.setting)
+  const after = arm(advance(timers, tick, false, now), outcome.timers, ctx.setting)
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
   const rejected = timersFull(after.timers)
   return { content: rejected === undefined ? { ...content, ...after, ...state } : failed, rejected }
 }
 
-function replicaStep(scene: Scene<TickRequest>): Step {
-  const { live, now, ticks, outcomes, local, caller } = scene
-  const dueTime = (timer: Timer) => dueAt(caller.id, scene, timer)
+function replicaStep(ctx: EventContext<TickRequest>): Step {
+  const { live, now, ticks, outcomes, local, caller } = ctx
+  const dueTime = (timer: Timer) => dueAt(caller.id, ctx, timer)
   const timer = earliest(uniteTimers(live), dueTime, now)
   const version = timer === undefined ? undefined : holderOf(live, timer.name)
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
   if (timer === undefined || version === undefined)
-    return { do: 'commit', edits: [], quorum: scene.quorum, answer }
+    return { do: 'commit', edits: [], quorum: ctx.quorum, answer }
   const due = dueTime(timer) as number
   const over = tickOf({ ...timer, due }, now)
   // Before this node's first tick of the timer it is unknown since when it has the object, so no tick counts as missed.
   const tick = ticks.has(timer.name) ? over : { ...over, missed: 0 }
   const [outcome] = outcomes
   const selects = timer.name === SELECT_TIMER && handles(version, SELECTS)
-  if (outcome === undefined && !selects && handles(version, 'onTimer'))
-    return invokeTick(scene, version, tick)
+  if (outcome === undefined && !selects && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
   const done = due + (timer.every ?? 0) * over.missed
   return {
     do: 'commit',
     edits: [],
     local: after,
-    ticks: ticksAfter(scene, timer.name, done),
-    quorum: scene.quorum,
+    ticks: ticksAfter(ctx, timer.name, done),
+    quorum: ctx.quorum,
     ...(selects ? { selects } : {}),
     answer
   }
@@ -139,8 +138,8 @@ function changedBy({ stateChanged, deleteSelf, timers }: Yielded): string | unde
   return timers === undefined ? undefined : 'set or cleared a timer of the object'
 }
 
-function invokeTick(scene: Scene, { code, state }: Sibling, timer: Tick): Step {
-  return invoke(scene, code as NonNullable<Sibling['code']>, 'timer', { state, timer })
+function invokeTick(ctx: EventContext, { code, state }: Sibling, timer: Tick): Step {
+  return invoke(ctx, code as NonNullable<Sibling['code']>, 'timer', { state, timer })
 }
 
 /** The latest version that has the timer. */
@@ -163,12 +162,12 @@ function earliest(
   return found
 }
 
-function dueAt(self: NodeId, { request, ticks }: Scene, timer: Timer): number | undefined {
+function dueAt(self: NodeId, { request, ticks }: EventContext, timer: Timer): number | undefined {
   return timer.on === 'replica' ? dueHere(`${self}\n${request.key}`, timer, ticks.get(timer.name)) : undefined
 }
 
 /** The ticks with the new one, without those of timers that no longer exist. */
-function ticksAfter({ live, ticks }: Scene, name: string, done: number): Ticks {
+function ticksAfter({ live, ticks }: EventContext, name: string, done: number): Ticks {
   const names = new Set(uniteTimers(live).map((timer) => timer.name))
   return new Map([...ticks, [name, done] as const].filter(([known]) => names.has(known)))
 }

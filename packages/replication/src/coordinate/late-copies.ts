@@ -17,7 +17,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Handoff } from '../hints/handoff.ts'
-import type { RemoteCopies } from '../questions.ts'
+import type { RemoteCopies } from '../rpc.ts'
 
 export interface LateCopiesInit {
   readonly remote: RemoteCopies

@@ -24,9 +24,9 @@ import {
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
-import type { RemoteCopies } from '../questions.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies } from '../rpc.ts'
 import { QuorumRead } from './quorum-read.ts'
 import { Hedging, ResponseTimes } from './response-times.ts'
 
@@ -51,7 +51,7 @@ export interface ReadsInit {
 }
 
 /** What a node knew durably of an object after the request for it had begun. */
-export interface Told {
+export interface OriginKnowledge {
   readonly by: NodeId
   readonly knows: Knowledge
 }
@@ -61,7 +61,7 @@ interface Read {
   readonly key: Key
   readonly scope: ReadScope
   readonly until: Millis
-  readonly told: Told | undefined
+  readonly origin: OriginKnowledge | undefined
   /** Present once the preference list is known. */
   quorumRead?: QuorumRead
   list: PreferenceList
@@ -85,7 +85,7 @@ export class Reads {
   readonly #responseTimes = new ResponseTimes()
   readonly #hedging: Hedging
   #begun = 0
-  #underWay = 0
+  #inFlight = 0
 
   constructor(init: ReadsInit) {
     this.#init = init
@@ -93,9 +93,9 @@ export class Reads {
   }
 
   /** Reads the object from a quorum. Answered by the effect `reconciled` or `unread`. */
-  read(turn: number, key: Key, scope: ReadScope, until: Millis, told?: Told): void {
+  read(turn: number, key: Key, scope: ReadScope, until: Millis, origin?: OriginKnowledge): void {
     const { replica, preferences, now } = this.#init
-    this.#underWay++
+    this.#inFlight++
     this.#begun++
     const isNarrow = scope.narrow === true && !scope.everyone && this.#begun % ALL_HOMES_EVERY !== 0
     const read: Read = {
@@ -103,7 +103,7 @@ export class Reads {
       key,
       scope,
       until,
-      told: isNarrow ? told : undefined,
+      origin: isNarrow ? origin : undefined,
       list: [],
       isAnswered: false,
       isOver: false,
@@ -113,12 +113,12 @@ export class Reads {
     replica.read(key, {
       copied: (copy) => {
         this.#loaded(read, copy)
-        if (read.told !== undefined) locate()
+        if (read.origin !== undefined) locate()
       },
       refused: (failure) => this.#unloaded(read, failure)
     })
     // What was told is compared with the copy here, before any other node is asked.
-    if (read.told === undefined) locate()
+    if (read.origin === undefined) locate()
   }
 
   /** Answers like `read`, with a record that a read would find. */
@@ -146,7 +146,7 @@ export class Reads {
 
   /** Reads under way. */
   get size(): number {
-    return this.#underWay
+    return this.#inFlight
   }
 
   deadline(): Deadline | undefined {
@@ -183,10 +183,10 @@ export class Reads {
     const { self, strict, isDown, now } = this.#init
     const { everyone, maybeNew, quorum = this.#init.quorum } = read.scope
     const fastestFirst = (homes: readonly NodeId[]): readonly NodeId[] => {
-      const ordered = this.#responseTimes.ordered(homes, self, read.told?.by)
+      const ordered = this.#responseTimes.ordered(homes, self, read.origin?.by)
       const behind = this.#init.behind(read.key)
       if (behind.length === 0) return ordered
-      const isBehind = (node: NodeId): boolean => node !== read.told?.by && behind.includes(node)
+      const isBehind = (node: NodeId): boolean => node !== read.origin?.by && behind.includes(node)
       return [...ordered.filter((node) => !isBehind(node)), ...ordered.filter(isBehind)]
     }
     read.list = list
@@ -215,8 +215,8 @@ export class Reads {
         if (read.here !== undefined) this.#answered(read, self, read.here.record)
         continue
       }
-      const { told, here } = read
-      if (told?.by === node && here !== undefined && includes(here.record, told.knows)) {
+      const { origin, here } = read
+      if (origin?.by === node && here !== undefined && includes(here.record, origin.knows)) {
         this.#init.counts.add('readsSpared')
         this.#answered(read, node, here.record)
         continue
@@ -311,7 +311,7 @@ export class Reads {
   #end(read: Read): void {
     read.isOver = true
     read.cancelLateness()
-    this.#underWay--
+    this.#inFlight--
   }
 }
 

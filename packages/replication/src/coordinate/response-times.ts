@@ -74,11 +74,11 @@ export class ResponseTimes {
   }
 
   /**
-   * The nodes in the order in which to ask them: `self`, then `told`, which has told already what it knows, then clearly faster ones before
+   * The nodes in the order in which to ask them: `self`, then `origin`, which has told already what it knows, then clearly faster ones before
    * slower ones, and otherwise as given. A node that never answered counts as fast, so that it is tried.
    */
-  ordered(nodes: readonly NodeId[], self: NodeId, told?: NodeId): readonly NodeId[] {
-    const rank = (node: NodeId): number => (node === self ? -2 : node === told ? -1 : this.#rank(node))
+  ordered(nodes: readonly NodeId[], self: NodeId, origin?: NodeId): readonly NodeId[] {
+    const rank = (node: NodeId): number => (node === self ? -2 : node === origin ? -1 : this.#rank(node))
     return [...nodes].sort((a, b) => rank(a) - rank(b))
   }
 

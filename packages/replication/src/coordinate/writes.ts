@@ -28,9 +28,9 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { Handoff } from '../hints/handoff.ts'
 import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
-import type { RemoteCopies } from '../questions.ts'
 import type { Change } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies } from '../rpc.ts'
 import { LateCopies } from './late-copies.ts'
 import { QuorumWrite, type Recipient } from './quorum-write.ts'
 import { Hedging } from './response-times.ts'
@@ -47,7 +47,7 @@ export interface WritesInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the program of the node is known not to read a form (see model/program.ts). */
+  /** Whether the program of the node is known not to read a form (see model/peer-version.ts). */
   readonly lacks: (node: NodeId, form: number) => boolean
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
@@ -84,7 +84,7 @@ export class Writes {
   readonly #lateCopies: LateCopies
   readonly #deadlines = new Deadlines<Write>()
   readonly #hedging: Hedging
-  #underWay = 0
+  #inFlight = 0
 
   constructor(init: WritesInit) {
     this.#init = init
@@ -95,13 +95,13 @@ export class Writes {
   /** Writes to a quorum. Answered by the effect `committed` or `uncommitted`. */
   write(turn: number, commit: Commit, until: Millis): void {
     const { preferences, now } = this.#init
-    this.#underWay++
+    this.#inFlight++
     preferences.find(commit.key, now(), (list) => this.#storeHere(turn, commit, until, list))
   }
 
   /** Writes under way. */
   get size(): number {
-    return this.#underWay
+    return this.#inFlight
   }
 
   /** Objects whose latest version some homes get later. */
@@ -128,7 +128,7 @@ export class Writes {
     const { key, base, edits, local, quorum } = commit
     const failure = this.#isOutdated(commit) ? OUTDATED : this.#unreadable(commit, list)
     if (failure !== undefined) {
-      this.#underWay--
+      this.#inFlight--
       return emit({ type: 'uncommitted', turn, failure })
     }
     const hasRoom = (home: NodeId): boolean => handoff.hasRoom(home, key)
@@ -162,7 +162,7 @@ export class Writes {
         this.#init.stored(key, record)
         if (edits.length === 0) {
           // Only this replica's own state changed.
-          this.#underWay--
+          this.#inFlight--
           return emit({ type: 'committed', turn, record, dots })
         }
         const stored = write ?? begin(record, dots)
@@ -172,12 +172,12 @@ export class Writes {
         this.#advance(stored)
       },
       refused: (failure) => {
-        this.#underWay--
+        this.#inFlight--
         if (write !== undefined) {
           write.isRefused = true
           write.cancelLateness()
         }
-        emit({ type: 'uncommitted', turn, failure, ...(write === undefined ? {} : { told: true }) })
+        emit({ type: 'uncommitted', turn, failure, ...(write === undefined ? {} : { mayBeVisible: true }) })
       }
     })
   }
@@ -275,7 +275,7 @@ export class Writes {
       }
     }
     if (quorumWrite.phase === 'acknowledged') return
-    this.#underWay--
+    this.#inFlight--
     for (const home of quorumWrite.unserved) {
       counts.add('copiesOwed')
       handoff.keepForUnserved(home, commit.key)

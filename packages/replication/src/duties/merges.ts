@@ -27,9 +27,9 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Throttle } from '../throttle.ts'
-import { countHomesBefore, type TurnInit } from './turn.ts'
+import { countHomesBefore, type PrecedenceInit } from './precedence.ts'
 
-export interface MergesInit extends TurnInit {
+export interface MergesInit extends PrecedenceInit {
   readonly prng: Prng
   readonly throttle: Throttle
   readonly replica: Replica
@@ -45,7 +45,7 @@ const KEYS_AT_MOST = 10_000
 const LOOK_MS = 1_000
 
 /** A home steps in for another one after so many looks. */
-const PATIENCE = 5
+const LOOKS_PER_HOME = 5
 
 /** Waiting times double with each failure, from the first to the second value. */
 const RETRY_MS = 5_000
@@ -161,7 +161,7 @@ export class Merges {
     const { counts, emit } = this.#init
     if (homesBefore === undefined) return this.#lookFromAway(pending)
     pending.looksAway = 0
-    if (pending.looks < homesBefore * PATIENCE) return this.#lookAgain(pending)
+    if (pending.looks < homesBefore * LOOKS_PER_HOME) return this.#lookAgain(pending)
     pending.phase = 'merging'
     counts.add('merges')
     emit({ type: 'merge', key: pending.key })

@@ -35,7 +35,7 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationEffect } from '../effects.ts'
 import type { Copy } from '../replica/copy.ts'
 import type { Replica } from '../replica/replica.ts'
-import { countHomesBefore, type TurnInit } from './turn.ts'
+import { countHomesBefore, type PrecedenceInit } from './precedence.ts'
 
 export interface TimersOptions {
   /** Timers that run at a time at this node. */
@@ -46,7 +46,7 @@ export interface TimersOptions {
 
 export type TimersEffect = ReplicationEffect & { type: 'timer' | 'storage.wakes' }
 
-export interface TimersInit extends TurnInit {
+export interface TimersInit extends PrecedenceInit {
   readonly options: TimersOptions
   readonly replica: Replica
   readonly counts: ReplicationCounts
@@ -89,7 +89,7 @@ export class Timers {
   readonly #retries = new Deadlines<Alarm>()
   readonly #due: Alarm[] = []
   /** Alarms that are looked at, or whose timers run. */
-  #underWay = 0
+  #inFlight = 0
   /** All waiting timers up to this one are in memory. Undefined before the first page. */
   #horizon: Wake | undefined
   /** The disk has no timers behind the horizon. */
@@ -180,11 +180,11 @@ export class Timers {
   // ── one timer that is due ──
 
   #advance(): void {
-    while (this.#underWay < this.#init.options.timersAtOnce) {
+    while (this.#inFlight < this.#init.options.timersAtOnce) {
       const alarm = this.#due.shift()
       if (alarm === undefined) return
       if (this.#alarms.get(alarm.key) !== alarm) continue
-      this.#underWay++
+      this.#inFlight++
       alarm.phase = 'looking'
       this.#look(alarm)
     }
@@ -219,9 +219,9 @@ export class Timers {
       return this.#ended(alarm)
     }
     if (replica !== undefined && replica <= wall()) return this.#run(alarm, 'replica')
-    const turnAt = (primary ?? Number.POSITIVE_INFINITY) + homesBefore * options.timerPatienceMs
-    if (turnAt <= wall()) return this.#run(alarm, 'primary')
-    if (alarm.nextDue === undefined) this.#wait(alarm, Math.min(turnAt, replica ?? turnAt))
+    const takeOverAt = (primary ?? Number.POSITIVE_INFINITY) + homesBefore * options.timerPatienceMs
+    if (takeOverAt <= wall()) return this.#run(alarm, 'primary')
+    if (alarm.nextDue === undefined) this.#wait(alarm, Math.min(takeOverAt, replica ?? takeOverAt))
     this.#release(alarm)
   }
 
@@ -242,7 +242,7 @@ export class Timers {
   }
 
   #release({ key, nextDue }: Alarm): void {
-    this.#underWay--
+    this.#inFlight--
     if (nextDue !== undefined) this.#alarms.delete(key)
     if (nextDue !== undefined && nextDue !== null) this.#add({ key, due: nextDue })
     this.#readPage()

@@ -31,9 +31,9 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
-import type { RemoteCopies } from '../questions.ts'
 import { isOld } from '../replica/grace.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies } from '../rpc.ts'
 import type { Throttle } from '../throttle.ts'
 import { type Delivery, Hints, type HintsOptions, type KeptFor } from './hints.ts'
 

@@ -26,15 +26,15 @@ import {
 import type { ReplicationCounts } from '../counts.ts'
 import type { ReplicationOptions } from '../options.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
-import type { Questions, RemoteCopies } from '../questions.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies, Rpcs } from '../rpc.ts'
 
 export interface ExtraCopiesInit {
   readonly self: NodeId
   readonly options: ReplicationOptions
   readonly replica: Replica
   readonly preferences: PreferenceLists
-  readonly questions: Questions
+  readonly rpcs: Rpcs
   /** Of background work: sends copies that no request waits for. */
   readonly remote: RemoteCopies
   readonly counts: ReplicationCounts
@@ -74,18 +74,13 @@ export class ExtraCopies {
     caller: Caller,
     answered: (response: ClientResponse) => void
   ): void {
-    const { questions, now, options } = this.#init
+    const { rpcs, now, options } = this.#init
     const unanswered = (): void =>
       answered({ ok: false, failure: { code: 'TIMEOUT', message: `no answer from ${node}` } })
-    questions.ask(
-      node,
-      now() + 2 * options.replicaTimeoutMs,
-      (id) => ({ type: 'request', id, request, caller }),
-      {
-        answered: (answer) => (answer.type === 'response' ? answered(answer.response) : unanswered()),
-        unanswered
-      }
-    )
+    rpcs.ask(node, now() + 2 * options.replicaTimeoutMs, (id) => ({ type: 'request', id, request, caller }), {
+      answered: (answer) => (answer.type === 'response' ? answered(answer.response) : unanswered()),
+      unanswered
+    })
   }
 
   /**
@@ -185,7 +180,7 @@ export class ExtraCopies {
     background: boolean,
     heard: (given: Given) => void
   ): void {
-    const { options, questions, now, isDown, counts } = this.#init
+    const { options, rpcs, now, isDown, counts } = this.#init
     const unanswered = (): void => {
       this.#holders.get(key)?.delete(node)
       const message = `${node} is down, or did not answer in time`
@@ -195,7 +190,7 @@ export class ExtraCopies {
     const forMs = options.leaseMs
     const until = now() + forMs
     counts.add('leasesAsked')
-    questions.ask(
+    rpcs.ask(
       node,
       now() + options.replicaTimeoutMs,
       (id) => ({ type: 'lease', id, key, forMs, bytes: Math.min(RECORD_BYTES, bytesOf(record)) }),

@@ -46,7 +46,7 @@ export interface LeasesInit {
 
 interface Lease {
   /** The node that asked for it. */
-  readonly asker: NodeId
+  readonly caller: NodeId
   readonly until: Millis
   readonly bytes: number
   /**
@@ -82,15 +82,15 @@ export class Leases {
    *
    * @param bytes that the copy will take
    */
-  refusal(asker: NodeId, key: Key, forMs: Millis, bytes: number): Failure | undefined {
+  refusal(caller: NodeId, key: Key, forMs: Millis, bytes: number): Failure | undefined {
     const { options, now, counts } = this.#init
     this.#prune()
     const before = this.#leases.get(key)
     this.#remove(key)
-    const failure = this.#full(asker, bytes)
+    const failure = this.#full(caller, bytes)
     if (failure === undefined) {
       const until = now() + Math.min(forMs, options.leaseMs)
-      this.#add(key, { asker, until, bytes, isAhead: before?.isAhead === true, isDead: false })
+      this.#add(key, { caller, until, bytes, isAhead: before?.isAhead === true, isDead: false })
     } else if (before !== undefined) this.#add(key, before)
     counts.add(failure === undefined ? 'leasesGranted' : 'leasesRefused')
     return failure
@@ -100,7 +100,7 @@ export class Leases {
   stored(key: Key, record: ObjectRecord, from: NodeId, given: ObjectRecord): void {
     const lease = this.#leases.get(key)
     if (lease === undefined) return
-    const isAhead = lease.asker === from ? !includes(given, record) : lease.isAhead
+    const isAhead = lease.caller === from ? !includes(given, record) : lease.isAhead
     const live = liveSiblings(record, this.#init.wall())
     const bytes = live.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
     this.#remove(key)
@@ -131,10 +131,10 @@ export class Leases {
     this.#isClosed = true
   }
 
-  #full(asker: NodeId, bytes: number): Failure | undefined {
+  #full(caller: NodeId, bytes: number): Failure | undefined {
     const { leasesAtMost, leaseBytes } = this.#init.options
     const ofOne = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
-    const isFull = this.#leases.size >= leasesAtMost || (this.#askers.get(asker) ?? 0) >= ofOne
+    const isFull = this.#leases.size >= leasesAtMost || (this.#askers.get(caller) ?? 0) >= ofOne
     if (!isFull && !this.#isClosed && this.#bytes + bytes <= leaseBytes) return undefined
     const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${ofOne} for one node that asks`
     return { code: 'BUSY', message, details: { used: this.#leases.size, allowed: leasesAtMost } }
@@ -143,7 +143,7 @@ export class Leases {
   #add(key: Key, lease: Lease): void {
     this.#leases.set(key, lease)
     this.#bytes += lease.bytes
-    this.#askers.set(lease.asker, (this.#askers.get(lease.asker) ?? 0) + 1)
+    this.#askers.set(lease.caller, (this.#askers.get(lease.caller) ?? 0) + 1)
   }
 
   #remove(key: Key): void {
@@ -151,9 +151,9 @@ export class Leases {
     if (lease === undefined) return
     this.#leases.delete(key)
     this.#bytes -= lease.bytes
-    const left = (this.#askers.get(lease.asker) ?? 0) - 1
-    if (left > 0) this.#askers.set(lease.asker, left)
-    else this.#askers.delete(lease.asker)
+    const left = (this.#askers.get(lease.caller) ?? 0) - 1
+    if (left > 0) this.#askers.set(lease.caller, left)
+    else this.#askers.delete(lease.caller)
   }
 
   #prune(): void {

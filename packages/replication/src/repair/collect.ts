@@ -19,16 +19,16 @@ import {
   siblingBytes
 } from '@halley/model'
 import type { Collected, Collection, Page } from '../effects.ts'
-import type { Questions } from '../questions.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { Rpcs } from '../rpc.ts'
 
 export interface CollectInit {
   readonly self: NodeId
   readonly replica: Replica
   readonly listings: Listings
-  readonly questions: Questions
-  readonly patience: () => Millis
+  readonly rpcs: Rpcs
+  readonly rpcDeadline: () => Millis
 }
 
 /** Keys that are read at the same time. */
@@ -91,7 +91,7 @@ function collectOne(
 }
 
 function listKeys(
-  { self, listings, questions, patience }: CollectInit,
+  { self, listings, rpcs, rpcDeadline }: CollectInit,
   node: NodeId,
   n: number,
   after: Key | undefined,
@@ -99,7 +99,7 @@ function listKeys(
 ): void {
   const listing = { n, regions: [EVERYWHERE], ...(after === undefined ? {} : { after }) }
   if (node === self) return listings.ask({ ...listing, most: LISTED_KEYS }, done)
-  questions.ask(node, patience(), (id) => ({ type: 'list', id, ...listing }), {
+  rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'list', id, ...listing }), {
     answered: (answer) => done(pageIn(answer)),
     unanswered: () => done(undefined)
   })
@@ -192,7 +192,7 @@ function readOne(
     isNothing(record) && others.length > 0 ? failed() : done(record)
   if (node === init.self)
     return init.replica.read(key, { copied: ({ record }) => found(record), refused: failed })
-  init.questions.ask(node, init.patience(), (id) => ({ type: 'read', id, key }), {
+  init.rpcs.ask(node, init.rpcDeadline(), (id) => ({ type: 'read', id, key }), {
     answered: (answer) => (answer.type === 'record' ? found(answer.record) : failed()),
     unanswered: failed
   })

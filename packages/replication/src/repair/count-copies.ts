@@ -17,9 +17,9 @@ import {
   type Region,
   regionOf
 } from '@halley/model'
-import type { Questions } from '../questions.ts'
 import { packSums, partsOf, type Sum, sameSum, unpackSums } from '../replica/hash-tree.ts'
 import type { Trees } from '../replica/trees.ts'
+import type { Rpcs } from '../rpc.ts'
 
 export interface CopyCount {
   /** Objects. Those that were deleted in the last days are among them. */
@@ -39,12 +39,12 @@ export interface CopyCount {
 export interface CountCopiesInit {
   readonly self: NodeId
   readonly trees: Trees
-  readonly questions: Questions
+  readonly rpcs: Rpcs
   /** The N of objects that do not choose their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   /** Until when to wait for the answer to a question that is asked now. */
-  readonly patience: () => Millis
+  readonly rpcDeadline: () => Millis
 }
 
 /** The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another number. */
@@ -125,13 +125,13 @@ function sumsAt(
   regions: readonly Region[],
   done: (sums: Sums | undefined) => void
 ): void {
-  const { trees, questions, patience } = init
+  const { trees, rpcs, rpcDeadline } = init
   const sums = new Map<Region, Sum>()
   const askFrom = (at: number): void => {
     const some = regions.slice(at, at + COMPARED_REGIONS)
     if (some.length === 0) return done(sums)
     const here = packSums(some.map((region) => trees.tree(n).sum(region)))
-    questions.ask(node, patience(), (id) => ({ type: 'compare', id, n, regions: some, sums: here }), {
+    rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'compare', id, n, regions: some, sums: here }), {
       background: true,
       unanswered: () => done(undefined),
       answered: (answer) => {

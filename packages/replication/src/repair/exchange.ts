@@ -86,7 +86,7 @@ export class Exchange {
   readonly #toTransfer: Difference[] = []
   #isAsking = false
   #transferring = 0
-  #questions = 0
+  #rpcs = 0
   #hasDiffered = false
   #differing = 0
   #learned = 0
@@ -107,7 +107,7 @@ export class Exchange {
   }
 
   get #isFull(): boolean {
-    return this.#questions >= QUESTIONS || this.#differing >= KEYS
+    return this.#rpcs >= QUESTIONS || this.#differing >= KEYS
   }
 
   get #hasWork(): boolean {
@@ -204,7 +204,7 @@ export class Exchange {
 
   #ask(): void {
     this.#isAsking = true
-    this.#questions++
+    this.#rpcs++
   }
 
   #done(): void {

@@ -18,11 +18,11 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Listing, Page } from '../effects.ts'
-import type { Questions, RemoteCopies } from '../questions.ts'
 import { packSums, type Sum, unpackSums } from '../replica/hash-tree.ts'
 import { type Listings, pageIn } from '../replica/listings.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Trees } from '../replica/trees.ts'
+import type { RemoteCopies, Rpcs } from '../rpc.ts'
 import type { Throttle } from '../throttle.ts'
 import {
   type Difference,
@@ -47,14 +47,14 @@ export interface ExchangesInit {
   readonly replica: Replica
   readonly remote: RemoteCopies
   readonly throttle: Throttle
-  readonly questions: Questions
+  readonly rpcs: Rpcs
   readonly counts: ReplicationCounts
   readonly prng: Prng
   /** The N of objects that do not choose their own. It is compared even where this node holds nothing. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   /** Until when to wait for the answer to a question that is asked now. */
-  readonly patience: () => Millis
+  readonly rpcDeadline: () => Millis
   readonly now: () => Millis
   /** Every exchange of a round was held, and none broke. */
   readonly roundCompleted: () => void
@@ -208,10 +208,10 @@ export class Exchanges {
     regions: readonly Region[],
     done: (parts: readonly (readonly Sum[])[] | undefined) => void
   ): void {
-    const { trees, questions, patience, counts } = this.#init
+    const { trees, rpcs, rpcDeadline, counts } = this.#init
     const sums = packSums(regions.map((region) => trees.tree(n).sum(region)))
     counts.add('sumsCompared', regions.length)
-    questions.ask(peer, patience(), (id) => ({ type: 'compare', id, n, regions, sums }), {
+    rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'compare', id, n, regions, sums }), {
       background: true,
       answered: (answer) => done(answer.type === 'sums' ? answer.parts.map(unpackSums) : undefined),
       unanswered: () => done(undefined)
@@ -219,9 +219,9 @@ export class Exchanges {
   }
 
   #listThere(peer: NodeId, { n, regions, after }: Listing, done: (page: Page | undefined) => void): void {
-    const { questions, patience, counts } = this.#init
+    const { rpcs, rpcDeadline, counts } = this.#init
     const from = after === undefined ? {} : { after }
-    questions.ask(peer, patience(), (id) => ({ type: 'list', id, n, regions, ...from }), {
+    rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'list', id, n, regions, ...from }), {
       background: true,
       answered: (answer) => {
         const page = pageIn(answer)

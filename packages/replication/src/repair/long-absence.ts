@@ -15,7 +15,7 @@ import {
   type Quorum
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
-import type { Attendance, Doubt, ReplicationEffect } from '../effects.ts'
+import type { Doubt, ReplicationEffect, UptimeRecord } from '../effects.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
@@ -30,7 +30,7 @@ const BACKLOG_MS = 5_000
 export interface AbsenceInit {
   readonly graceMs: Millis
   /** The last note on the disk. */
-  readonly known: Attendance | undefined
+  readonly known: UptimeRecord | undefined
   /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
   readonly doubted: () => void
   /** The node goes on after it stood still. */
@@ -94,13 +94,13 @@ export class Absence {
     }
     if (!this.#isPlaced || now < noteAt) return
     this.#noteAt = now + everyMs
-    const attendance = {
+    const uptime = {
       since: this.#since,
       seenAt: this.#seenAt,
       heardAt: this.#heardAt,
       doubt: this.#doubt
     }
-    emit({ type: 'storage.remember', attendance })
+    emit({ type: 'storage.remember', uptime })
   }
 
   /** A message of another node has arrived. To be called instead of `running`. */

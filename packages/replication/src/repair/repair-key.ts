@@ -13,8 +13,8 @@ import {
 } from '@halley/model'
 import type { KeyRepair } from '../effects.ts'
 import type { PreferenceLists } from '../preference-lists.ts'
-import type { RemoteCopies } from '../questions.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies } from '../rpc.ts'
 
 export interface RepairInit {
   readonly self: NodeId

@@ -16,7 +16,7 @@ import {
   sameDot,
   type VersionVector
 } from '@halley/model'
-import type { Questions } from '../questions.ts'
+import type { Rpcs } from '../rpc.ts'
 
 /** So many witnesses prove that the object was deleted. */
 export const WITNESSES = 2
@@ -32,9 +32,9 @@ export interface Survey {
 }
 
 export interface SurveyInit {
-  readonly questions: Questions
+  readonly rpcs: Rpcs
   /** Until when to wait for the answer to a question that is asked now. */
-  readonly patience: () => Millis
+  readonly rpcDeadline: () => Millis
   /** Whether a copy of the key is still kept here for that home. */
   readonly keepsFor: (home: NodeId, key: Key) => boolean
 }
@@ -51,7 +51,7 @@ export interface SurveySubject {
 
 /** Calls `done` when all of the homes have answered, or their time is up. */
 export function surveyHomes(
-  { questions, patience, keepsFor }: SurveyInit,
+  { rpcs, rpcDeadline, keepsFor }: SurveyInit,
   { homes, n, key, record, awaySince = () => 0 }: SurveySubject,
   done: (survey: Survey) => void
 ): void {
@@ -67,7 +67,7 @@ export function surveyHomes(
   }
   if (open === 0) done({ isKnown, isSuperseded, witnesses, silent })
   for (const home of homes) {
-    questions.ask(home, patience(), (id) => ({ type: 'versions', id, n, key }), {
+    rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
       background: true,
       answered: (answer) => {
         if (answer.type !== 'known') silent++

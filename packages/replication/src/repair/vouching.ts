@@ -22,8 +22,8 @@
 //
 // The price of this rule is the same as after a long absence (long-absence.ts).
 import { includes, isNothing, type Key, type NodeId, type ObjectRecord } from '@halley/model'
-import type { RemoteCopies } from '../questions.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies } from '../rpc.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
 export interface VouchingInit extends SurveyInit {
@@ -93,8 +93,8 @@ export class Vouching {
     sendTo: SendTo,
     done: (vouches: boolean) => void
   ): void {
-    const { questions, remote, patience, isPurgeable } = this.#init
-    questions.ask(home, patience(), (id) => ({ type: 'versions', id, n, key }), {
+    const { rpcs, remote, rpcDeadline, isPurgeable } = this.#init
+    rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
       background: true,
       unanswered: () => done(false),
       answered: (answer) => {

@@ -41,7 +41,7 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly since: () => Millis
 }
 
-type Question<T extends Message['type']> = Message & { type: T }
+type PendingRpc<T extends Message['type']> = Message & { type: T }
 
 export class Serving {
   readonly #init: ServingInit
@@ -104,7 +104,7 @@ export class Serving {
   }
 
   /** Answered by `record`, or `failed`. */
-  #read(from: NodeId, { id, key }: Question<'read'>): void {
+  #read(from: NodeId, { id, key }: PendingRpc<'read'>): void {
     this.#init.replica.read(key, {
       copied: ({ record }) => this.#answer(from, { type: 'record', id, record }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
@@ -112,7 +112,7 @@ export class Serving {
   }
 
   /** Answered by `stored` once the copy and its hint are durable, or `failed`. */
-  #write(from: NodeId, { id, key, record, hint }: Question<'write'>): void {
+  #write(from: NodeId, { id, key, record, hint }: PendingRpc<'write'>): void {
     const { self, handoff, leases, replica } = this.#init
     // A copy that is kept for this node has arrived at its home.
     const kept = hint === self ? undefined : hint
@@ -131,7 +131,7 @@ export class Serving {
   }
 
   /** Answered by `leased`, or `failed`. */
-  #lease(from: NodeId, { id, key, forMs, bytes }: Question<'lease'>): void {
+  #lease(from: NodeId, { id, key, forMs, bytes }: PendingRpc<'lease'>): void {
     const { replica, leases } = this.#init
     const failure = this.#isLeaving ? LEAVING : leases.refusal(from, key, forMs, bytes)
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
@@ -146,7 +146,7 @@ export class Serving {
   }
 
   /** Answered by `sums`: for each region whose sum differs, the sums of its parts. */
-  #compare(from: NodeId, { id, n, regions, sums }: Question<'compare'>): void {
+  #compare(from: NodeId, { id, n, regions, sums }: PendingRpc<'compare'>): void {
     const { trees } = this.#init
     if (!trees.ready) return this.#answer(from, { type: 'failed', id, failure: READING_INDEX })
     const tree = trees.tree(n)
@@ -161,7 +161,7 @@ export class Serving {
   }
 
   /** Answered by `listing`. */
-  #list(from: NodeId, { id, n, regions, after }: Question<'list'>): void {
+  #list(from: NodeId, { id, n, regions, after }: PendingRpc<'list'>): void {
     const listing = { n, regions, ...(after === undefined ? {} : { after }), most: LISTED_KEYS }
     this.#init.listings.ask(listing, ({ keys, more }) => {
       this.#answer(from, {
@@ -175,7 +175,7 @@ export class Serving {
   }
 
   /** What this node knows of the key. Answered by `known`, or `failed`. */
-  #versions(from: NodeId, { id, n, key }: Question<'versions'>): void {
+  #versions(from: NodeId, { id, n, key }: PendingRpc<'versions'>): void {
     const { replica, doubted, since } = this.#init
     const tell = ({ context, siblings }: ObjectRecord): void =>
       this.#answer(from, {

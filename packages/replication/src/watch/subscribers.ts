@@ -24,7 +24,7 @@ import { presentOf } from './present.ts'
 export interface SubscribersInit {
   readonly replica: Replica
   readonly counts: ReplicationCounts
-  /** Whether the program of the node reads a form (model/program.ts). */
+  /** Whether the program of the node reads a form (model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -119,11 +119,11 @@ export class Subscribers {
     this.#byKey.set(key, (this.#byKey.get(key) ?? new Map<NodeId, Subscription>()).set(node, subscription))
   }
 
-  /** Ends the oldest subscription of the node that has the most, unless that would leave it with fewer than `asker`. */
-  #evictFor(asker: NodeId): boolean {
-    let [greediest, most] = [asker, (this.#byNode.get(asker)?.size ?? 0) + 1]
+  /** Ends the oldest subscription of the node that has the most, unless that would leave it with fewer than `caller`. */
+  #evictFor(caller: NodeId): boolean {
+    let [greediest, most] = [caller, (this.#byNode.get(caller)?.size ?? 0) + 1]
     for (const [node, { size }] of this.#byNode) if (size > most) [greediest, most] = [node, size]
-    if (greediest === asker) return false
+    if (greediest === caller) return false
     const [oldest] = this.#byNode.get(greediest) as Set<Key>
     this.#remove(oldest as Key, greediest)
     return true

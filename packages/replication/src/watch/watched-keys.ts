@@ -27,8 +27,8 @@ import {
   type Quorum
 } from '@halley/model'
 import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
-import type { Questions, RemoteCopies } from '../questions.ts'
 import type { Replica } from '../replica/replica.ts'
+import type { RemoteCopies, Rpcs } from '../rpc.ts'
 import { isNewer, isSamePresent, presentOf, type Shown } from './present.ts'
 
 export interface WatchedKeysInit {
@@ -36,11 +36,11 @@ export interface WatchedKeysInit {
   readonly options: { readonly quorum: Quorum; readonly strict: boolean }
   readonly replica: Replica
   readonly preferences: PreferenceLists
-  readonly questions: Questions
+  readonly rpcs: Rpcs
   readonly remote: RemoteCopies
-  readonly patience: () => Millis
+  readonly rpcDeadline: () => Millis
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the program of the node reads a form (model/program.ts). */
+  /** Whether the program of the node reads a form (model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -53,7 +53,7 @@ interface Followed {
   /** The nodes responsible for the key when it was renewed last. */
   list: PreferenceList
   /** What the nodes that were asked have, as they said last. */
-  told: Map<NodeId, Present | undefined>
+  reports: Map<NodeId, Present | undefined>
   /** The latest copy that came with a notice, until the next renewal. */
   copy: ObjectRecord | undefined
   /** When it is renewed next. */
@@ -80,7 +80,7 @@ export class WatchedKeys {
   }
 
   follow(key: Key): void {
-    const followed = { key, list: [], told: new Map(), copy: undefined, renewAt: 0, cancel: () => {} }
+    const followed = { key, list: [], reports: new Map(), copy: undefined, renewAt: 0, cancel: () => {} }
     this.#keys.set(key, followed)
     this.#renew(followed)
   }
@@ -96,34 +96,36 @@ export class WatchedKeys {
    * It is news as well if none of them has all that was shown: the object was lost, or deleted and then forgotten.
    */
   newsFor(key: Key, shown: Shown): 'none' | 'unsettled' | 'settled' {
-    const told = [...(this.#keys.get(key)?.told.values() ?? [])]
-    const newer = told.filter((present) => present !== undefined && isNewer(present, shown)).length
+    const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
+    const newer = reports.filter((present) => present !== undefined && isNewer(present, shown)).length
     if (newer === 0) {
-      const isGone = told.every((present) => present && !descends(present.context, shown.context))
-      return isGone && told.length > 0 ? 'unsettled' : 'none'
+      const isGone = reports.every((present) => present && !descends(present.context, shown.context))
+      return isGone && reports.length > 0 ? 'unsettled' : 'none'
     }
-    const isSettled = newer >= Math.min(this.#init.options.quorum.w, told.length)
+    const isSettled = newer >= Math.min(this.#init.options.quorum.w, reports.length)
     return isSettled || this.copyOf(key) !== undefined ? 'settled' : 'unsettled'
   }
 
   /** The object as a quorum would answer now: a copy that has all that the homes have, if enough of them said what they have. */
   copyOf(key: Key): ObjectRecord | undefined {
     const { quorum, strict } = this.#init.options
-    const { copy, told } = this.#keys.get(key) ?? {}
+    const { copy, reports } = this.#keys.get(key) ?? {}
     // Some of those who told may be out of reach by now. A strict read must not count these.
-    if (copy === undefined || told === undefined || strict) return undefined
-    const present = [...told.values()].filter((one) => one !== undefined)
+    if (copy === undefined || reports === undefined || strict) return undefined
+    const present = [...reports.values()].filter((one) => one !== undefined)
     const isAll = present.every(({ context }) => descends(copy.context, context))
     return isAll && present.length >= (ownQuorum(copy) ?? quorum).r ? copy : undefined
   }
 
   /** All that any home has of the key, as far as this node was told. */
   knownOf(key: Key): Shown {
-    const told = [...(this.#keys.get(key)?.told.values() ?? [])].filter((present) => present !== undefined)
-    const context = told.reduce((all, present) => join(all, present.context), EMPTY_VECTOR)
-    return told.length === 0
+    const reports = [...(this.#keys.get(key)?.reports.values() ?? [])].filter(
+      (present) => present !== undefined
+    )
+    const context = reports.reduce((all, present) => join(all, present.context), EMPTY_VECTOR)
+    return reports.length === 0
       ? { context }
-      : { context, versions: Math.max(...told.map((one) => one.versions)) }
+      : { context, versions: Math.max(...reports.map((one) => one.versions)) }
   }
 
   /** A home tells what it has. */
@@ -138,9 +140,9 @@ export class WatchedKeys {
   }
 
   /** The node is down, so another one takes its place; or it is up again, and may have forgotten what it was asked. */
-  turned(node: NodeId): void {
+  livenessChanged(node: NodeId): void {
     const { n } = this.#init.options.quorum
-    this.#renewAll(({ told, list }) => told.has(node) || list.slice(0, n).includes(node))
+    this.#renewAll(({ reports, list }) => reports.has(node) || list.slice(0, n).includes(node))
   }
 
   /** Keys have other homes than before. */
@@ -183,30 +185,30 @@ export class WatchedKeys {
 
   #ask(followed: Followed, list: PreferenceList): void {
     const { self, options, isDown } = this.#init
-    const { key, told } = followed
+    const { key, reports } = followed
     if (this.#keys.get(key) !== followed) return
     const nodes = list.filter((node) => node === self || !isDown(node)).slice(0, options.quorum.n)
     followed.list = list
-    followed.told = new Map(nodes.map((node) => [node, told.get(node)]))
+    followed.reports = new Map(nodes.map((node) => [node, reports.get(node)]))
     for (const node of nodes) this.#askNode(node, key)
   }
 
   #askNode(node: NodeId, key: Key): void {
-    const { self, replica, questions, remote, patience, reads, wall } = this.#init
+    const { self, replica, rpcs, remote, rpcDeadline, reads, wall } = this.#init
     const copied = (record: ObjectRecord): void => this.#take(node, key, presentOf(record, wall()))
     if (node === self) return replica.read(key, { copied: ({ record }) => copied(record), refused: () => {} })
-    if (!reads(node, FORMS.watch)) return remote.read(node, key, patience(), { copied, failed: () => {} })
+    if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { copied, failed: () => {} })
     const forMs = 3 * this.#renewMs
     // The answer comes to `heard`, like the notices.
-    const asker = { background: true, answered: () => {}, unanswered: () => {} }
-    questions.ask(node, patience(), (id) => ({ type: 'watch', id, key, forMs }), asker)
+    const caller = { background: true, answered: () => {}, unanswered: () => {} }
+    rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'watch', id, key, forMs }), caller)
   }
 
   #take(from: NodeId, key: Key, present: Present, copy?: ObjectRecord): void {
     const followed = this.#keys.get(key)
-    if (followed?.told.has(from) !== true) return
-    const before = followed.told.get(from)
-    followed.told.set(from, present)
+    if (followed?.reports.has(from) !== true) return
+    const before = followed.reports.get(from)
+    followed.reports.set(from, present)
     followed.copy = copy ?? followed.copy
     this.#awaitExpiry(followed, present)
     if (before === undefined || !isSamePresent(before, present)) this.#init.news(key)

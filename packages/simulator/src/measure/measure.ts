@@ -27,13 +27,13 @@ const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
  * Runs a measurement with settings such as `nodes=1000`.
  * @throws Error if there is no such measurement or setting
  */
-export function measure(name: string, words: readonly string[]): Figures {
+export function measure(name: string, args: readonly string[]): Figures {
   if (!Object.hasOwn(MEASUREMENTS, name))
     throw new Error(`there is no measurement "${name}"; there are ${Object.keys(MEASUREMENTS).join(', ')}`)
   const { defaults, run } = MEASUREMENTS[name] as Measurement
   const settings: Record<string, unknown> = { ...defaults }
-  for (const word of words) {
-    const [setting = '', value = ''] = word.split('=')
+  for (const arg of args) {
+    const [setting = '', value = ''] = arg.split('=')
     if (!Object.hasOwn(settings, setting))
       throw new Error(`${name} takes ${Object.keys(settings).join(', ')}, not "${setting}"`)
     settings[setting] = typeof settings[setting] === 'number' ? Number(value) : value

@@ -87,7 +87,7 @@ export class Disk {
   index = new KeyIndex()
   timers = new TimerIndex()
   /** When the node last noted that it was up. */
-  attendance: Extract<Effect, { type: 'storage.remember' }>['attendance'] | undefined
+  uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
   membership: Membership | undefined
   /** The highest epoch of any copy. */
   epoch = 0
@@ -178,8 +178,8 @@ export class Disk {
    * and then stored as it was, which may be damaged as well.
    */
   backUp(): () => void {
-    const { index, timers, attendance, membership, epoch } = this
-    const saved = { index: index.copy(), timers: timers.copy(), attendance, membership, epoch }
+    const { index, timers, uptime, membership, epoch } = this
+    const saved = { index: index.copy(), timers: timers.copy(), uptime, membership, epoch }
     const [copies, debts, damaged] = [new Map(this.#copies), new Map(this.#debts), new Set(this.#damaged)]
     const hints = new Map([...this.#hints].map(([home, keys]) => [home, new Set(keys)]))
     return () => {

@@ -109,7 +109,7 @@ export class Host {
       boot: drawn,
       secret: `${id} ${drawn}`,
       epoch: this.disk.epoch,
-      attendance: this.disk.attendance,
+      uptime: this.disk.uptime,
       options,
       verifier: VERIFIER
     })

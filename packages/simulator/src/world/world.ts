@@ -263,7 +263,7 @@ export class World {
       case 'storage.store':
         return host.disk.store(effect.store, (durable) => host.answer(life, written(effect.id, durable)))
       case 'storage.remember':
-        host.disk.attendance = effect.attendance
+        host.disk.uptime = effect.uptime
         return
       case 'storage.owe':
         return host.disk.owe(effect.debts)

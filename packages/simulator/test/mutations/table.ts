@@ -187,7 +187,7 @@ const REPLICATION: readonly Mutation[] = [
   },
   {
     what: 'begins with the same message ids at each start',
-    file: 'replication/src/questions.ts',
+    file: 'replication/src/rpc.ts',
     find: 'this.#next = boot + 1',
     replace: 'this.#next = 1'
   },
@@ -214,7 +214,7 @@ const REPLICATION: readonly Mutation[] = [
   {
     what: 'reads no other copy although the node that handed a get over knows more',
     file: 'replication/src/coordinate/reads.ts',
-    find: '&& includes(here.record, told.knows)',
+    find: '&& includes(here.record, origin.knows)',
     replace: ''
   }
 ]
@@ -250,8 +250,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'carries out what was given up while it stood still',
     file: 'objects/src/objects.ts',
-    find: '(isOld || isBlind(',
-    replace: '(isBlind('
+    find: '(isOld || needsPermission(',
+    replace: '(needsPermission('
   },
   {
     what: 'needs no permission to supersede what the client has not seen',
@@ -286,7 +286,7 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'deletes more than the context covers',
     file: 'objects/src/events/delete.ts',
-    find: 'live.filter((sibling) => dotsOf(scene, sibling).some((dot) => covers(context, dot)))',
+    find: 'live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))',
     replace: 'live'
   },
   {
@@ -304,8 +304,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'supersedes only one of the versions that it has merged',
     file: 'objects/src/events/merge.ts',
-    find: 'versions.flatMap((version) => dotsOfEquals(scene.record.siblings, version))',
-    replace: 'versions.slice(-1).flatMap((version) => dotsOfEquals(scene.record.siblings, version))'
+    find: 'versions.flatMap((version) => dotsOfEquals(ctx.record.siblings, version))',
+    replace: 'versions.slice(-1).flatMap((version) => dotsOfEquals(ctx.record.siblings, version))'
   }
 ]
 

@@ -1,6 +1,6 @@
 // Tells nodes which others are connected. A new connection is reported to both nodes. A broken one may be reported, or the node has to
 // notice by silence; chance decides, as on a real network.
-import { type Millis, type NodeId, ownProgram, type Prng } from '@halley/model'
+import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
 import { draw, type Latency } from '../latency.ts'
@@ -29,7 +29,7 @@ const NEXT_RELAY_MS: Millis = 2_000
 const REDIAL_MS: Millis = 5_000
 
 /** The program that nodes say they run. */
-const PROGRAM = ownProgram('simulated')
+const PROGRAM = ownPeerVersion('simulated')
 
 export class Presence {
   readonly #options: PresenceOptions
@@ -164,8 +164,8 @@ export class Presence {
     if (what === 'connected') this.#overlay.meet(node, peer)
     this.#trace.add(node, { type: what, peer })
     host.take({ type: 'placement.changed', lost: what === 'lost' })
-    const program = { ...PROGRAM, forms: this.#options.forms?.[peer] ?? PROGRAM.forms }
-    host.take(what === 'connected' ? { type: 'peer.connected', peer, program } : { type: 'peer.lost', peer })
+    const version = { ...PROGRAM, forms: this.#options.forms?.[peer] ?? PROGRAM.forms }
+    host.take(what === 'connected' ? { type: 'peer.connected', peer, version } : { type: 'peer.lost', peer })
   }
 
   #isTold(): boolean {

@@ -8,7 +8,7 @@
 import { type Key, type Millis, type NodeId, type ObjectRecord, ownQuorum } from '@halley/model'
 import type { PreferenceLists } from '../preference-lists.ts'
 
-export interface TurnInit {
+export interface PrecedenceInit {
   readonly self: NodeId
   readonly preferences: PreferenceLists
   /** The N of objects that do not choose their own. */
@@ -19,7 +19,7 @@ export interface TurnInit {
 
 /** Counts the homes that are up and come before this node. Undefined if this node is no home of the object. */
 export function countHomesBefore(
-  { self, preferences, n, isDown, now }: TurnInit,
+  { self, preferences, n, isDown, now }: PrecedenceInit,
   key: Key,
   record: ObjectRecord,
   counted: (before: number | undefined) => void

@@ -1,12 +1,12 @@
 // What nodes tell each other about their programs.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { FIRST_PROGRAM, ownProgram, readProgram, showProgram } from '../src/program.ts'
+import { FIRST_RELEASE, formatPeerVersion, ownPeerVersion, parsePeerVersion } from '../src/peer-version.ts'
 
 test('other nodes read what a node says about its program, also if they know fewer forms', () => {
-  for (const program of [ownProgram('0.2.0'), { version: '1.0.0-rc.1+7', forms: 1_000 }])
-    assert.deepEqual(readProgram(showProgram(program)), program)
-  assert.equal(showProgram({ version: '0.2.0', forms: 2 }), 'halley/0.2.0 forms/2')
+  for (const program of [ownPeerVersion('0.2.0'), { version: '1.0.0-rc.1+7', forms: 1_000 }])
+    assert.deepEqual(parsePeerVersion(formatPeerVersion(program)), program)
+  assert.equal(formatPeerVersion({ version: '0.2.0', forms: 2 }), 'halley/0.2.0 forms/2')
 })
 
 test('a node that says nothing about forms counts as one of the first release', () => {
@@ -19,5 +19,5 @@ test('a node that says nothing about forms counts as one of the first release', 
     'halley/a b forms/2'
   ]
   for (const text of [...others, `halley/${'9'.repeat(65)} forms/2`])
-    assert.deepEqual(readProgram(text), FIRST_PROGRAM)
+    assert.deepEqual(parsePeerVersion(text), FIRST_RELEASE)
 })

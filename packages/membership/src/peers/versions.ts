@@ -1,25 +1,25 @@
-// Which program each node runs, as it said when it was last connected (see model/src/program.ts). Some forms of messages and records are
+// Which program each node runs, as it said when it was last connected (see model/src/peer-version.ts). Some forms of messages and records are
 // read only by later versions. Before this node sends or stores one, it looks here whether all nodes that will see it can read it.
-import { FIRST_PROGRAM, LruMap, type NodeId, type Program } from '@halley/model'
+import { FIRST_RELEASE, LruMap, type NodeId, type PeerVersion } from '@halley/model'
 
 /** Nodes remembered: twice as many as a ring may have members, so that other nodes hardly push a member out. */
 const NODES = 8_192
 
-export class Programs {
-  readonly #met = new LruMap<NodeId, Program>(NODES)
+export class PeerVersions {
+  readonly #met = new LruMap<NodeId, PeerVersion>(NODES)
 
-  met(node: NodeId, program: Program): void {
-    this.#met.set(node, program)
+  met(node: NodeId, version: PeerVersion): void {
+    this.#met.set(node, version)
   }
 
   /** Undefined if the node was not connected since the start. */
-  of(node: NodeId): Program | undefined {
+  of(node: NodeId): PeerVersion | undefined {
     return this.#met.get(node)
   }
 
   /** The latest form that all of these nodes read. A node that was not met may run the first release. */
   formsOf(nodes: readonly NodeId[]): number {
-    return Math.min(...nodes.map((node) => (this.of(node) ?? FIRST_PROGRAM).forms))
+    return Math.min(...nodes.map((node) => (this.of(node) ?? FIRST_RELEASE).forms))
   }
 
   /**

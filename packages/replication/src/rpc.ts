@@ -15,7 +15,7 @@ import {
 } from '@halley/model'
 
 /** Who asked. One of `answered` and `unanswered` is called, once. */
-export interface Asker {
+export interface RpcCaller {
   /** No request waits for the answer: it belongs to background work. */
   readonly background?: boolean
   /** The node asked for permission to write (see packages/node/src/request/permission.ts). If it is granted, returns until when to wait for the answer. */
@@ -25,10 +25,10 @@ export interface Asker {
   unanswered(): void
 }
 
-interface Question {
+interface PendingRpc {
   readonly id: MessageId
   readonly to: NodeId
-  readonly asker: Asker
+  readonly caller: RpcCaller
   /** The question hands a client's request over. The object may be busy for long, so a timeout does not mean that the node is down. */
   readonly isRequest: boolean
   /** Only this node can answer: it has, or gives, the permission to write. Suspicion alone does not end the wait. */
@@ -37,9 +37,9 @@ interface Question {
   cancel: Cancel
 }
 
-export class Questions {
+export class Rpcs {
   readonly #send: (to: NodeId, message: Message) => void
-  readonly #open = new TransitMap<MessageId, Question>()
+  readonly #open = new TransitMap<MessageId, PendingRpc>()
   readonly #byNode = new Map<NodeId, Set<MessageId>>()
   readonly #deadlines = new Deadlines<MessageId>()
   #next: number
@@ -55,53 +55,53 @@ export class Questions {
   }
 
   /** Sends the message that `message` makes for the question's id, and waits for the answer until `until`. */
-  ask(to: NodeId, until: Millis, message: (id: MessageId) => Message, asker: Asker): void {
+  ask(to: NodeId, until: Millis, message: (id: MessageId) => Message, caller: RpcCaller): void {
     const id = this.#next++
-    const question = message(id)
-    const cancel = this.#deadlines.set(until, `${question.type} times out`, id)
+    const rpc = message(id)
+    const cancel = this.#deadlines.set(until, `${rpc.type} times out`, id)
     this.#open.set(id, {
       id,
       to,
-      asker,
+      caller,
       until,
       cancel,
-      isRequest: question.type === 'request',
-      isSole: question.type === 'confirm'
+      isRequest: rpc.type === 'request',
+      isSole: rpc.type === 'confirm'
     })
-    if (asker.background) this.#background++
+    if (caller.background) this.#background++
     const ids = this.#byNode.get(to) ?? new Set()
     this.#byNode.set(to, ids.add(id))
-    this.#send(to, question)
+    this.#send(to, rpc)
   }
 
   /** An answer arrived. It is ignored if no question is open for it, or if another node was asked. */
   answer(from: NodeId, answer: Message): void {
-    const question = this.#open.get(answer.id)
-    if (question?.to !== from) return
-    this.#close(question)
-    question.asker.answered(answer)
+    const rpc = this.#open.get(answer.id)
+    if (rpc?.to !== from) return
+    this.#close(rpc)
+    rpc.caller.answered(answer)
   }
 
   /** The node that was asked wants permission to write. Returns whether the question is open and its asker grants it. */
   confirm(from: NodeId, id: MessageId): boolean {
-    const question = this.#open.get(id)
-    const until = question?.to === from ? question.asker.confirm?.() : undefined
-    if (question === undefined || until === undefined) return false
-    question.isSole = true
-    question.until = until
-    question.cancel()
-    question.cancel = this.#deadlines.set(until, 'a permitted write times out', id)
+    const rpc = this.#open.get(id)
+    const until = rpc?.to === from ? rpc.caller.confirm?.() : undefined
+    if (rpc === undefined || until === undefined) return false
+    rpc.isSole = true
+    rpc.until = until
+    rpc.cancel()
+    rpc.cancel = this.#deadlines.set(until, 'a permitted write times out', id)
     return true
   }
 
   /** The node cannot answer earlier: it is waited for at least until then. */
   postpone(node: NodeId, until: Millis): void {
     for (const id of this.#byNode.get(node) ?? []) {
-      const question = this.#open.get(id)
-      if (question === undefined || question.until >= until) continue
-      question.cancel()
-      question.until = until
-      question.cancel = this.#deadlines.set(until, 'an answer is late after a large message', id)
+      const rpc = this.#open.get(id)
+      if (rpc === undefined || rpc.until >= until) continue
+      rpc.cancel()
+      rpc.until = until
+      rpc.cancel = this.#deadlines.set(until, 'an answer is late after a large message', id)
     }
   }
 
@@ -136,20 +136,20 @@ export class Questions {
   }
 
   #giveUp(id: MessageId): NodeId[] {
-    const question = this.#open.get(id)
-    if (question === undefined) return []
-    this.#close(question)
-    question.asker.unanswered()
-    return question.isRequest ? [] : [question.to]
+    const rpc = this.#open.get(id)
+    if (rpc === undefined) return []
+    this.#close(rpc)
+    rpc.caller.unanswered()
+    return rpc.isRequest ? [] : [rpc.to]
   }
 
-  #close(question: Question): void {
-    question.cancel()
-    if (question.asker.background) this.#background--
-    this.#open.delete(question.id)
-    const ids = this.#byNode.get(question.to)
-    ids?.delete(question.id)
-    if (ids?.size === 0) this.#byNode.delete(question.to)
+  #close(rpc: PendingRpc): void {
+    rpc.cancel()
+    if (rpc.caller.background) this.#background--
+    this.#open.delete(rpc.id)
+    const ids = this.#byNode.get(rpc.to)
+    ids?.delete(rpc.id)
+    if (ids?.size === 0) this.#byNode.delete(rpc.to)
   }
 }
 
@@ -177,22 +177,22 @@ export interface SentCopy {
 
 /** Reads and writes copies at other nodes: one question each. */
 export class RemoteCopies {
-  readonly #questions: Questions
-  readonly #patience: (until: Millis) => Millis
+  readonly #rpcs: Rpcs
+  readonly #rpcDeadline: (until: Millis) => Millis
   readonly #mark: { readonly background?: true }
 
   /**
    * @param patience until when to wait for one replica, given until when the whole request may take
    * @param background no request waits for these copies, so requests go first, here and at the other node
    */
-  constructor(questions: Questions, patience: (until: Millis) => Millis, background = false) {
-    this.#questions = questions
-    this.#patience = patience
+  constructor(rpcs: Rpcs, rpcDeadline: (until: Millis) => Millis, background = false) {
+    this.#rpcs = rpcs
+    this.#rpcDeadline = rpcDeadline
     this.#mark = background ? { background } : {}
   }
 
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader): void {
-    this.#questions.ask(from, this.#patience(until), (id) => ({ type: 'read', id, key, ...this.#mark }), {
+    this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#mark }), {
       ...this.#mark,
       answered: (answer) => (answer.type === 'record' ? reader.copied(answer.record) : reader.failed()),
       unanswered: () => reader.failed()
@@ -200,8 +200,8 @@ export class RemoteCopies {
   }
 
   write(to: NodeId, copy: SentCopy, until: Millis, writer: RemoteWriter): void {
-    const patience = this.#patience(until) + longerFor(copy.record)
-    this.#questions.ask(to, patience, (id) => ({ type: 'write', id, ...copy, ...this.#mark }), {
+    const rpcDeadline = this.#rpcDeadline(until) + longerFor(copy.record)
+    this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#mark }), {
       ...this.#mark,
       answered: (answer) => (answer.type === 'stored' ? writer.stored() : writer.failed()),
       unanswered: () => writer.failed()

@@ -3,17 +3,17 @@
 //   halley/0.2.0 forms/2
 //
 // If a new version sends or stores something that earlier versions cannot read, that is a new form, with the next number. It is used only
-// when all nodes that will see it can read it (packages/membership/src/peers/programs.ts decides that). Until then an operator can go back
+// when all nodes that will see it can read it (packages/membership/src/peers/versions.ts decides that). Until then an operator can go back
 // to the earlier version.
 
-export interface Program {
+export interface PeerVersion {
   readonly version: string
   /** The program reads all forms up to this number. */
   readonly forms: number
 }
 
 /** The first release (commit 2a835b8). Its nodes say only `halley`. */
-export const FIRST_PROGRAM: Program = { version: '0.1.0', forms: 1 }
+export const FIRST_RELEASE: PeerVersion = { version: '0.1.0', forms: 1 }
 
 /** The numbers of the forms. */
 export const FORMS = {
@@ -45,16 +45,16 @@ export const FORMS = {
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))
 
-export function ownProgram(version: string): Program {
+export function ownPeerVersion(version: string): PeerVersion {
   return { version, forms: OWN_FORMS }
 }
 
-export function showProgram({ version, forms }: Program): string {
+export function formatPeerVersion({ version, forms }: PeerVersion): string {
   return `halley/${version} forms/${forms}`
 }
 
-/** Reads what `showProgram` wrote. A node that says anything else counts as one of the first release. */
-export function readProgram(text: string): Program {
+/** Reads what `formatPeerVersion` wrote. A node that says anything else counts as one of the first release. */
+export function parsePeerVersion(text: string): PeerVersion {
   const [, version, forms] = /^halley\/([\w.+-]{1,64}) forms\/(\d{1,9})$/.exec(text) ?? []
-  return version === undefined ? FIRST_PROGRAM : { version, forms: Number(forms) }
+  return version === undefined ? FIRST_RELEASE : { version, forms: Number(forms) }
 }

@@ -1,25 +1,25 @@
-// Which program this node runs, and which ones the others run: see model/src/program.ts.
-import { type NodeId, ownProgram, type Program } from '@halley/model'
+// Which program this node runs, and which ones the others run: see model/src/peer-version.ts.
+import { type NodeId, ownPeerVersion, type PeerVersion } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Node } from '@halley/node'
 
 import manifest from '../package.json' with { type: 'json' }
 import type { ProgramsView } from './api.ts'
 
-export const PROGRAM = ownProgram(manifest.version)
+export const OWN_VERSION = ownPeerVersion(manifest.version)
 
 /** Of a ring all other members count, also those that are down; in the overlay those that are connected. */
 export function programsView({ membership, peers }: Node, network: Network): ProgramsView {
   const others = othersOf(membership, network)
-  const alike = Map.groupBy(others, (id) => JSON.stringify(peers.programs.of(id) ?? {}))
+  const alike = Map.groupBy(others, (id) => JSON.stringify(peers.versions.of(id) ?? {}))
   return {
-    ...PROGRAM,
-    readByAll: Math.min(PROGRAM.forms, peers.programs.formsOf(others)),
+    ...OWN_VERSION,
+    readByAll: Math.min(OWN_VERSION.forms, peers.versions.formsOf(others)),
     others: [...alike].map(([program, { length }]) => ({ ...JSON.parse(program), nodes: length }))
   }
 }
 
-export function versionOf(program: Program | undefined): { readonly version?: string } {
+export function versionOf(program: PeerVersion | undefined): { readonly version?: string } {
   return program === undefined ? {} : { version: program.version }
 }
 
