@@ -1,8 +1,8 @@
 // Network coordinates (Dabek, Cox, Kaashoek and Morris, "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004). They are
 // points in a space in which the distance between two nodes is the estimated round trip time between them.
 //
-// A coordinate has two parts. The vector stands for the way through the core of the network. The height stands for the node's own
-// connection to it, which is a part of every way to this node.
+// A coordinate has two parts. The vector models the path through the core of the network. The height models the node's access link, which
+// is part of every path to this node.
 import { COORDINATE_DIMENSIONS, COORDINATE_MS } from './limits.ts'
 
 export interface Coordinate {
@@ -10,7 +10,7 @@ export interface Coordinate {
   readonly vector: readonly number[]
   /** In milliseconds, not negative. */
   readonly height: number
-  /** By how much the estimates of this node are usually wrong, as a part of the round trip: 0 to 1. */
+  /** The typical relative error of this node's estimates: 0 to 1. */
   readonly error: number
 }
 

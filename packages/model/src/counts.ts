@@ -1,5 +1,5 @@
-// Counters for the status and the metrics of a node. Each package has one table of counters, with a sentence for operators to each name.
-// Only what is in the table can be counted, and all of it is shown, also counters that are 0.
+// Counters for the status and the metrics of a node. Each package has one table of counters, with a help text for each name.
+// Only names in the table can be counted, and all of them are reported, even while they are 0.
 //
 //   export const REPLICATION_COUNTS = { handedOver: 'requests handed to other nodes to coordinate', … }
 //   const counts = new Counts(REPLICATION_COUNTS)
@@ -8,7 +8,7 @@
 export class Counts<Name extends string> {
   readonly #counts: Record<Name, number>
 
-  /** @param table a sentence for each name */
+  /** @param table a help text for each name */
   constructor(table: Readonly<Record<Name, string>>) {
     const names = Object.keys(table) as Name[]
     this.#counts = Object.fromEntries(names.map((name) => [name, 0])) as Record<Name, number>

@@ -1,7 +1,7 @@
 // The errors for bad input, such as an invalid key or malformed bytes. Programs act on the codes, so a code never changes its meaning.
 import type { FailureCode } from './failure.ts'
 
-/** docs/errors.md is made from this table. */
+/** docs/errors.md is generated from this table. */
 export const MODEL_ERRORS = {
   KEY_INVALID: {
     means: 'the key is empty, too long, or has characters that keys may not have',

@@ -1,7 +1,9 @@
-// Failures: why a request was not fulfilled. A failure is sent between nodes and to clients. It has a stable code, a message for people,
-// and the figures behind the message.
+// Failures: why a request failed. A failure is sent between nodes and to clients. It has a stable code, a human-readable message, and the
+// numbers behind the message.
 
-/** The codes that a client may get. If a handler failed, it may also get a code of the sandbox. docs/errors.md is made from this table. */
+/**
+ * The codes that a client may get. If a handler failed, it may also get a code of the sandbox. docs/errors.md is generated from this table.
+ */
 export const FAILURES = {
   // the network
   READ_QUORUM_UNMET: {
@@ -201,7 +203,7 @@ export type FailureCode = keyof typeof FAILURES
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
 
-/** The answer to a retry that is not carried out. Further retries would get the same. */
+/** The answer to a retry that is not executed, because an earlier attempt may have taken effect. Further retries get the same answer. */
 export const OUTCOME_UNKNOWN: Failure = {
   code: 'TIMEOUT',
   message:
@@ -213,6 +215,6 @@ export interface Failure {
   /** A FailureCode, or a code of the sandbox if a handler failed. */
   readonly code: FailureCode | (string & {})
   readonly message: string
-  /** The figures behind the message, such as `need` and `got`, or `used` and `allowed`. */
+  /** The numbers behind the message, such as `need` and `got`, or `used` and `allowed`. */
   readonly details?: Readonly<Record<string, string | number>>
 }

@@ -1,4 +1,4 @@
-// What other packages may use of `@halley/model`. Files of this package import each other directly.
+// The public interface of `@halley/model`. Files of this package import each other directly.
 //
 //   record/        versions of an object, and how they are merged; timers, which are a part of them
 //   stored/        what a database has besides the records: indexes, and the state of one replica

@@ -18,12 +18,12 @@ export const CODE_BYTES = 64 * KiB
 export const VALUE_BYTES = 100 * KiB
 
 /**
- * Largest encoded value of an object without code, in bytes: 1 MiB of bytes or text, as in Dynamo, and the five bytes by which CBOR tells
- * their length. Nodes of earlier versions take VALUE_BYTES here, too (FORMS.largeValues).
+ * Largest encoded value of an object without code, in bytes: 1 MiB of bytes or text, as in Dynamo, and the five bytes in which CBOR encodes
+ * their length. Nodes of earlier versions allow only VALUE_BYTES (FORMS.largeValues).
  */
 export const PLAIN_VALUE_BYTES = 1024 * KiB + 5
 
-/** Largest encoded payload of a get, in bytes: a question is smaller than an answer. */
+/** Largest encoded payload of a get, in bytes. Requests are usually smaller than responses. */
 export const PAYLOAD_BYTES = 64 * KiB
 
 /** Deepest nesting of a value. JSON written by people stays below 20. */
@@ -38,10 +38,10 @@ export const SIBLINGS = 16
 /** Most siblings in a record. It is larger, because during a network partition several coordinators may each have accepted SIBLINGS. */
 export const RECORD_SIBLINGS = 4 * SIBLINGS
 
-/** So many entries of a version vector are kept, however old they are. Dynamo's vectors have 10 entries at most. */
+/** This many entries of a version vector are kept, however old they are. Dynamo's vectors have 10 entries at most. */
 export const VECTOR_KEEP = 32
 
-/** So many of the latest entries of a version vector are kept by a merge, besides those of the actors that wrote the siblings. */
+/** A merge keeps this many of the latest entries of a version vector, besides those of the actors that wrote the siblings. */
 export const VECTOR_LATEST = 192
 
 /** Most entries of a version vector: the latest ones, and one for each sibling. */
@@ -50,7 +50,7 @@ export const VECTOR_ENTRIES = VECTOR_LATEST + RECORD_SIBLINGS
 /** Highest counter of an actor. With a write every millisecond it lasts for 8,900 years. */
 export const VECTOR_COUNTER = 2 ** 48 - 1
 
-/** Most bytes of all siblings after a put: four of the largest objects. */
+/** Most bytes of all siblings after a put: four objects of maximum size. */
 export const SIBLINGS_BYTES = 4 * (CODE_BYTES + VALUE_BYTES)
 
 /** Largest encoded record, in bytes: the siblings that four separated coordinators may accept, and the vector. */
@@ -78,7 +78,7 @@ export const TIMER_NAME_BYTES = 64
 /** Shortest interval of a timer, in milliseconds. An operator cannot allow less, so that objects of others do not keep a node busy. */
 export const TIMER_EVERY_MS = 100
 
-/** Most replicas of an object: one lookup finds so many nodes (Kademlia's k). */
+/** Most replicas of an object: one lookup finds this many nodes (Kademlia's k). */
 export const REPLICAS = 20
 
 /** Longest lifetime that a put may ask for, in milliseconds: ten years. */
@@ -106,7 +106,7 @@ export const PROOF_CHARACTERS = 1_024
 export const SIGNATURE_CHARACTERS = 160
 
 /**
- * Longest time that a client may wait for a later reply, in milliseconds. Connections that are idle for longer are often closed on the way.
+ * Longest time that a client may wait for a later reply, in milliseconds. Connections that are idle for longer are often closed by proxies.
  */
 export const WAIT_MS = 600_000
 
@@ -131,7 +131,7 @@ export const MEMBER_ADDRESS_CHARACTERS = 128
 /** Most members in one message of gossip, which then has at most 200 KiB. Further ones follow in later messages. */
 export const GOSSIP_MEMBERS = 256
 
-/** For gossip the members are divided into so many groups by their ids. A digest has 8 bytes for each group. */
+/** For gossip, members are divided into this many groups by id. A digest has 8 bytes for each group. */
 export const GOSSIP_GROUPS = 64
 export const GOSSIP_DIGEST_BYTES = 8 * GOSSIP_GROUPS
 
@@ -141,7 +141,7 @@ export const MEMBERSHIP_BYTES = 1_024 * MEMBERS
 /** Most partitions of the ring. */
 export const RING_PARTITIONS = 65_536
 
-/** Most regions that one message compares. The answer has 16 sums of 12 bytes for each: 12 KiB in all. */
+/** Most regions that one anti-entropy message compares. The answer has 16 sums of 12 bytes for each: 12 KiB in all. */
 export const COMPARED_REGIONS = 64
 
 /** The size of the sum of a region, in bytes: 64 bits from the digests of its copies, and how many copies there are. */

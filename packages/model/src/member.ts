@@ -1,7 +1,7 @@
-// The members of the ring (docs/ring.md), as nodes tell each other about them by gossip.
+// The member records of the ring (docs/ring.md), which nodes exchange by gossip.
 //
-// Each change of a member makes a new record. Of two records for the same member every node keeps the later one: the one with the higher
-// stamp; if the stamps are equal, the one with the status `left`; otherwise the greater text. So all nodes end with the same records,
+// Each change to a member creates a new record. Of two records for the same member, every node keeps the later one: the one with the higher
+// stamp; if the stamps are equal, the one with the status `left`; otherwise the greater text. So all nodes converge on the same records,
 // whatever the order of gossip.
 import type { NodeId } from './request.ts'
 
@@ -11,13 +11,11 @@ export type MemberStatus = 'joined' | 'left'
 export interface Member {
   readonly id: NodeId
   readonly status: MemberStatus
-  /**
-   * Counts the changes of the member. It is increased by the member itself, or by another node when an operator removes the member there.
-   */
+  /** The record's version. The member increments it itself; so does another node at which an operator removes the member. */
   readonly stamp: number
   /** Its share of the keys compared with other members: a whole number from 1 to MEMBER_WEIGHT. */
   readonly weight: number
-  /** The name of what fails together, such as a rack, a room or a datacenter. */
+  /** The failure domain, such as a rack, a room or a datacenter. */
   readonly zone?: string
   /** The multiaddrs at which it can be reached. */
   readonly addresses: readonly string[]

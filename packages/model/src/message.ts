@@ -1,4 +1,4 @@
-// The messages between nodes. A question has an id, and its answer has the same id.
+// The messages between nodes. Most are RPCs: a request has an id, and its answer has the same id.
 import type { Coordinate } from './coordinate.ts'
 import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'
@@ -12,7 +12,7 @@ import type { Caller, ClientRequest, ClientResponse, NodeId } from './request.ts
 import type { Millis } from './time.ts'
 import type { EncodedValue } from './values/value.ts'
 
-/** The id of a question, chosen by the node that asks. */
+/** The id of an RPC, chosen by the caller. */
 export type MessageId = number
 
 /**
@@ -56,7 +56,7 @@ export function carriesLargeObject(message: Message): boolean {
   return isLargeObject(code, value) || holds(restored)
 }
 
-/** What a node has durably of a key, in short: enough to see whether somebody has seen it. */
+/** A summary of a node's durable copy of a key: enough to tell whether a watcher has seen it. */
 export interface Present {
   readonly context: VersionVector
   /** Number of versions that a reader would see now. */
@@ -82,8 +82,8 @@ export type Message =
     }
   | { readonly type: 'response'; readonly id: MessageId; readonly response: ClientResponse }
   /**
-   * The coordinator of `request` is about to supersede versions that the client has not seen. Does the sender of the request still wait for
-   * it? Answered by `confirmed`, or by `failed` if the sender has asked another coordinator in the meantime.
+   * The coordinator of `request` is about to supersede versions that the client has not seen. It asks the request's origin for permission.
+   * Answered by `confirmed`, or by `failed` if the origin has asked another coordinator in the meantime.
    */
   | { readonly type: 'confirm'; readonly id: MessageId; readonly request: MessageId }
   | { readonly type: 'confirmed'; readonly id: MessageId }
@@ -111,9 +111,9 @@ export type Message =
     }
   /** The copy is durable. */
   | { readonly type: 'stored'; readonly id: MessageId }
-  /** The answer to any question that could not be fulfilled. */
+  /** The answer to any RPC that failed. */
   | { readonly type: 'failed'; readonly id: MessageId; readonly failure: Failure }
-  /** Asks whether a node is there. See also TIMED_PING. */
+  /** Checks that a node is alive. See also TIMED_PING. */
   | { readonly type: 'ping'; readonly id: MessageId }
   /** `coordinates`: the network coordinate of the node that answers (coordinate.ts). `wall`: the time of its wall clock. */
   | {
@@ -148,8 +148,8 @@ export type Message =
       readonly members: readonly Member[]
     }
   /**
-   * Compares the copies of two nodes, for objects with N = `n`. `sums` has SUM_BYTES for each region. Answered by `sums`, or by `failed` if
-   * the other node has not computed its own sums yet.
+   * Anti-entropy: compares the copies of two nodes, for objects with N = `n`. `sums` has SUM_BYTES for each region. Answered by `sums`, or
+   * by `failed` if the receiver has not computed its own sums yet.
    */
   | {
       readonly type: 'compare'
@@ -160,7 +160,7 @@ export type Message =
     }
   /** For each region: no bytes if the sums are equal, otherwise the sums of its parts. */
   | { readonly type: 'sums'; readonly id: MessageId; readonly parts: readonly Uint8Array[] }
-  /** Asks for the keys in these regions, in the order of their positions, from the one after `after` on. Answered by `listing`. */
+  /** Asks for the keys in these regions, in the order of their positions, starting after the key `after`. Answered by `listing`. */
   | {
       readonly type: 'list'
       readonly id: MessageId
@@ -190,13 +190,14 @@ export type Message =
   /** The node accepts the lease. `digest`: the `contentDigest` of its present copy, or no bytes if it has none. */
   | { readonly type: 'leased'; readonly id: MessageId; readonly digest: Uint8Array }
   /**
-   * The question with the same id, which comes next, belongs to a client's request that is followed in the logs, under the name `request`.
-   * There is no answer to this message.
+   * Tracing: the next RPC with the same id belongs to the client request named `request` in the logs. There is no answer to this message.
    */
   | { readonly type: 'traced'; readonly id: MessageId; readonly request: string }
-  /** Asks a node to tell, for `forMs`, when its durable copy of the key changes. Answered by `present`, like each of these changes. */
+  /** Subscribes, for `forMs`, to changes of the node's durable copy of the key. Answered by `present`, as is each change. */
   | { readonly type: 'watch'; readonly id: MessageId; readonly key: Key; readonly forMs: Millis }
-  /** What a node has of a key (see Present). It has the id of the latest `watch`. The node that coordinated the change may add the copy. */
+  /**
+   * A summary of a node's copy (see Present). It has the id of the latest `watch`. The node that coordinated the change may add the copy.
+   */
   | ({
       readonly type: 'present'
       readonly id: MessageId

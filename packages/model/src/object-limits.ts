@@ -1,7 +1,7 @@
-// The limits of objects with code that an operator can set, and the limits of the sandbox that follow from them.
+// The configurable limits of objects with code, and the sandbox limits derived from them.
 //
-// The coordinator of an event applies its own. Every node stores, sends and loads up to the highest ones, so what one node has accepted stays
-// usable at all others, and after a limit was lowered.
+// The coordinator of an event applies its own limits. Every node stores, sends and loads objects up to the highest possible limits. So an
+// object that one node has accepted stays usable at all others, even after a limit is lowered.
 import type { Failure } from './failure.ts'
 import { CODE_BYTES, VALUE_BYTES } from './limits.ts'
 
@@ -27,13 +27,16 @@ export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
   // A tenth of a second, and up to a second in built-ins. A coordinator has a few seconds to answer.
   instructions: 10_000_000,
   memoryBytes: 64_000_000,
-  // As for a value without code, for which records and frames have room.
+  // The same as for a value without code, which records and frames have room for.
   stateBytes: 1_048_576,
-  // With it, three of the largest versions fit into a record.
+  // At this size, three versions of maximum size still fit into a record.
   codeBytes: 4 * CODE_BYTES
 }
 
-/** The limits of the sandbox for handlers. Steps grow with instructions and with memory, or they would bind first. */
+/**
+ * The limits of the sandbox for handlers. Steps grow with instructions and with memory, because otherwise the step limit would be reached
+ * first.
+ */
 export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectLimits) {
   const steps = Math.min(2_000_000_000, Math.max(2_000_000, 20 * instructions, 2 * memoryBytes))
   const wallClockMs = Math.min(60_000, 1_000 * Math.ceil(steps / 10_000_000))

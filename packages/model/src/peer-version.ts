@@ -1,21 +1,21 @@
-// What a node tells others about its program when they connect: its version, and which forms of messages and records it can read.
+// The version that a node announces to a peer when they connect: its release, and its protocol level.
 //
 //   halley/0.2.0 forms/2
 //
-// If a new version sends or stores something that earlier versions cannot read, that is a new form, with the next number. It is used only
-// when all nodes that will see it can read it (packages/membership/src/peers/versions.ts decides that). Until then an operator can go back
-// to the earlier version.
+// Protocol levels are called forms. A message or record that earlier releases cannot read is a new form, with the next number. A form is
+// used only when all nodes that will see it can read it (see packages/membership/src/peers/versions.ts). Until then an operator can roll
+// back to the earlier release.
 
 export interface PeerVersion {
   readonly version: string
-  /** The program reads all forms up to this number. */
+  /** The protocol level: the peer reads all forms up to this number. */
   readonly forms: number
 }
 
 /** The first release (commit 2a835b8). Its nodes say only `halley`. */
 export const FIRST_RELEASE: PeerVersion = { version: '0.1.0', forms: 1 }
 
-/** The numbers of the forms. */
+/** The protocol level that introduced each feature. */
 export const FORMS = {
   /** The failure CLOCK_OFF, after which a node asks another coordinator. */
   clockOff: 2,
@@ -27,15 +27,15 @@ export const FORMS = {
   proof: 5,
   /** The messages `watch` and `present`, and the flag `watching` of a get. */
   watch: 6,
-  /** The answer of a write says what its handlers answered, and which code and versions are there. */
+  /** The answer to a write includes the handlers' answer, the code's hash and the concurrent versions. */
   written: 7,
-  /** In the message `present`: the copy. */
+  /** The message `present` can carry the copy itself. */
   copied: 8,
   /** Values of objects without code that are larger than VALUE_BYTES, in records, requests and answers. */
   largeValues: 9,
-  /** With a request: what the node that sends it knows of the object. */
+  /** A request can carry its origin's versions of the object (`knows`). */
   handover: 10,
-  /** The flag `seconded` of a get, and the answer `alone`. */
+  /** Checked gets: the flag `seconded` of a get, and the answer `alone`. */
   seconded: 11,
   /** With a request: its `attempt`, or `seconded` together with a proof. A `set` that keeps the lifetime. */
   attempt: 12,

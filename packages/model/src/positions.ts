@@ -1,7 +1,7 @@
-// Where keys are in the key space, and names for whole parts of it. The position of a key is the SHA-256 of its UTF-8 bytes.
+// Positions of keys in the key space, and names for parts of that space. The position of a key is the SHA-256 of its UTF-8 bytes.
 //
 //   position   the first 64 bits are enough to sort keys and to tell them apart
-//   region     all positions that begin with the same bits, written as one number: the bits behind a leading 1
+//   region     all positions that begin with the same bits, written as one number: a leading 1, then those bits
 //   range      all positions that begin with the same bits, with the nodes that hold the keys there
 import { hash } from 'node:crypto'
 import type { Key } from './key.ts'
@@ -19,7 +19,7 @@ export function positionOf(key: Key): Bits64 {
   return last.position
 }
 
-/** A write asks several times for the position of its key. */
+/** A one-entry cache: a write asks several times for the position of its key. */
 let last = { key: '', position: hashBits('') }
 
 /** The first 64 bits of SHA-256. Node returns a digest as text three times faster than as bytes, with one character for each byte. */
@@ -38,7 +38,7 @@ export function compareBits64(a: Bits64, b: Bits64): number {
   return a.high !== b.high ? a.high - b.high : a.low - b.low
 }
 
-/** The items one after the other, with eight bytes each. */
+/** The items concatenated, eight bytes each. */
 export function packBits64(items: readonly Bits64[]): Uint8Array {
   const bytes = new Uint8Array(8 * items.length)
   const view = new DataView(bytes.buffer)
@@ -116,15 +116,15 @@ export interface Range {
   readonly homes: readonly NodeId[]
 }
 
-/** Which keys this node holds, as far as comparing replicas has to know it. Each kind of placement implements this. */
+/** The key ranges that this node is responsible for, as anti-entropy needs them. Each placement (xor, ring) implements this. */
 export interface Ranges {
   /** Preference lists contain all nodes of the network. So a list with fewer than N nodes does not mean that some are unknown. */
   readonly complete?: true
   /** The ranges of which this node is one of the first `n` nodes. They do not overlap, and come in the order of their positions. */
   of(n: number): readonly Range[]
-  /** The same for all keys, whoever their homes are. With very many nodes, only those of `of`. */
+  /** The ranges of all keys, whichever nodes are their homes. With more than SURVEYED_NODES nodes, only those of `of`. */
   everywhere?(n: number): readonly Range[]
 }
 
-/** Up to so many nodes, `Ranges.everywhere` covers all keys. */
+/** Up to this many nodes, `Ranges.everywhere` covers all keys. */
 export const SURVEYED_NODES = 64

@@ -1,5 +1,5 @@
-// Random numbers from a seed: the same seed gives the same numbers on every machine. The cores use no other randomness, so that a simulated
-// run can be repeated. The algorithm is sfc32 by Chris Doty-Humphrey, from PractRand.
+// A seeded pseudorandom number generator: the same seed gives the same numbers on every machine. The cores use no other randomness, so that
+// a simulated run can be repeated. The algorithm is sfc32 by Chris Doty-Humphrey, from PractRand.
 import { sha256 } from './key.ts'
 
 export interface Prng {

@@ -1,5 +1,5 @@
-// How the objects core reads and writes objects through the replication core. The two cores never import each other, so the types that both
-// use are here.
+// The types of quorum reads and writes, which the objects core requests and the replication core performs. The two cores never import each
+// other, so the shared types are here.
 import type { Key } from './key.ts'
 import type { Quorum } from './quorum.ts'
 import type { Edit, ObjectRecord } from './record/record.ts'
@@ -18,7 +18,7 @@ export interface ReadScope {
   readonly maybeNew: boolean
   /** Ask only R of the homes, as long as their answers are equal. */
   readonly narrow?: boolean
-  /** The answer of a read that has just begun for another watcher is good enough. */
+  /** The read may share the result of one that has just begun for another watcher. */
   readonly shared?: true
   /** The (N, R, W) in the request. If the object has its own, these are used once it is read. */
   readonly quorum?: Quorum
@@ -28,7 +28,7 @@ export interface ReadScope {
 export interface ReadObject {
   /** The answers of the quorum, merged. */
   readonly record: ObjectRecord
-  /** The state that only this replica has. */
+  /** The replica-local state (`local` in handlers). */
   readonly local: EncodedValue | null
   readonly quorum: Quorum
   /** The preference list: the nodes responsible for the key, nearest first. */
@@ -51,8 +51,8 @@ export interface Commit {
   readonly quorum: Quorum
   /** The object's former N, if it has fewer homes now. The former homes are told, so that they drop their copies. */
   readonly formerN?: number
-  /** A get has changed the object. It is read through its coordinator then, so some copies may come late. */
+  /** The change was made by a get. Such an object is read through its coordinator, so some copies may be written late. */
   readonly byGet?: true
-  /** The state that only this replica has. Null deletes it. */
+  /** The replica-local state. Null deletes it. */
   readonly local?: EncodedValue | null
 }

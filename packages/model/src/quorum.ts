@@ -9,7 +9,7 @@ export interface Quorum {
   readonly w: number
 }
 
-/** The usual configuration of Dynamo. */
+/** Dynamo's usual configuration. */
 export const DEFAULT_QUORUM: Quorum = Object.freeze({ n: 3, r: 2, w: 2 })
 
 /**

@@ -20,11 +20,11 @@ export interface Caller {
   readonly id: NodeId
   /** The IP address of the client, if it is known. */
   readonly address?: string
-  /** The network coordinate of the node, as it says itself. */
+  /** The network coordinate of the node, as reported by the node itself. */
   readonly coordinates?: Coordinate
-  /** The key of the object whose handler makes the request, as the node says that runs the handler. */
+  /** The key of the object whose handler makes the request, as reported by the node that runs the handler. */
   readonly object?: Key
-  /** How many handlers wait for the response, each one for the next. Absent if a client makes the request. */
+  /** The depth of nested calls: how many handlers are waiting for the response. Absent if a client makes the request. */
   readonly depth?: number
   /** With this the object can answer the client later, once; see `capabilityOf`. */
   readonly capability?: string
@@ -36,7 +36,7 @@ export interface Caller {
   readonly request?: string
   /** Names the request, so that its coordinator recognizes a retry (packages/node/src/request/repeats.ts). Handlers do not see it. */
   readonly attempt?: Attempt
-  /** For a handler that runs for a watcher: what it changes is discarded. Requests have this as GetRequest.watching. */
+  /** The handler runs for a watcher, so its changes are discarded. In requests this is GetRequest.watching. */
   readonly watching?: true
 }
 
@@ -75,7 +75,7 @@ export interface PutRequest {
   readonly context?: VersionVector
   readonly quorum?: Quorum
   readonly expiresAt?: Millis
-  /** With `over: 'set'`, instead of `expiresAt`: the value ends when the last of the versions that it replaces would have. */
+  /** With `over: 'set'`, instead of `expiresAt`: the value expires when the last of the versions that it replaces would have. */
   readonly keeps?: 'lifetime'
   /** The hash of the code that the object is expected to have. If it has other code, the put fails. */
   readonly pin?: string
@@ -87,14 +87,14 @@ export interface PutRequest {
    * conditions, though perhaps none that could fail.
    */
   readonly restored?: ObjectRecord
-  /** What becomes of the versions that are there. Absent: the object decides, and the context. Such a put always has conditions, too. */
+  /** How the put treats existing versions. Absent: the object and the context decide. A put with `over` always has conditions, too. */
   readonly over?: Over
 }
 
 /**
  * - `set`: the value replaces each version that has no code
  * - `deploy`: the code replaces that of each version, which keeps its state
- * - `rehearse`: like `deploy`, but nothing is written, and the answer has the new state
+ * - `rehearse`: a dry run of `deploy`: nothing is written, and the answer has the new state
  */
 export type Over = 'set' | 'deploy' | 'rehearse'
 
@@ -108,7 +108,7 @@ export interface GetRequest {
   readonly pin?: string
   /** The client wants the source of the object's code, and not its answer. */
   readonly source?: true
-  /** The get is for a watcher that has had an answer before. Its onGet runs, and what that changes is discarded. */
+  /** The get is for a watcher that has had an answer before. Its onGet runs, but its changes are discarded. */
   readonly watching?: true
 }
 
@@ -129,7 +129,7 @@ export interface InspectRequest {
 
 export type ClientRequest = PutRequest | GetRequest | DeleteRequest | InspectRequest
 
-/** What the handlers of a request have used. All numbers are 0 if no handler ran. */
+/** The resources that the handlers of a request have used. All numbers are 0 if no handler ran. */
 export interface Usage {
   readonly instructions: number
   readonly steps: number
@@ -189,7 +189,7 @@ export interface WrittenResponse extends Answered {
   readonly op: 'put' | 'delete'
   /** The versions that the request has made. Empty if the object decided to stay as it was. */
   readonly dots: readonly Dot[]
-  /** For a put with a signature: whether the coordinator accepts it as one of an operator. */
+  /** For a put with a signature: whether the coordinator accepts it as an operator's. */
   readonly signed?: boolean
   /** What a handler gave to comet.answer. */
   readonly value?: EncodedValue
@@ -222,11 +222,11 @@ interface OperationsSummary {
 
 /** Disk space, in bytes. */
 interface StorageSummary {
-  /** What the object takes, with the state that only this replica has. */
+  /** The size of the object, including its replica-local state. */
   readonly objectBytes: number
-  /** What all objects of its owner take. */
+  /** The size of all objects of its owner. */
   readonly ownerBytes: number
-  /** What all objects of its owner may take. */
+  /** The owner's quota. */
   readonly allowed: number
 }
 
@@ -277,20 +277,20 @@ export function parsePin(text: unknown): string {
 
 // ── capabilities ──
 //
-// With a capability an object can answer a client later, once: `<32 hex digits>.<the id of the client's node>`. That node has a table of its
-// capabilities, with the client and the object that may use each. So a capability needs no signature: without the table it is worth nothing,
+// With a capability an object can answer a client later, once: `<32 hex digits>.<the id of the client's node>`. That node has a table of
+// its capabilities, with the client and the object that may use each. So a capability needs no signature: it is useless without the table,
 // and nobody can guess it.
 //
 //   da7e 6ac1f0b2 91c0…               until when the client waits, in seconds since 1970, and 80 random bits
 //   128 random bits                   from nodes of the first release, which do not say until when
 //
-// So an object can forget the clients that wait no longer. `comet.isWaiting` of the sandbox reads the same.
+// The deadline lets an object forget clients that have stopped waiting. The sandbox's `comet.isWaiting` reads the same format.
 
 const DATED = 'da7e'
 
 /**
  * @param nonce 32 hex digits from a source that nobody can predict
- * @param until when the client goes, in milliseconds since 1970
+ * @param until when the client stops waiting, in milliseconds since 1970
  */
 export function capabilityOf(node: NodeId, nonce: string, until?: Millis): string {
   if (until === undefined) return `${nonce}.${node}`

@@ -1,10 +1,10 @@
-// Divides what the clients of a node share among their addresses. There is no fixed cap for an address, because a proxy or a benchmark
-// rightly uses most of a node from one. An address is held back only when the resource runs short.
+// Fair sharing of a node's resources among client addresses. There is no fixed cap per address, because a proxy or a benchmark legitimately
+// uses most of a node from one address. An address is throttled only when the resource runs short.
 
 /** Who is charged for a client: its IPv4 address, or its IPv6 /64, because one machine can use any address of its /64. */
 export type Source = string
 
-/** The program that runs the node. Its requests have no address, and it may use all of a resource. */
+/** The program that embeds the node. Its requests have no address, and it may use all of a resource. */
 const OWN_PROGRAM: Source = ''
 
 /** @param address in its normal form, as in `Caller.address` */
@@ -16,8 +16,8 @@ export function sourceOf(address: string = OWN_PROGRAM): Source {
 }
 
 /**
- * A source gets more while it holds less than four times what is still free. So a source alone can use 80 %, and busy sources tend towards
- * equal shares as they give back and take again.
+ * A shared resource. A source is admitted while it holds less than four times what is still free. So a single source can use 80 %, and busy
+ * sources tend towards equal shares as they release and acquire.
  */
 export class Quota {
   readonly allowed: number
@@ -42,7 +42,7 @@ export class Quota {
     return held < 4 * (this.allowed - this.#used)
   }
 
-  /** A negative amount is given back. */
+  /** A negative amount releases. */
   add(source: Source, amount: number): void {
     const held = (this.#held.get(source) ?? 0) + amount
     this.#used += amount

@@ -1,5 +1,5 @@
-// Events of objects that no request causes: concurrent versions to merge, a timer that is due, or the choice of nodes for extra copies. Each
-// gets a turn in the objects core, as a request does.
+// Runs the events that no request causes: merging concurrent versions, a timer that is due, or choosing nodes for extra copies. Each gets a
+// turn (one execution of an event) in the objects core, as a request does.
 import { type Key, type Millis, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
 import type { CoordinatorInit } from './request/coordinator.ts'

@@ -1,11 +1,11 @@
-// Carries out the calls that handlers make into the network:
+// Executes the calls that handlers make into the network:
 //
 //   lookup                  which nodes are responsible for a key
 //   the object itself       its replicas, each of which answers for its own copy, or nodes that are to keep a copy
 //   another object          a request through its coordinator, as a client of this node would send it
 //
-// Whether the handler may make the call was decided before (objects/calls.ts). If the answer is late, the objects core has given the
-// call up already, and ignores it.
+// Whether the handler may make the call was decided before (objects/calls.ts). The objects core ignores an answer that arrives after the
+// call has timed out.
 import {
   type Caller,
   type ClientRequest,
@@ -33,7 +33,7 @@ export interface CallsInit {
   readonly self: NodeId
   readonly replication: Pick<Replication, 'nodesOf' | 'copies'>
   readonly origin: Pick<Origin, 'start'>
-  /** So many bytes of the object were sent to nodes that its handlers named. */
+  /** Reports the bytes of the object that were sent to nodes that its handlers named. */
   readonly sent: (key: Key, bytes: number) => void
   /** The handler gets its result. */
   readonly called: (turn: number, result: CallResult) => void
@@ -41,7 +41,7 @@ export interface CallsInit {
 
 export class Calls {
   readonly #init: CallsInit
-  /** Calls that wait for a response, by the id of their request. These ids are below zero; those of clients are above. */
+  /** Calls that wait for a response, by the id of their request. These ids are negative; those of clients are positive. */
   readonly #open = new Map<number, CallEffect>()
   #next = -1
 
@@ -66,7 +66,7 @@ export class Calls {
     this.#init.origin.start(id, requestOf(effect), this.#callerOf(effect))
   }
 
-  /** A response to a request. Returns false if no handler made it. */
+  /** Takes the response to a request. Returns false if the request was not a handler's call. */
   answered(id: number, response: ClientResponse): boolean {
     const effect = this.#open.get(id)
     if (effect === undefined) return false
@@ -134,7 +134,8 @@ export class Calls {
 
 function requestOf({ call }: CallEffect): ClientRequest {
   const { type, key, payload, value = NOTHING } = call
-  // A handler cannot send code. If there were no object, its put would make a plain value that no handler ever sees. So it only updates.
+  // A handler cannot send code. If there were no object, its put would create a plain value that no handler ever sees. So the put only
+  // updates.
   if (type === 'put') return { op: 'put', key, value, update: true }
   return { op: type === 'delete' ? type : 'get', key, ...(payload === undefined ? {} : { payload }) }
 }
@@ -158,7 +159,7 @@ function answerOf(node: NodeId, response: ClientResponse): NodeAnswer {
   return value === undefined ? { node, failure: NO_COPY } : { node, value }
 }
 
-/** The handler gets all answers as one value, so together they may not be larger than a value may be. */
+/** The handler gets all answers as one value, so together they must not exceed the size limit of a value. */
 function fitting(answers: readonly NodeAnswer[]): NodeAnswer[] {
   let room = VALUE_BYTES
   return answers.map((answer) => {

@@ -1,4 +1,4 @@
-// Everything that a node counts: the counters of its cores, and of the node's own parts.
+// All counters of a node: those of its cores, and of its own parts.
 import { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from '@halley/membership'
 import { Counts } from '@halley/model'
 import { OBJECTS_COUNTS } from '@halley/objects'

@@ -1,12 +1,12 @@
-// Everything that a node asks of the world. The order of effects carries no meaning: what must come after a durable write is emitted only
-// when the input `storage.written` has come.
+// The effects of a node: everything that it asks its driver to do. The order of effects carries no meaning: an effect that must follow a
+// durable write is emitted only after the input `storage.written`.
 import type { MembershipEffect } from '@halley/membership'
 import type { ClientResponse, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Seen } from './watchers.ts'
 
-/** The effects of a core that are for the world: those with a dot in their names. The node hands them on as they are. */
+/** A core's effects for the outside world: those with a dot in their names. The node passes them on unchanged. */
 type ForWorld<CoreEffect> = Extract<CoreEffect, { readonly type: `${string}.${string}` }>
 
 export type Effect =
@@ -14,7 +14,7 @@ export type Effect =
   | ForWorld<ReplicationEffect>
   /** The sandbox (packages/objects/src/effects.ts). */
   | ForWorld<ObjectsEffect>
-  /** The membership on the disk, its end, addresses of peers (packages/membership/src/ring/membership.ts). */
+  /** Storing the membership, departures, addresses of peers (packages/membership/src/ring/membership.ts). */
   | ForWorld<MembershipEffect>
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }

@@ -1,4 +1,4 @@
-// Everything that can happen to a node. The time of each input is an argument of `step`.
+// The inputs of a node: everything that can happen to it. The time of each input is an argument of `step`.
 import type { RingStart } from '@halley/membership'
 import type {
   Caller,
@@ -35,8 +35,8 @@ export type Input =
       readonly seen: Seen | undefined
     }
   /**
-   * A client waits no longer. A request is answered by `client.respond`, unless its write has permission already. A watch has no answer any
-   * more.
+   * A client has stopped waiting. Its request is answered by `client.respond`, unless the write already has permission. Its watch gets no
+   * answer.
    */
   | { readonly type: 'client.gone'; readonly id: number }
   | { readonly type: 'message.received'; readonly from: NodeId; readonly message: Message }
@@ -44,9 +44,9 @@ export type Input =
   | { readonly type: 'peer.connected'; readonly peer: NodeId; readonly version?: PeerVersion }
   /** The channel broke, or could not be set up. What was sent may not have arrived. */
   | { readonly type: 'peer.lost'; readonly peer: NodeId }
-  /** A large message is on its way to the peer, or from it. Answers that the peer owes come later. */
+  /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
-  /** Other nodes would not see what this one writes, for this reason. Undefined: they would again. */
+  /** Cluster mismatch: for this reason, other nodes would not see this node's writes. Undefined: the mismatch is over. */
   | { readonly type: 'cluster.misfit'; readonly reason: string | undefined }
   /** Answers `placement.find`: the nodes nearest to the key, nearest first. This node is one of them if it is near enough. */
   | { readonly type: 'placement.found'; readonly key: Key; readonly list: PreferenceList }
@@ -56,7 +56,7 @@ export type Input =
   | BackgroundInput
   /** Answers `storage.load`. */
   | { readonly type: 'storage.loaded'; readonly key: Key; readonly copy: Copy }
-  /** Answers `storage.load`: the disk could not read the copy. With `damage`, it never can. */
+  /** Answers `storage.load`: the disk could not read the copy. With `damage`, the failure is permanent. */
   | {
       readonly type: 'storage.unloaded'
       readonly key: Key
@@ -69,21 +69,26 @@ export type Input =
   | { readonly type: 'storage.written'; readonly id: number }
   /** Answers `storage.store`: nothing of the write is on the disk. */
   | { readonly type: 'storage.unwritten'; readonly id: number; readonly failure: Failure }
-  /** A hint that the disk has from before the start. */
+  /** A hint (a copy kept for a home that was down) that was stored before this start. */
   | { readonly type: 'storage.hinted'; readonly home: NodeId; readonly key: Key }
-  /** The overdrafts of objects and owners when the node stopped, as far as they were written down. */
+  /** The overdrafts of objects and owners that were stored before this start. */
   | { readonly type: 'storage.owed'; readonly debts: readonly Debt[] }
-  /** The first input if there is a ring: what the disk and the operator say about it. */
+  /** The first input if there is a ring: the stored membership and the operator's settings. */
   | { readonly type: 'membership.started'; readonly start: RingStart }
   /** Answers `membership.store`: the membership is durable. */
   | { readonly type: 'membership.stored' }
   /** Answers `membership.store`: the disk refused it. */
   | { readonly type: 'membership.unstored' }
-  /** An operator has this node leave the ring for good, or remove a member that is gone for good. Answered by `membership.departed`. */
+  /**
+   * An operator makes this node leave the ring permanently, or removes a member that is permanently gone. Answered by
+   * `membership.departed`.
+   */
   | { readonly type: 'membership.leave'; readonly id: number; readonly member: NodeId }
   /** Answers `sandbox.invoke` and `sandbox.resume`. */
   | { readonly type: 'sandbox.finished'; readonly turn: number; readonly outcome: Outcome | Waiting }
-  /** The process goes on after it stood still, for so long that other nodes may have given this one up. Comes before all that piled up. */
+  /**
+   * The process has resumed after a pause so long that other nodes may consider it down. This input precedes all that queued up meanwhile.
+   */
   | { readonly type: 'time.resumed' }
   /** The time of `Node.deadline` has come. */
   | { readonly type: 'time.reached' }

@@ -1,4 +1,5 @@
-// One node, as a switchboard. It decides nothing. It hands each input to a core, and each effect of a core to another core or to the world.
+// One node, as a switchboard. It decides nothing. It routes each input to a core (a deterministic state machine), and each effect of a core
+// to another core or to the driver.
 //
 //   client.request ──► intake ──► origin ──► coordinator, here or at a peer ──► objects ──read, commit──► replication
 //                                   ▲        (request/plan.ts has the ways)      │ └──invoke, resume──► the sandbox
@@ -51,20 +52,22 @@ export interface NodeInit {
   readonly actor: Actor
   /** The database's own name (see replication/replica/revision.ts). */
   readonly database?: Actor
-  /** Where message ids begin: a whole number below 2^52, drawn anew at each start (see replication/rpc.ts). */
+  /** The first message id: an integer below 2^52, chosen at random at each start (see replication/rpc.ts). */
   readonly boot: number
-  /** The source of the handlers' randomness. Drawn anew at each start, and known to no other node. */
+  /** The seed of the handlers' randomness. It is new at each start, and known to no other node. */
   readonly secret: string
   /** The highest epoch that the disk knows of (see model/record/version.ts); 0 for an empty disk. */
   readonly epoch?: number
-  /** When this node was running, as the disk remembers it. Undefined for an empty disk. */
+  /** The stored record of when this node was running. Undefined for an empty disk. */
   readonly uptime?: UptimeRecord | undefined
   readonly options: NodeOptions
   /** Absent: signed requests are refused. */
   readonly verifier?: Verifier
 }
 
-/** A coordinator keeps a copy of what it writes, and a node that leaves is about to hand over its last copies. */
+/**
+ * A node that is leaving must not coordinate: a coordinator keeps a copy of what it writes, and the node is handing over its last copies.
+ */
 const LEAVING: Failure = { code: 'STOPPING', message: 'this node is leaving the ring' }
 
 function mismatchFailure(reason: string | undefined): Failure | undefined {
@@ -93,7 +96,7 @@ export class Node {
   /** Why this node does not fit into its cluster. */
   #clusterMismatch: string | undefined
   #effects: Effect[] = []
-  /** Inputs that this step has caused. They are taken when the cores have finished with the present one. */
+  /** Inputs that this step has caused. They are processed when the cores have finished with the current one. */
   readonly #followUps: Input[] = []
   #nextTurn = 1
   #startedAt: Millis | undefined
@@ -194,8 +197,8 @@ export class Node {
   /**
    * Takes one input and returns its effects. The same inputs at the same times give the same effects.
    *
-   * @param now the monotonic clock, which decides how long anything waits
-   * @param wall the wall clock, which versions, lifetimes and timers of objects go by
+   * @param now the monotonic clock, for timeouts
+   * @param wall the wall clock, for the versions, lifetimes and timers of objects
    */
   step(input: Input, now: Millis, wall = now): Effect[] {
     if (this.#startedAt === undefined) {
@@ -228,7 +231,7 @@ export class Node {
     ]
   }
 
-  /** Whether this node takes the other one for down. */
+  /** Whether this node considers the other one down. */
   isDown(node: NodeId): boolean {
     return this.peers.liveness.isDown(node)
   }
@@ -248,12 +251,12 @@ export class Node {
     return this.#watchers.size
   }
 
-  /** How the comparing of replicas stands, and for which homes copies are kept here: for operators. */
+  /** The state of anti-entropy and of hinted handoff, for operators. */
   get copies(): { readonly comparisons: ComparisonState; readonly hints: HintsState } {
     return { comparisons: this.#replication.background(this.#now).state, hints: this.#replication.hints }
   }
 
-  /** How much of their budgets and of the room objects use at this moment: for metrics. */
+  /** The current use of budgets and storage, for metrics. */
   budgets(now: Millis): SpendingState & StorageState {
     return { ...this.#objects.spending.state(now), ...this.#replication.background(now).storage.state }
   }

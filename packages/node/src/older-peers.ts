@@ -91,8 +91,8 @@ function adaptResponse(to: NodeId, response: ClientResponse, { reads }: PeerForm
 }
 
 /**
- * What replaces a message that cannot be sent, so that nobody waits for it in vain. If it is an answer, the peer gets the failure. If it is
- * a question, this node does.
+ * Replaces a message that cannot be sent with a failure, so that nobody waits for a timeout. If the message is an answer, the peer gets the
+ * failure. If it starts an RPC, this node does.
  */
 export function undeliverable(
   to: NodeId,

@@ -1,16 +1,17 @@
-// Clients of this node that watch objects. Each asks for the next state of an object, and gets it when there is one that it has not seen:
+// Watches: clients of this node that wait for objects to change. Each asks for the next state of an object, and gets it when there is one
+// that it has not seen. A watcher is `resting` if it is up to date, and `behind` if it needs a get:
 //
 //   the first state ──► behind ──get──► answered
 //   a later one ──► resting ──news──► behind ──get──► something new: answered
 //                     ▲                          └──► nothing new ──┐
 //                     └─────────────────────────────────────────────┘
 //
-// - One get answers all watchers of an object if no handler ran for it. Otherwise each watcher has a get of its own, because onGet may answer
+// - One get answers all watchers of an object if no handler ran for it. Otherwise each watcher has its own get, because onGet may answer
 //   each one differently.
-// - The first get of a watcher is an ordinary one. Otherwise an object that counts its gets, or that deletes itself when it is read, could be
-//   read without that. What the later ones change is discarded: it would be news, and watching would never end.
-// - A client that reads slowly asks for the next state later, and misses the states between. So nothing is kept for it here.
-// - Failures of the network are tried again. A client is told of one that lasts, and of the state once there is one again.
+// - A watcher's first get is an ordinary one. Otherwise watching would bypass an object that counts its gets, or that deletes itself when
+//   it is read. The changes of later gets are discarded, because they would trigger the watch again, endlessly.
+// - A slow client asks for the next state later, and skips the states in between. So nothing is buffered for it here.
+// - Network failures are retried. A client is told of a lasting failure, and gets the state when it is available again.
 import {
   type Caller,
   type Cancel,
@@ -33,17 +34,17 @@ import type { Replication, Shown } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
 import type { Origin } from './request/origin.ts'
 
-/** A state that a client was given. It hands this back when it asks for the next one. */
+/** A state that a client was given. The client passes it back when it asks for the next one. */
 export interface Seen extends Shown {
   readonly response: ClientResponse
-  /** The client may not watch, because too many do. */
+  /** The watch was refused, because there are too many. */
   readonly isRefused?: true
 }
 
 export interface WatchersInit {
   readonly replication: Pick<Replication, 'watchedKeys'>
   readonly origin: Pick<Origin, 'start'>
-  /** Where this node is, as far as it knows. */
+  /** This node's network coordinate. */
   readonly coordinates: () => Coordinate | undefined
   /** Gives a client the next state. */
   readonly answer: (client: number, seen: Seen) => void
@@ -64,20 +65,20 @@ interface Watched {
   /** Who is charged for the key: the first to watch it. */
   readonly source: Source
   readonly key: Key
-  /** They have seen all that is known of the object. */
+  /** Watchers that are up to date. */
   readonly resting: Set<Watcher>
-  /** They need a get. */
+  /** Watchers that need a get. */
   readonly behind: Set<Watcher>
-  /** Gets under way. */
+  /** Gets in flight. */
   gets: number
   /** Whether a handler ran for the last answer. */
   isActive: boolean
   /** Since when its gets fail because of the network. */
   failingSince: Millis | undefined
-  /** When the resting watchers were last looked through, and how often in a row that came to nothing. */
+  /** The time of the last round (a check of the resting watchers), and how many rounds in a row found nothing new. */
   roundAt: Millis
   vain: number
-  /** When they are looked through next. */
+  /** The time of the next round. */
   nextRound: Millis
   cancelRound: Cancel
 }
@@ -86,29 +87,29 @@ interface Get {
   readonly watched: Watched
   readonly watcher: Watcher
   readonly order: number
-  /** What the homes had when it began. */
+  /** What the homes had reported when the get began. */
   readonly known: Shown
 }
 
-/** Watchers that wait at the most. */
+/** Maximum number of watchers. */
 const WATCHERS = 50_000
 
-/** Keys with watchers at the most. */
+/** Maximum number of watched keys. */
 const KEYS = 10_000
 
-/** Gets for watchers under way at a time, so that clients with other requests are served beside them. */
+/** Maximum number of concurrent gets for watchers, so that other requests are still served. */
 const GETS_AT_ONCE = 32
-/** Those for one object. If its handler has to run at the coordinator, that gets as many from each node. */
+/** The same for one object. If its handler has to run at the coordinator, the coordinator gets this many from each node. */
 const GETS_OF_ONE = 12
 
 /** How long to wait after the first notice of a write. By then the write is acknowledged, and a quorum finds it. */
 const SETTLE_MS = 20
 
-/** The watchers of an object get at most one state in this time. After rounds that came to nothing it doubles, up to LONGEST_MS. */
+/** The watchers of an object get at most one state in this time. It doubles after each round that finds nothing new, up to LONGEST_MS. */
 const PACE_MS = 50
 const LONGEST_MS = 5_000
 
-/** A key is still followed so long after its last watcher was answered. Most clients ask for the next state at once. */
+/** A key stays subscribed for this long after its last watcher was answered. Most clients ask for the next state at once. */
 const LINGER_MS = 10_000
 
 /** A client is told of a failure of the network that lasts for longer than this. */
@@ -124,7 +125,7 @@ export class Watchers {
   readonly #watcherQuota = new Quota(WATCHERS)
   readonly #keyQuota = new Quota(KEYS)
   readonly #keys = new Map<Key, Watched>()
-  /** Objects with watchers that need a get, in the order in which they get one. */
+  /** Objects with watchers that need a get, in round-robin order. */
   readonly #queue = new Set<Watched>()
   readonly #gets = new Map<number, Get>()
   readonly #rounds = new Deadlines<Watched>()
@@ -163,7 +164,7 @@ export class Watchers {
     this.#advance(watched)
   }
 
-  /** The client waits no longer. */
+  /** The client has stopped waiting. */
   gone(client: number, now: Millis): void {
     this.#now = now
     const watcher = this.#byClient.get(client)
@@ -176,7 +177,7 @@ export class Watchers {
     if (watched !== undefined) this.#lingerIfIdle(watched)
   }
 
-  /** A home has something new of a watched key. */
+  /** A home has reported a change of a watched key. */
   news(key: Key, now: Millis): void {
     this.#now = now
     const watched = this.#keys.get(key)
@@ -278,9 +279,9 @@ export class Watchers {
     this.#schedule(watched, watcher.seen)
   }
 
-  // ── rounds: the resting watchers are looked through ──
+  // ── rounds: checking the resting watchers ──
 
-  /** Arranges a round if there is news for watchers who have seen this. */
+  /** Schedules a round if there is something newer than `seen`. */
   #schedule(watched: Watched, seen: Seen | undefined): void {
     const news = this.#newsFor(watched, seen)
     if (news === 'none') return
@@ -329,7 +330,7 @@ export class Watchers {
 
   // ── gets ──
 
-  /** Makes the gets that watchers need, the objects in turn. */
+  /** Starts the gets that watchers need, round-robin over the objects. */
   #advance(ready: Watched): void {
     this.#queue.add(ready)
     for (const watched of this.#queue) {
@@ -339,7 +340,7 @@ export class Watchers {
       // Without handlers, the answer to one get is for all.
       if (watcher === undefined || watched.gets >= (watched.isActive ? GETS_OF_ONE : 1)) continue
       watched.behind.delete(watcher)
-      // The object has its next turn after the others.
+      // The object goes to the back of the queue.
       this.#queue.add(watched)
       this.#get(watched, watcher)
     }

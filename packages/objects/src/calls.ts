@@ -1,7 +1,7 @@
-// Calls: what a handler may ask of the network with comet.get, comet.put, comet.delete and comet.lookup, and by which rules.
+// Calls: the network operations of handlers (comet.get, comet.put, comet.delete and comet.lookup), and the rules for them.
 //
 // An object may address the nodes that are responsible for its own key. If an operator has signed its code, it may also address other
-// objects, as a client would. A forbidden call rejects its promise with a code, and the handler goes on.
+// objects, as a client would. A forbidden call rejects its promise with a code, and the handler continues.
 import {
   CALL_DEPTH,
   type Caller,
@@ -40,9 +40,9 @@ export type CallAnswer =
   | { readonly value: EncodedValue }
   /** There is no such object. */
   | { readonly absent: true }
-  /** Of a lookup. */
+  /** The result of a lookup. */
   | { readonly nodes: readonly NodeId[] }
-  /** Of nodes that the call named. */
+  /** The answers of the nodes that the call named. */
   | { readonly answers: readonly NodeAnswer[] }
 
 export type CallResult =
@@ -59,13 +59,13 @@ export interface Waiting {
   readonly calls: readonly Call[]
   /** An operator has signed the code, so it may address other keys. */
   readonly privileged: boolean
-  /** Of all parts of the handler so far. */
+  /** The total over all parts of the handler so far. */
   readonly usage: Usage
-  /** Microseconds of this part, by the clock. Absent: not measured. */
+  /** Measured microseconds of this part. Absent: not measured. */
   readonly micros?: number
 }
 
-/** A suspended handler goes on, with the results of all its open calls. */
+/** A suspended handler continues, with the results of all its open calls. */
 export interface Resumption {
   readonly chain: string
   readonly results: readonly CallResult[]

@@ -1,12 +1,12 @@
-// Handlers that wait for the network. The sandbox suspends such a handler as a chain. Its turn stays inside the object's gate until the
-// handler has ended.
+// Suspended handlers: those that wait for the network. The sandbox calls a suspended handler a chain. Its turn keeps the object's gate
+// (mailbox.ts) until the handler has ended.
 //
 //   deciding ──wait──► [permitting] ──► calling ──every call answered──► resume ──► deciding ──► …
 //                        │
-//                        └── chainMs after the first call, open calls are rejected with TIMEOUT, and the handler goes on.
+//                        └── chainMs after the first call, open calls are rejected with TIMEOUT, and the handler continues.
 //                            If it calls again, the turn fails.
 //
-// This file answers calls that the rules or the object's budget forbid. The owner of `emit` makes the others.
+// Calls that the rules or the object's budget forbid are rejected here. The others are emitted as effects.
 import {
   type Cancel,
   type Deadline,
@@ -99,7 +99,7 @@ export class Chains {
     return undefined
   }
 
-  /** The client has answered whether it still waits. False: no handler waits for that answer, or its calls are not made. */
+  /** Takes the origin's answer to a request for permission. Returns false if no handler waits for it, or if the handler is dropped. */
   permitted(turn: Turn, now: Millis): boolean {
     const chain = this.#chains.get(turn.id)
     if (chain?.pending === undefined) return false
@@ -142,7 +142,7 @@ export class Chains {
     return { operations: left(this.#budget, key), ownerOperations: left(this.#owners, owner) }
   }
 
-  /** Handlers that wait, or have waited and run on. */
+  /** Handlers that are suspended, or have resumed and are still running. */
   get size(): number {
     return this.#chains.size
   }
@@ -252,8 +252,8 @@ function speakerOf({ request, caller }: Turn, privileged: boolean): Speaker {
   return { key: request.key, caller, alone, watching: isForWatcher(request), privileged }
 }
 
-// Calls must not be made twice, by two coordinators of the same request, which would also wait for each other's gates. So the client has to
-// permit them. An event without a client, such as a tick, needs no permission.
+// Calls need the origin's permission, because two coordinators of the same request must not both make them; they would also deadlock on
+// each other's gates. An event without a client, such as a tick, needs no permission.
 function needsPermission(turn: Turn, { calls, privileged }: Waiting): boolean {
   if (isUnasked(turn.request)) return false
   const speaker = speakerOf(turn, privileged)

@@ -1,5 +1,5 @@
-// A node whose clock is wrong cannot tell whether a lifetime is over or a timer is due. It refuses such events, so that
-// another coordinator takes them.
+// Guards against clock skew. A node whose clock is wrong cannot tell whether an object has expired or a timer is due. It refuses such
+// events, so that another coordinator takes them.
 import type { Edit, Failure, Millis, ObjectRecord } from '@halley/model'
 import type { TurnRequest } from './step.ts'
 

@@ -1,4 +1,4 @@
-// What the objects core counts: each name with what an operator reads beside the figure.
+// The counters of the objects core, each with its help text.
 import type { Counts } from '@halley/model'
 
 export const OBJECTS_COUNTS = {

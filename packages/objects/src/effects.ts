@@ -1,16 +1,15 @@
-// Everything that the objects core asks for or answers. Effects with a dot in their names are for the world outside. The others are for
-// another core.
+// The effects of the objects core. Those with a dot in their names are for the outside world. The others are for another core.
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
 import type { Call, Resumption } from './calls.ts'
 import type { Invocation, LateReply } from './invocation.ts'
 
-/** An operation in the network that the handler of an object asks for: answered by `called`. */
+/** A network operation that a handler requests. Answered by `called`. */
 export interface CallEffect {
   readonly type: 'call'
   readonly turn: number
-  /** Of the object whose handler calls. */
+  /** The key of the object whose handler calls. */
   readonly key: Key
-  /** How many handlers wait for what is asked. */
+  /** The depth of nested calls: how many handlers are waiting for the result. */
   readonly depth: number
   readonly call: Call
 }
@@ -20,9 +19,9 @@ export type ObjectsEffect =
   | { readonly type: 'refresh'; readonly turn: number; readonly key: Key }
   /** Runs a handler. Answered by `finished`. */
   | { readonly type: 'sandbox.invoke'; readonly turn: number; readonly invocation: Invocation }
-  /** A handler that waits for answers gets them. Answered by `finished`. */
+  /** Resumes a suspended handler with the results of its calls. Answered by `finished`. */
   | { readonly type: 'sandbox.resume'; readonly turn: number; readonly resumption: Resumption }
-  /** A handler that waits is given up. */
+  /** Discards a suspended handler. */
   | { readonly type: 'sandbox.drop'; readonly turn: number; readonly key: Key; readonly chain: string }
   /** The result of a handler was refused. The failure is for the object's log. */
   | {
@@ -33,23 +32,23 @@ export type ObjectsEffect =
       readonly failure: Failure
     }
   | CallEffect
-  /** What the event replies to earlier callers, by their capabilities. Its write is durable. */
+  /** The event's replies to earlier callers, addressed by their capabilities. Emitted once the event's write is durable. */
   | {
       readonly type: 'reply'
       readonly turn: number
       readonly key: Key
       readonly replies: readonly LateReply[]
     }
-  /** The object is to choose who holds copies: an event of its own, where this node is the first that is up. */
+  /** The object is to choose the nodes for its extra copies. That is a separate event, which runs only if this node is the coordinator. */
   | { readonly type: 'select'; readonly turn: number; readonly key: Key }
-  /** It has chosen these nodes: they are asked for leases, and sent what they lack. */
+  /** The object has chosen these nodes. They are asked for leases, and are sent the copy if they lack it. */
   | {
       readonly type: 'place'
       readonly turn: number
       readonly key: Key
       readonly nodes: readonly NodeId[]
     }
-  /** The event is over, and durable: these nodes, which took leases, are sent what it left. */
+  /** The event is over and durable. These nodes, which accepted leases, are sent the resulting copy. */
   | {
       readonly type: 'spread'
       readonly turn: number
@@ -57,8 +56,8 @@ export type ObjectsEffect =
       readonly nodes: readonly NodeId[]
     }
   | { readonly type: 'commit'; readonly turn: number; readonly commit: Commit }
-  /** Does the one who asked still wait? Answered by `permitted`. */
+  /** Asks the request's origin for permission to write. Answered by `permitted`. */
   | { readonly type: 'permit'; readonly turn: number }
-  /** The turn of a merge or a tick is over; done: whatever came of it, the object was read and, where need be, written. */
+  /** A merge or a tick is over. `done`: the object was read and, if necessary, written, whatever the handler's outcome. */
   | { readonly type: 'ended'; readonly turn: number; readonly done: boolean }
   | { readonly type: 'respond'; readonly turn: number; readonly response: ClientResponse }

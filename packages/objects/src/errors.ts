@@ -1,7 +1,7 @@
-// Codes of errors that handlers meet, and no client: a call of `comet` throws them or rejects its promise with them, and what an object
-// may not ask for fails its event. Other packages throw some of them; the table is here because the rules for handlers are.
+// Error codes that handlers see and clients do not. A `comet` call throws them or rejects its promise with them, and a forbidden action
+// fails its event. Some are thrown by other packages; the table is here because the rules for handlers are here.
 
-/** docs/errors.md is made from this table. */
+/** docs/errors.md is generated from this table. */
 export const CALL_ERRORS = {
   FOREIGN_KEY: {
     means: 'the call names another key, and no operator has signed the code of the object',

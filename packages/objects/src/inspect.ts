@@ -1,4 +1,4 @@
-// The answer to `halley inspect`: an object's versions, replicas, and budgets at this node. It never has the state or the source.
+// The answer to `halley inspect`: an object's versions, replicas, and budgets at this node. It never contains the state or the source.
 import {
   type ClientResponse,
   type Dot,

@@ -25,7 +25,7 @@ export interface Invocation {
   /** The object's state; for `merge`, that of the latest version. Absent: the code's own data are the state. */
   readonly state?: EncodedValue
   readonly local?: EncodedValue
-  /** The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because only the coordinator's counts. */
+  /** The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because only the coordinator's `local` is valid. */
   readonly withholdLocal?: true
   /** The handler runs on this node's copy alone. If it fails, it runs again on what a quorum knows. */
   readonly onCopyAlone?: true
@@ -44,7 +44,7 @@ export interface MergedVersion {
   readonly writtenAt: Millis
 }
 
-/** comet.setTimer, comet.clearTimer. The first tick is at `at`, or `after` so many milliseconds, or one interval. */
+/** comet.setTimer, comet.clearTimer. The first tick is at `at`, or `after` this many milliseconds, or one interval. */
 export type TimerAction =
   | {
       readonly type: 'set'
@@ -56,7 +56,7 @@ export type TimerAction =
     }
   | { readonly type: 'clear'; readonly name: string }
 
-/** accept: the request is carried out. keep: the object stays, changed or not. refuse: nothing changes. */
+/** accept: the request is executed. keep: the object stays, changed or not. refuse: nothing changes. */
 export type Decision = 'accept' | 'keep' | 'refuse'
 
 /** An answer to the client of an earlier event, or of this one. */
@@ -87,7 +87,7 @@ export interface Yielded {
   readonly usage: Usage
   /** Native steps that reading a large input took. */
   readonly loading?: number
-  /** Microseconds by the clock. Absent: not measured. */
+  /** Measured microseconds. Absent: not measured. */
   readonly micros?: number
 }
 
@@ -97,7 +97,7 @@ export interface Failed {
   readonly failure: Failure
   readonly usage: Usage
   readonly loading?: number
-  /** Microseconds by the clock. Absent: not measured. */
+  /** Measured microseconds. Absent: not measured. */
   readonly micros?: number
 }
 
@@ -106,13 +106,13 @@ export type Outcome = Yielded | Failed
 /** The failure of a handler that used `local` where `withholdLocal` is set. */
 export const LOCAL_WITHHELD = 'LOCAL_WITHHELD'
 
-/** Whether more than a reply comes of the handler. */
+/** Whether the handler has side effects besides its reply. */
 export function reachesFurther(outcome: Yielded): boolean {
   const { stateChanged, localChanged, deleteSelf, timers, replies } = outcome
   return stateChanged || localChanged || deleteSelf || timers !== undefined || replies !== undefined
 }
 
-/** Whether the coordinator runs the handler again (events/direct.ts), so that nobody is told of this run. */
+/** Whether the coordinator runs the handler again (events/direct.ts), so that this run is not reported. */
 export function runsAgain({ caller, withholdLocal, onCopyAlone }: Invocation, outcome: Outcome): boolean {
   if (withholdLocal !== true) return false
   if (!outcome.ok) return onCopyAlone === true || outcome.failure.code === LOCAL_WITHHELD

@@ -1,11 +1,12 @@
-// Mailboxes: one event at a time per object. Each key has a gate that lets one turn in. The other turns wait in line, a bounded number.
+// Mailboxes serialize the events of each object. Each key has a gate, a lock that admits one turn (the execution of an event) at a time.
+// The other turns wait in a bounded queue.
 import { type Key, TransitMap } from '@halley/model'
 
 interface Gate {
-  /** The turn that is inside. */
+  /** The turn that holds the gate. */
   inside?: number
   readonly line: number[]
-  /** Changes since the gate exists. A turn that read the object before the last change has to read again. */
+  /** Changes since the gate was created. A turn that read the object before the last change has to read again. */
   changes: number
   /** Turns that are reading, waiting or inside. */
   present: number
@@ -38,7 +39,7 @@ export class Mailboxes {
     return this.#gates.get(key)?.changes ?? 0
   }
 
-  /** Lets a turn in if no other turn is inside. Otherwise `end` of an earlier turn returns it. */
+  /** Admits a turn if the gate is free. Otherwise the turn is queued, and `end` of an earlier turn returns it. */
   enter(key: Key, turn: number): boolean {
     const gate = this.#gates.get(key) as Gate
     if (gate.inside !== undefined) {
@@ -49,7 +50,7 @@ export class Mailboxes {
     return true
   }
 
-  /** Ends a turn, whether it was reading, waiting or inside. Returns the turn that gets in instead, if one does. */
+  /** Ends a turn, whether it was reading, waiting or inside. Returns the turn that is admitted next, if any. */
   end(key: Key, turn: number, changed: boolean): number | undefined {
     const gate = this.#gates.get(key) as Gate
     gate.present--

@@ -1,4 +1,4 @@
-// The next step of an event, by the kind of its request; and the checks that come before the first one.
+// Chooses the next step of an event by the kind of its request, and makes the checks that precede the first step.
 import {
   covers,
   descends,
@@ -66,7 +66,7 @@ export function nextStep(ctx: EventContext): Step {
   return step.do === 'commit' && isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
 }
 
-/** Answers with the state that the step would have left, of several versions the latest one's, and writes nothing. */
+/** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
 function dryRunStep({ live }: EventContext, { edits, quorum }: Step & { do: 'commit' }): Step {
   const value = (edits.at(-1)?.content ?? live.at(-1))?.state
   const answer: Answer = () => ({ context: EMPTY_VECTOR, ...(value === undefined ? {} : { value }) })

@@ -1,9 +1,10 @@
-// The objects core. The coordinator takes each event of an object through these phases, one event at a time per object.
+// The objects core. The coordinator takes each event of an object through these phases, one event at a time per object. One execution of an
+// event is called a turn.
 //
 //   arrive ──► reading ──► (a get that needs no handler is answered here)
 //                 └──► waiting ──► [refreshing] ──► deciding ──► committing ──► answered
 //                                                      │  ▲
-//                                                      └──┘ one handler after the other. [calling]: the handler waits for the network
+//                                                      └──┘ one handler at a time. [calling]: the handler waits for the network
 //                                                           (chains.ts). [permitting]: the client is asked for permission to write.
 //
 // An event is a transaction. State, reply and actions are released together, when the write that they depend on is durable. An event
@@ -70,7 +71,7 @@ import {
 
 export interface ObjectsInit {
   readonly self: NodeId
-  /** Seeds the randomness of handlers. The node draws it at each start and tells nobody. */
+  /** Seeds the randomness of handlers. It is new at each start, and never leaves the node. */
   readonly secret: string
   readonly options: ObjectsOptions
   /** The wall clock (see model/time.ts). */
@@ -78,7 +79,7 @@ export interface ObjectsInit {
   /** By how much the clocks that most nodes agree on are ahead of this one's. Absent: they agree. */
   readonly clockAhead?: () => Millis
   readonly emit: (effect: ObjectsEffect) => void
-  /** Overdrafts of objects and owners have changed. Whoever stores them hands them back at the next start. Absent: nobody stores them. */
+  /** Stores changed overdrafts of objects and owners, which are handed back at the next start. Absent: they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
   /** Storage that the objects of an owner use at this node. Absent: none. */
   readonly room?: (owner: NodeId) => Room
@@ -94,7 +95,7 @@ export class Objects {
   readonly spending: Spending
   readonly #refusals = new Refusals()
   #now: Millis = 0
-  /** When the process last went on after it stood still. */
+  /** When the process last resumed after a pause. */
   #resumedAt = Number.NEGATIVE_INFINITY
 
   constructor(init: ObjectsInit) {
@@ -196,14 +197,14 @@ export class Objects {
     turn.measured = 0
     const judged = judge(invocation, outcome, this.#init.options)
     if (outcome.ok && !judged.ok) this.#emit(rejected(id, invocation, judged.failure))
-    // The scene holds the same array.
+    // `turn.ctx` holds the same array.
     turn.outcomes.push(judged)
     this.#advance(turn)
   }
 
   /**
-   * The process goes on after it stood still. Clients may have given up the requests that were under way, or that piled up, and may have
-   * written through other nodes since. So the writes of these requests need permission.
+   * The process has resumed after a pause. Clients may have given up on requests that were in flight or queued, and may have written
+   * through other nodes since. So the writes of these requests need permission.
    */
   resumed(now: Millis): void {
     this.#resumedAt = now
@@ -223,7 +224,7 @@ export class Objects {
     this.spending.debts.tick(now)
   }
 
-  /** Whether the client still waits, which is its permission to write: answers `permit`. */
+  /** The origin has granted or denied permission to write: answers `permit`. */
   permitted(id: number, granted: boolean): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'permitting') return
@@ -248,7 +249,7 @@ export class Objects {
   /**
    * The commit is not durable at W nodes. Some nodes may have it.
    *
-   * @param told the disk of this node refused it, but other nodes may have stored it
+   * @param mayBeVisible this node's disk refused the write, but other nodes may have stored it
    */
   uncommitted(id: number, failure: Failure, mayBeVisible = false): void {
     const turn = this.#turns.get(id)
@@ -267,17 +268,17 @@ export class Objects {
     return this.#init.clockAhead?.() ?? 0
   }
 
-  /** Whether no event of the object is under way. */
+  /** Whether no event of the object is in progress. */
   isIdle(key: Key): boolean {
     return this.#mailboxes.isIdle(key)
   }
 
-  /** Turns under way. */
+  /** Turns in progress. */
   get size(): number {
     return this.#turns.size
   }
 
-  /** Why the event gets no turn, if so. Otherwise its object's mailbox has counted it. */
+  /** Why the event is refused, if so. Otherwise it has been counted in its object's mailbox. */
   #refusal(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
@@ -286,7 +287,7 @@ export class Objects {
       this.counts.add('refusedUnread')
       return again
     }
-    // This comes before the read: hundreds of ticks that find no room would otherwise keep the node busy with reading.
+    // Checked before the read: hundreds of ticks that are over the CPU share would otherwise keep the node busy with reads.
     const noShare = isUnasked(request) ? this.spending.shareRefusal(true, now) : undefined
     if (noShare !== undefined) return noShare
     const { turns, mailboxEvents } = this.#init.options
@@ -303,7 +304,7 @@ export class Objects {
     return undefined
   }
 
-  // The client has seen versions that this quorum does not know. If the event went on, a put would make those versions concurrent, and
+  // The client has seen versions that this quorum does not know. If the event continued, a put would make those versions concurrent, and
   // a delete would miss them. So all replicas are asked once before the request fails.
   #lookFurther(turn: Turn): void {
     if (!turn.askedEveryone) {
@@ -424,7 +425,7 @@ function isEmpty({ code, value, restored, over }: PutRequest): boolean {
   return (over === 'set' ? value : code) === undefined
 }
 
-/** After a standstill, the node has received everything that had piled up for it within this time. */
+/** After a pause, the node receives its whole backlog within this time. */
 const BACKLOG_MS = 5_000
 
 /** The outcome, or a failure if the handler did what its event does not allow. */
@@ -446,7 +447,7 @@ function rejected(turn: number, { key, event }: Invocation, failure: Failure): O
 /**
  * What a successful event releases besides its response: replies to earlier callers, and copies at chosen nodes.
  *
- * @param affords whether the object may have so many nodes asked to hold copies
+ * @param affords whether the object may have this many nodes asked to hold copies
  */
 function release(
   turn: Turn,

@@ -1,4 +1,4 @@
-// What an operator can set about objects.
+// The options of the objects core, and their defaults.
 import { OBJECT_LIMITS, type ObjectLimits, REPLICAS, TTL_MS } from '@halley/model'
 import type { SpendingOptions } from './budgets/spending.ts'
 import type { ChainsOptions } from './chains.ts'
@@ -27,22 +27,22 @@ export const OBJECTS_DEFAULTS: ObjectsOptions = {
   lifetimeLeastMs: 1,
   lifetimeMostMs: TTL_MS,
   operations: 20,
-  // A hundred objects that use up theirs.
+  // Enough for a hundred objects that each use up their own.
   ownerOperations: 2_000,
   operationsMs: 600_000,
-  // A sixtieth of a core, 50 of the dearest gets a minute, or 38,000 greetings.
+  // A sixtieth of a core: 50 of the most expensive gets a minute, or 38,000 trivial ones.
   objectCpuMs: 1_000,
   // A hundred of the largest replies.
   objectBytes: 10_000_000,
   ownerCpuMs: 10_000,
   ownerBytes: 100_000_000,
   debtsMs: 1_000,
-  // With the dearest events there are, less than a hundredth of a core for each owner.
+  // Even with the most expensive events, this is less than 1 % of a core for each owner.
   reserveEveryMs: 5_000,
-  // The other half is for what the node does itself for its requests.
+  // The other half is for the node's own work on requests.
   handlerPercent: 50,
-  // Less than a coordinator has to answer, so that who asked is told why; enough to notice three that are not there, one after the other.
+  // Shorter than the coordinator's timeout, so that the client learns the cause. Long enough to find three nodes down, one after another.
   chainMs: 4_000,
-  // Half of what one worker of the sandbox keeps.
+  // Half the number of suspended handlers that one sandbox worker can hold.
   chains: 1_000
 }

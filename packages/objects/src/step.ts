@@ -1,6 +1,5 @@
-// An event's life at its object is a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure
-// function of the scene: the request, the object and the outcomes so far. Each kind of event has its file in events/; this one has what
-// they share.
+// An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
+// EventContext: the request, the object and the outcomes so far. Each kind of event has its file in events/; this file has what they share.
 import {
   amend,
   type Caller,
@@ -44,13 +43,13 @@ import {
 import { arm, type Setting } from './events/timers.ts'
 import type { Failed, Invocation, LateReply, Outcome, Yielded } from './invocation.ts'
 
-/** Replication has found concurrent versions that onMerge can make one. */
+/** Replication has found concurrent versions that onMerge can merge. */
 interface MergeRequest {
   readonly op: 'merge'
   readonly key: Key
 }
 
-/** A timer of the object may be due at this node. The event looks which one. */
+/** A timer of the object may be due at this node. The event finds out which. */
 export interface TickRequest {
   readonly op: 'tick'
   readonly key: Key
@@ -79,12 +78,12 @@ export function deploys(request: TurnRequest): boolean {
   return request.op === 'put' && (request.over === 'deploy' || isDryRun(request))
 }
 
-/** Whether the request only shows what a deploy would do. Nothing of the event may last. */
+/** Whether the request is a dry run of a deploy. Its event must have no lasting effect. */
 export function isDryRun(request: TurnRequest): boolean {
   return request.op === 'put' && request.over === 'rehearse'
 }
 
-/** All that decides the next step. */
+/** Everything that the next step depends on. */
 export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly request: Request
   readonly caller: Caller
@@ -106,7 +105,7 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly outcomes: readonly Outcome[]
 }
 
-/** What the operator lets objects choose about their replication (events/own-replication.ts). */
+/** The operator's bounds on the replication that objects choose (events/own-replication.ts). */
 export interface ReplicationBounds {
   /** Largest N that an object may ask for, by its state or with a put. */
   readonly replicasAtMost: number
@@ -114,7 +113,7 @@ export interface ReplicationBounds {
   readonly lifetimeLeastMs: number
   /** Longest lifetime that an object may give itself, in milliseconds. */
   readonly lifetimeMostMs: number
-  /** Shortest interval in which an object may choose anew who holds copies of it, in milliseconds. */
+  /** Shortest interval in which an object may choose again who holds copies of it, in milliseconds. */
   readonly selectLeastMs: number
 }
 
@@ -170,7 +169,7 @@ export function contextAfter(
   return unseen ? known : context
 }
 
-/** The sibling's handler for `event`, to be run next. */
+/** The step that runs the code's handler for `event`. */
 export function invoke(
   ctx: EventContext,
   { source, hash, signature }: Omit<Code, 'handlers'>,
@@ -182,7 +181,7 @@ export function invoke(
   const { request, caller, now, seed, outcomes } = ctx
   const before = outcomes.length
   // A merge must be the same at all replicas, so it gets no `local`. A direct get (events/direct.ts) gets none either: `local` may limit
-  // the rate of gets, for example, so only the coordinator's counts.
+  // the rate of gets, for example, so only the coordinator's copy of it is valid.
   const isDirect = request.op === 'get' && request.restriction === 'no-side-effects'
   const local = event === 'merge' || isDirect ? null : localAfter(ctx)
   const invocation: Invocation = {
@@ -202,7 +201,7 @@ export function invoke(
   return { do: 'invoke', invocation }
 }
 
-/** Why the code or the value that a put brings is refused. What is stored already runs whatever the limits are now. */
+/** Why the code or the value of a put is refused, if so. Stored objects keep running even if the limits have been lowered. */
 function beyondLimits(
   { request, bounds: { limits } }: EventContext,
   source: string,
@@ -216,7 +215,7 @@ function beyondLimits(
   return codeTooLarge(source, limits) ?? tooLargeForHandlers(request.value, limits.stateBytes)
 }
 
-/** Why handlers cannot have the value, if it is one that only objects without code may have. */
+/** A failure if the value is too large for an object with code. */
 export function tooLargeForHandlers(
   value: EncodedValue | undefined,
   allowed = VALUE_BYTES
@@ -227,7 +226,7 @@ export function tooLargeForHandlers(
   return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed } }
 }
 
-/** Whether the event runs for a watcher, so that all that its handlers change is discarded. */
+/** Whether the event runs for a watcher, so that its handlers' changes are discarded. */
 export function isForWatcher(request: TurnRequest): boolean {
   return request.op === 'get' && request.watching === true
 }
@@ -251,10 +250,10 @@ export function localChange(ctx: EventContext): { local?: EncodedValue } {
 }
 
 /**
- * The usage that clients are told: the sums over all invocations, and the highest memory.
+ * The usage reported to clients: the sums over all invocations, and the highest memory.
  *
- * Steps are rounded up to a power of two, at least STEPS_TOLD. The exact number depends on the compared data, so it would tell a client how
- * much of a guessed secret is right.
+ * Steps are rounded up to a power of two, at least MIN_REPORTED_STEPS. The exact number depends on the compared data, so it would be a side
+ * channel that tells a client how much of a guessed secret is right.
  */
 export function reportedUsage(outcomes: readonly Outcome[]): Usage {
   const usage = outcomes.reduce(
@@ -325,7 +324,7 @@ export function refused(handler: string, details: Failure['details'] = {}): Step
 /** Failures of the sandbox, not of the handler. */
 export const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CHAIN_LOST', 'SANDBOX_FAULT'])
 
-/** The end of a put that brings code, because a handler has failed. The failure says in which code: the stored or the new one. */
+/** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */
 export function stoppedBy(
   { outcomes }: EventContext,
   at: number,
@@ -338,7 +337,7 @@ export function stoppedBy(
   return { do: 'fail', failure: { code, message: `${message} (${place})`, details: { ...details, whose } } }
 }
 
-/** The name of the object's life that begins with this event. */
+/** The id of the life (incarnation) of an object that this event creates. */
 export function bornFrom({ seed }: EventContext): string {
   return seed().slice(0, BORN_DIGITS)
 }
@@ -364,7 +363,7 @@ const BORN_DIGITS = 16
 export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Failure | undefined {
   if (edits.length === 0) return undefined
   const before = record.siblings
-  // The usual case: one version replaces all that there are.
+  // The usual case: one version replaces all others.
   const [edit] = edits
   const isReplaced = ({ dot }: Sibling): boolean =>
     edit?.supersedes.some((gone) => sameDot(gone, dot)) === true
@@ -390,7 +389,7 @@ function adviceFor(versions: readonly Sibling[]): string {
     : 'get it, and put with the context that the get answers'
 }
 
-/** The dots of a trial do not matter. */
+/** The actor for a trial edit, whose dots do not matter. */
 const NOBODY = '0000000000000000'
 
 function bytesOf(siblings: readonly Sibling[]): number {

@@ -1,4 +1,5 @@
-// A turn is one event's way through its object, at the coordinator. Its phase says what it waits for.
+// A turn is one execution of an event at the object's coordinator. This file has the state of a turn, and what is derived from it.
+// The phase of a turn says what it is waiting for.
 import {
   afterSetBack,
   type Caller,
@@ -64,18 +65,18 @@ export interface Turn {
   phase: TurnPhase
   /** Whether every replica was asked, because a quorum knew less than the client. */
   askedEveryone: boolean
-  /** All that decides the next step, once the object is read. */
+  /** Everything that the next step depends on. Absent until the object is read. */
   ctx?: EventContext
   readonly outcomes: Outcome[]
   /** Microseconds of the parts of the invocation that have ended. */
   measured: number
   /** The latest invocation. */
   invocation?: Invocation
-  /** Whether the client has given its permission. It asks no other coordinator from then on. */
+  /** Whether the request's origin has granted permission. From then on it asks no other coordinator. */
   permitted?: boolean
   /** Nodes that handlers of this turn gave copies to. They receive the object as it is after the event. */
   copies?: readonly NodeId[]
-  /** What happens afterwards with copies at other nodes than the homes. */
+  /** What happens to the extra copies after the commit. */
   afterwards?: Pick<Step & { do: 'commit' }, 'selects' | 'chosen'>
   /** The write, and the answer once it is durable. */
   commit?: Commit
@@ -83,7 +84,7 @@ export interface Turn {
   seed?: string
 }
 
-/** The scene of a turn, from what was read of the object. */
+/** The event context of a turn, from what was read of the object. */
 export function eventContextOf(
   turn: Turn,
   { record, local, quorum }: Pick<ReadObject, 'record' | 'local' | 'quorum'>,
@@ -170,7 +171,7 @@ export function responseOf(
   }
 }
 
-/** Which code and which versions are there after a put. */
+/** The object's code and concurrent versions after a put, for the response. */
 function standing(
   record: ObjectRecord,
   { code, over }: PutRequest,

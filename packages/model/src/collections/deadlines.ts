@@ -1,4 +1,4 @@
-// A queue of deadlines that tells which one is next. Each core has one, and its driver sleeps until `next`.
+// A priority queue of deadlines. Each core has one, and its driver sleeps until `next`.
 //
 // Most deadlines are cancelled before they are due, and most are set with one of a few delays, such as 1 s and 5 s. So the deadlines are
 // kept in sorted lists (runs). A new deadline is appended to a run whose last deadline is not later. In effect there is a run for each
@@ -8,7 +8,7 @@
 //   now 7   +5 s, +1 s      [5000 5007]         [1000 1007]
 //
 // The next deadline is the first one of some run. If a deadline fits nowhere and there are RUNS runs already, it is inserted into the first
-// run. Cancelled deadlines are removed later.
+// run. Cancelled deadlines are removed lazily.
 import type { Deadline, Millis } from '../time.ts'
 
 interface Entry<T> {
@@ -119,7 +119,7 @@ class Run<T> {
     this.last = entry.at
   }
 
-  /** Inserts an entry at the right index, behind those with the same time. */
+  /** Inserts an entry in order, after those with the same time. */
   insert(entry: Entry<T>): void {
     let [from, to] = [this.#from, this.#entries.length]
     while (from < to) {

@@ -1,4 +1,4 @@
-// A map with a limited size. When it is full, the entry that was not used for longest is removed (LRU).
+// An LRU map: when it is full, the least recently used entry is evicted.
 export class LruMap<K, V> {
   readonly #entries = new Map<K, V>()
   readonly #most: number
@@ -48,7 +48,7 @@ export class LruMap<K, V> {
     return value
   }
 
-  /** Removes the entry that was not used for longest, and returns it. */
+  /** Removes and returns the least recently used entry. */
   shift(): [K, V] | undefined {
     let oldest = this.#oldest.next()
     if (oldest.done) oldest = this.#renew().next()

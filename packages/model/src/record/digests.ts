@@ -1,4 +1,4 @@
-// Two digests of a record, by which replicas compare their copies without sending them.
+// Two digests of a record, with which replicas compare their copies without sending them.
 //
 //   digestOf        equal if both copies have the same versions and know the same events
 //   contentDigest   equal if a reader sees the same in both copies

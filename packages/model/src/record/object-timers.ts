@@ -24,7 +24,7 @@ export function uniteTimers(versions: readonly Pick<Sibling, 'timers'>[]): reado
   return [...united.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
-/** So much may the clocks of coordinators differ. */
+/** The tolerated clock skew between coordinators. */
 const CLOCKS_APART_MS = 60_000
 
 /**
@@ -52,7 +52,7 @@ export interface Wakes {
   readonly replica?: Millis
 }
 
-/** When the copy of a node has to be woken for its timers. */
+/** When a node has to load its copy next to run the object's timers. */
 export function wakesOf(
   node: NodeId,
   key: Key,
@@ -79,7 +79,7 @@ export function wakesOf(
   }
 }
 
-/** The earlier one of both times. */
+/** The earlier of the two times. */
 export function wakeOf({ primary, replica }: Wakes): Millis | undefined {
   if (primary === undefined || replica === undefined) return primary ?? replica
   return Math.min(primary, replica)

@@ -1,11 +1,11 @@
-// Removes old entries from version vectors. Over the years an object is written by more and more databases, and each adds an entry to its
-// vector. Most of these entries are about events that all replicas have known for long.
+// Version vector pruning. Over the years an object is written by more and more databases, and each adds an entry to its
+// vector. Most of these entries are about events that all replicas have long known.
 //
-// Each entry has a time: when its actor last wrote a version, or when a version of its was last superseded. An entry is removed if all of
-// this holds:
+// Each entry has a time: when its actor last wrote a version, or when one of its versions was last superseded. An entry is removed if all
+// of this holds:
 //
 //   - It is not among the `keep` latest entries.
-//   - It is older than the latest entry by more than the grace time. (For entries behind the VECTOR_LATEST latest ones, the age does not
+//   - It is older than the latest entry by more than the grace time. (For entries beyond the VECTOR_LATEST latest ones, the age does not
 //     matter.)
 //   - The record has no version of its actor.
 //
@@ -15,7 +15,7 @@
 //
 //   - A copy that was away for longer than the grace time may bring back a version that was superseded. It becomes a sibling: the object
 //     has one version too many, but none is lost.
-//   - The actor itself does not know any more how far it had counted, so it must not write under this name again. A replica that removes
+//   - The actor itself no longer knows its counter, so it must not write under this name again. A replica that removes
 //     its own entry takes a new name (packages/replication/src/replica/replica.ts).
 //   - A client's context that names such an event is refused as unknown.
 //
@@ -29,7 +29,7 @@ import type { Millis } from '../time.ts'
 import type { Actor, Dot, EntryTimes, VersionVector } from './version.ts'
 
 export interface Pruning {
-  /** So many of the latest entries are kept, however old they are. */
+  /** This many of the latest entries are kept, however old they are. */
   readonly keep: number
   /** The grace time, in milliseconds. */
   readonly graceMs: Millis
@@ -73,7 +73,7 @@ export function touch(times: EntryTimes | undefined, actors: Iterable<Actor>, no
   return touched
 }
 
-/** For each entry, the later one of both times. */
+/** For each entry, the later of the two times. */
 export function joinTimes(a: EntryTimes = {}, b: EntryTimes = {}): EntryTimes {
   if (isLater(a, b)) return a
   const joined: Record<Actor, number> = { ...a }

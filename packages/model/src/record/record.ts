@@ -1,8 +1,8 @@
-// A record is all that a replica knows of an object: a version vector, and the siblings, which are the versions that nothing has superseded
-// (version.ts).
+// A record is all that a replica knows of an object: a version vector, and the siblings, which are the versions that have not been
+// superseded (version.ts).
 //
 // `merge` joins the knowledge of two records. It is associative, commutative and idempotent. So replicas may receive versions in any order
-// and any number of times, and still end with the same record.
+// and any number of times, and still converge on the same record.
 import { VALUE_BYTES, VECTOR_LATEST } from '../limits.ts'
 import { isLargeObject } from '../object-limits.ts'
 import type { Quorum } from '../quorum.ts'
@@ -28,7 +28,7 @@ export interface Code {
   readonly source: string
   /** The SHA-256 of the source's UTF-8 bytes, in hex. Clients can use it as a pin. */
   readonly hash: string
-  /** The names of the handlers that the source defines. So no sandbox is needed to find out that there is none for an event. */
+  /** The names of the handlers that the source defines. With them, no sandbox is needed to find out that an event has no handler. */
   readonly handlers: readonly string[]
   /** The signature of an operator who vouches for the code. */
   readonly signature?: string
@@ -46,8 +46,8 @@ export interface Content {
   /** The object's own (N, R, W), if it chose them. */
   readonly quorum?: Quorum
   /**
-   * The name of the object's life, which lasts from its creation to its deletion or expiry: 16 hex digits. The state that only one replica
-   * has belongs to one life. A later object with the same key does not see it.
+   * The id of the object's life (its incarnation), which lasts from its creation to its deletion or expiry: 16 hex digits. Replica-local
+   * state belongs to one life, so a later object with the same key does not see it.
    */
   readonly born: string
   /** The node whose client put the version. Disk space and the cost of handlers are charged to it. */
@@ -95,7 +95,7 @@ export interface Edit {
   readonly content?: Content
 }
 
-/** The record that knows all that one of both records knows. */
+/** Merges two records: the result knows every event that either of them knows. */
 export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   if (a === b || outdates(a, b)) return a
   if (outdates(b, a)) return b
@@ -172,7 +172,7 @@ export function amend(
   return { ...timed(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
 }
 
-/** The (N, R, W) that the object chose, if it did. Of several versions the last one by dot counts. */
+/** The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides. */
 export function ownQuorum({ siblings }: ObjectRecord): Quorum | undefined {
   return siblings.at(-1)?.quorum
 }
@@ -216,8 +216,8 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
 }
 
 /**
- * The groups of versions that the object's onMerge may unite, each with at least two versions. Only versions with the same code are in one
- * group: it is not clear which of two programs should judge the state of the other one. Groups and versions are in the order of the dots.
+ * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code are in one
+ * group: it is not clear which of two codes should judge the other's state. Groups and versions are in the order of the dots.
  */
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []
@@ -231,7 +231,7 @@ export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Si
 }
 
 /**
- * Whether the record has versions at `now` that an onMerge should unite. Equal versions count as one. So if two coordinators merge the same
+ * Whether the record has versions at `now` that onMerge should merge. Equal versions count as one. So if two coordinators merge the same
  * versions, their equal results are not merged again.
  */
 export function isApart(record: ObjectRecord, now: number): boolean {

@@ -1,9 +1,9 @@
 // A timer of an object: when its handler onTimer runs next. Timers belong to a version, like its state, and are replicated and superseded
 // with it. Each run of onTimer is called a tick.
 //
-// Spreading. The first tick of a repeating timer is delayed, by up to a tenth of its interval and at most SPREAD_MS. The key of the object
-// and the name of the timer decide how much. So objects that were put at the same time do not tick at the same time. A timer that runs at
-// every replica is delayed once more, depending on the node, so that the replicas do not tick at the same time either.
+// Spreading (jitter). The first tick of a repeating timer is delayed, by up to a tenth of its interval and at most SPREAD_MS. The key of
+// the object and the name of the timer decide how much. So objects that were put at the same time do not tick at the same time. A timer
+// that runs at every replica is delayed once more, depending on the node, so that the replicas do not tick at the same time either.
 //
 // Late ticks. If several ticks were missed, onTimer runs once for all of them. `due` is the time of the first one, and `missed` says how
 // many followed it.
@@ -11,8 +11,8 @@ import { sha256 } from '../key.ts'
 import type { Millis } from '../time.ts'
 
 /**
- * Where a timer runs. `primary`: once for the object, at the first of its homes that is up. `replica`: at each home, to change the state
- * that only this replica has.
+ * Where a timer runs. `primary`: once for the object, at the first of its homes that is up. `replica`: at each home, to change its
+ * replica-local state.
  */
 export type TimerPlace = 'primary' | 'replica'
 
@@ -25,7 +25,7 @@ export interface Timer {
   readonly on: TimerPlace
   /** How often a timer that runs only once has failed. */
   readonly failures?: number
-  /** The object did not set this repeating timer itself: it was given one, because it has an `onTimer`. */
+  /** This is the default timer of an object that defines `onTimer` and sets no timer itself. */
   readonly given?: true
 }
 
@@ -42,13 +42,13 @@ export interface Tick {
 /** The longest delay by spreading, in milliseconds. */
 const SPREAD_MS = 30_000
 
-/** The delay by which `name` is spread, for something that happens every `everyMs`. */
+/** The deterministic jitter of `name`, for an interval of `everyMs`. */
 export function spreadOf(name: string, everyMs: Millis): Millis {
   const share = Number.parseInt(sha256(name).slice(0, 8), 16) / 2 ** 32
   return Math.floor(share * Math.min(SPREAD_MS, everyMs / 10))
 }
 
-/** How many ticks after the one at `due` are over at `now`. */
+/** How many ticks after the one at `due` have been missed at `now`. */
 export function missedBy(due: Millis, every: Millis | undefined, now: Millis): number {
   return every === undefined ? 0 : Math.max(0, Math.floor((now - due) / every))
 }

@@ -12,17 +12,17 @@
 // lacks the sibling, then the sibling was superseded.
 //
 // Counting. No dot may be used twice. So an actor must know all its earlier events on a key before it writes again. A disk that crashes or
-// refuses a write may lose events of which other nodes have heard, so the database goes on under a new name after either.
+// refuses a write may lose events of which other nodes have heard, so the database continues under a new name after either.
 //
 // Epochs. An actor forgets its events if its copy of the key is dropped, or if its entry is pruned from the vector (pruning.ts). It must
-// not go on under the same name then. With a counter that was used before, a new version would be taken for an old one. With a higher
+// not continue under the same name then. With a counter that was used before, a new version would be taken for an old one. With a higher
 // counter, the vector would claim to know the forgotten events, and versions that others still have would count as superseded. So the
-// database goes on under a new name: each copy has an epoch, which is higher than those of all earlier copies of the key, and each epoch
+// database continues under a new name: each copy has an epoch, which is higher than those of all earlier copies of the key, and each epoch
 // has its own actor.
 //
 // Starts. A node may start on an old copy of its data folder: a restored backup, or the snapshot of a disk. It then knows neither its later
-// events nor its later epochs, and nothing on its disk says so. So it writes under a new name after each start, as if its database were new.
-// All names of a database end alike, so that it recognises its own later events when other nodes tell it of them.
+// events nor its later epochs, and nothing on its disk says so. So it writes under a new name after each start, as if its database were
+// new. All names of a database share a suffix, so that it recognises its own later events when it receives them from other nodes.
 import { sha256 } from '../key.ts'
 
 /** A database that writes versions, or one of its epochs: 16 hex digits. A node whose disk was wiped has a new actor. */
@@ -42,7 +42,7 @@ export type EntryTimes = Readonly<Record<Actor, number>>
 
 export const EMPTY_VECTOR: VersionVector = Object.freeze({})
 
-/** The name that a database writes under until its node stops. `start` is drawn anew at each start. */
+/** The actor name that a database writes under until its node stops. `start` is random, and new at each start. */
 export function actorOfStart(database: Actor, start: number): Actor {
   return derived(database, `${database} ${start}`)
 }
@@ -80,7 +80,7 @@ export function descends(a: VersionVector, b: VersionVector): boolean {
   return true
 }
 
-/** The events that one of the vectors knows. */
+/** The union of the events that the vectors know. */
 export function join(a: VersionVector, b: VersionVector): VersionVector {
   if (descends(a, b)) return a
   const joined: Record<Actor, number> = { ...a }
@@ -104,7 +104,7 @@ export function compareDots(a: Dot, b: Dot): number {
   return a.actor < b.actor ? -1 : a.actor > b.actor ? 1 : 0
 }
 
-/** A dot for people, such as `a1b2c3d4:7`, with the beginning of the actor's name. */
+/** A dot in readable form, such as `a1b2c3d4:7`, with the actor's name shortened. */
 export function showDot(dot: Dot): string {
   return `${dot.actor.slice(0, 8)}:${dot.counter}`
 }

@@ -1,6 +1,6 @@
-// How much disk space a copy takes, and to whom it is charged. Each version is charged to its owner. The state that only this replica has
-// is charged to the owner of the latest version. An owner is written as a short mark instead of a name, so that the entries of the index
-// stay small.
+// Storage accounting: how much disk space a copy takes, and who is charged for it. Each version is charged to its owner. Replica-local
+// state is charged to the owner of the latest version. An owner is written as a short hash (its mark) instead of a name, so that the
+// entries of the index stay small.
 import { hashBits } from '../positions.ts'
 import { siblingBytes } from '../record/capacity.ts'
 import type { ObjectRecord } from '../record/record.ts'
@@ -28,7 +28,7 @@ function markOf(owner: string): { readonly owner: string; readonly mark: OwnerMa
   return { owner, mark: high * 2 ** 20 + (low >>> 12) }
 }
 
-/** A write asks several times for the mark of its owner, and the next write often has the same owner. */
+/** A one-entry cache: a write asks several times for the mark of its owner, and the next write often has the same owner. */
 let last = markOf('')
 
 /** The disk space that a copy takes, for each owner of its versions. */

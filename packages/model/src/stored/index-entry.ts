@@ -20,7 +20,7 @@ export interface IndexMark {
   readonly epoch: number
   /** When the last version was deleted or expires, in seconds since 1970; 0 if a version never expires. */
   readonly goneAt: number
-  /** The object's onMerge should unite some versions; see `isApart`. */
+  /** The copy has concurrent versions that onMerge should merge; see `isApart`. */
   readonly apart?: true
   /** How much disk space the copy takes, for each owner. */
   readonly held: readonly Holding[]
@@ -49,7 +49,7 @@ export function indexKey(n: number, key: Key): Uint8Array {
   return bytes
 }
 
-/** A stored key that sorts before all entries of the region, and after all entries in front of it. */
+/** A stored key that sorts before all entries of the region, and after all earlier entries. */
 export function indexStart(n: number, region: Region): Uint8Array {
   const bytes = new Uint8Array(HEAD_BYTES)
   const view = new DataView(bytes.buffer)
@@ -58,7 +58,7 @@ export function indexStart(n: number, region: Region): Uint8Array {
   return bytes
 }
 
-/** A stored key that sorts after all entries of the region, and not after any entry behind it. */
+/** A stored key that sorts after all entries of the region, and not after any later entry. */
 export function indexEnd(n: number, region: Region): Uint8Array {
   const bytes = indexStart(n, region)
   const view = new DataView(bytes.buffer)

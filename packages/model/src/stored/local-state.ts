@@ -1,5 +1,5 @@
-// The state that only one replica of an object has (`local` in handlers), as it is stored. With it are stored the life of the object to
-// which it belongs, and which ticks of its timers this replica has run.
+// The stored form of replica-local state (`local` in handlers). It includes the life (incarnation) of the object that the state belongs to,
+// and which timer ticks this replica has run.
 //
 //   life (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
 //   was due (8 bytes) · the encoded state, or nothing if no handler has set one
@@ -32,7 +32,7 @@ export function unpackTicks(lives: readonly string[], packed: Uint8Array | null)
   return packed === null || !belongs(lives, packed) ? NO_TICKS : readTicks(packed).ticks
 }
 
-/** The same without the state; `packed` itself if it has none. The ticks stay, because the index of timers depends on them. */
+/** Removes the state; returns `packed` itself if it has none. The ticks stay, because the index of timers depends on them. */
 export function withoutState(packed: Uint8Array): Uint8Array {
   const { end } = readTicks(packed)
   return end < packed.length ? packed.subarray(0, end) : packed

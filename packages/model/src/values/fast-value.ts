@@ -1,6 +1,6 @@
-// A fast encoder and decoder for common values. These are bytes, and small values made of ASCII text, whole numbers, booleans, null, arrays
-// and objects. Most states, payloads and replies are of this kind. An object with two properties takes 0.2 µs each way; the general encoder
-// needs 2.6 µs for it, and the general decoder 0.8 µs.
+// A fast encoder and decoder for common values. Common values are bytes, and small values made of ASCII text, whole numbers, booleans,
+// null, arrays and objects. Most states, payloads and replies are of this kind. An object with two properties takes 0.2 µs each way; the
+// general encoder needs 2.6 µs for it, and the general decoder 0.8 µs.
 //
 // The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Everything else is left to the general encoder and
 // decoder (value.ts), which also explain what is wrong with a value.
@@ -15,7 +15,7 @@ const MOST_BYTES = 1_024
 const MOST_ITEMS = 23
 const MOST_LEVELS = 8
 
-/** Arguments below this take at most five bytes with their head, and others nine. */
+/** A CBOR head with an argument below this takes at most five bytes; other heads take nine. */
 const MOST_SHORT = 2 ** 32
 
 // A value is written into SCRATCH first. If a getter of that value encodes another one, the other one is left to the general encoder.
@@ -189,7 +189,7 @@ function decodeBytes(bytes: Uint8Array): Uint8Array | undefined {
   return bytes.length === head + length ? new Uint8Array(bytes.subarray(head)) : undefined
 }
 
-// If the bytes end too early, `source[readAt]` is undefined. Then the result is OTHER, or `readAt` lies behind the end, which `decodeFast`
+// If the bytes end too early, `source[readAt]` is undefined. Then the result is OTHER, or `readAt` lies past the end, which `decodeFast`
 // notices.
 function read(level: number): Fast | typeof OTHER {
   const first = source[readAt++] as number
@@ -240,7 +240,7 @@ function readRun(major: number, length: number): Fast | typeof OTHER {
   return text
 }
 
-// A cache of short texts. The names of properties occur again and again, and to find one in the cache takes half the time of decoding it.
+// A cache of short texts. The names of properties recur constantly, and finding one in the cache takes half the time of decoding it.
 const REMEMBERED = 256
 const REMEMBERED_CHARACTERS = 24
 const remembered: string[] = Array(REMEMBERED).fill('')

@@ -118,7 +118,7 @@ function endOfString(text: string, start: number): number {
   }
 }
 
-/** Frequent mistakes outside of strings: a sign of each, and the explanation. */
+/** Frequent mistakes outside of strings: a pattern for each, and the explanation. */
 const CAUSES: readonly (readonly [sign: RegExp, cause: string])[] = [
   [/[“”„‟«»‘’‚‛]/, 'it has typographic quotes, and JSON only has the straight "'],
   [/`/, 'it has `, which belongs to the page that it was copied from'],

@@ -23,7 +23,7 @@ export function toJson(value: Value): unknown {
 }
 
 /**
- * The inverse of `toJson`. The JSON may come from anybody.
+ * The inverse of `toJson`. The JSON is untrusted.
  * @throws ModelError VALUE_INVALID if a form such as `$bytes` is malformed. `encodeValue` checks the rest.
  */
 export function fromJson(json: unknown): Value {
@@ -71,7 +71,7 @@ function bytesOf(text: unknown): Uint8Array {
   if (typeof text === 'string' && text.length % 4 === 0) {
     const bytes = new Uint8Array(Buffer.from(text, 'base64'))
     const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
-    // The decoder leaves out what is no base64, but takes the two characters of base64url.
+    // The decoder skips characters that are not base64, but accepts the two of base64url.
     if (bytes.length === (text.length / 4) * 3 - padding && !text.includes('-') && !text.includes('_'))
       return bytes
   }

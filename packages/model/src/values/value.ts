@@ -30,7 +30,7 @@ export function encodeValue(value: unknown, what = 'the value', most = VALUE_BYT
 }
 
 /**
- * Decodes a value. The bytes may come from anybody.
+ * Decodes a value. The bytes are untrusted.
  * @throws ModelError VALUE_INVALID or VALUE_TOO_LARGE
  */
 export function decodeValue(bytes: EncodedValue, what = 'the value', most = VALUE_BYTES): Value {

@@ -1,5 +1,5 @@
-// The code of objects as bytes. Many objects have the same code, so there is a cache: objects with the same code share one text, and its
-// hash is computed only once. The hash is never sent. So it cannot be wrong.
+// Wire encoding of an object's code. Many objects have the same code, so there is a cache: they share one string, and its hash is computed
+// only once. The hash is never sent, so it cannot be wrong.
 import { sha256 } from '../key.ts'
 import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'

@@ -26,7 +26,7 @@ export function encodeRecord(record: ObjectRecord): Uint8Array {
   return last.bytes
 }
 
-/** The last record that was encoded, or that came with a write. A write brings it to several nodes and to the disk, one after the other. */
+/** Cache of the last record that was encoded or received in a write. A write sends the same record to several nodes and to the disk. */
 let last: { readonly record: ObjectRecord; readonly bytes: Uint8Array } | undefined
 
 /** @throws ModelError RECORD_INVALID */
@@ -50,7 +50,7 @@ export function encodeMessage(message: Message): Uint8Array {
   return bytes
 }
 
-/** The same in one or two pieces: the second one is the record, if it is large. Messages with the same record share it. */
+/** Like `encodeMessage`, but a large record is returned as a second piece, which messages with the same record share. */
 export function encodeMessageInPieces(message: Message): readonly [Uint8Array, Uint8Array?] {
   const hasRecord = message.type === 'write' || message.type === 'record'
   if (!hasRecord || !hasLargeValue(message.record)) return [encodeMessage(message)]
@@ -68,7 +68,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   const message = decoding(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', (reader) =>
     readMessage(reader, record)
   )
-  // The disk gets a copy of these bytes, if the record is stored as it came.
+  // If the record is stored unchanged, the disk gets a copy of these bytes.
   if (message.type === 'write') last = { record: message.record, bytes: new Uint8Array(bytes.subarray(from)) }
   return message
 }
@@ -90,7 +90,7 @@ export function decodeMembership(bytes: Uint8Array): Membership {
  * version.
  */
 export function encodeContext(key: Key, vector: VersionVector): string {
-  // Nodes have the entries in different orders. They are sorted, so that equal contexts have equal texts: gateways compare these.
+  // The order of entries differs between nodes. They are sorted so that equal contexts have equal texts, which gateways compare.
   writeVector(writer.begin(), vector, Object.keys(vector).sort())
   const body = writer.shared().toString('base64url')
   return `${body}.${checksum(key, body)}`

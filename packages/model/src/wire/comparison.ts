@@ -1,5 +1,4 @@
-// The messages for comparing copies, for leases and for watching, as bytes. The comment above each function that writes lists the parts in
-// their order.
+// Wire encoding of the messages for anti-entropy, leases and watching. The comment above each write function lists the fields in order.
 
 import type { Key } from '../key.ts'
 import {

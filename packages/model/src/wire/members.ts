@@ -1,4 +1,4 @@
-// The members of the ring as bytes: for messages of gossip, and for the membership that a node stores.
+// Wire encoding of the ring's members, for gossip messages and for the membership that a node stores.
 import {
   GOSSIP_DIGEST_BYTES,
   GOSSIP_MEMBERS,
@@ -18,7 +18,7 @@ import type { Writer } from './writer.ts'
 
 const ANNOUNCED = 1
 
-/** flags (told) · partitions · number of members · the members */
+/** flags (announced) · partitions · number of members · the members */
 export function writeMembership(to: Writer, { partitions, members, announced }: Membership): void {
   to.byte(announced ? ANNOUNCED : 0)
   to.whole(partitions)

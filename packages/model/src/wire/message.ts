@@ -1,4 +1,4 @@
-// Messages as bytes: the type (1 byte), the id, and then the parts of this type. docs/wire.md has a table of them.
+// Wire encoding of messages: the type (1 byte), the id, and then the fields of that type. docs/wire.md has a table of them.
 import { RECORD_SIBLINGS, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
 import type { Knowledge } from '../record/record.ts'
@@ -40,7 +40,7 @@ import { readCaller, readCapability, readRequest, writeCaller, writeRequest } fr
 import { readFailure, readResponse, writeFailure, writeResponse } from './response.ts'
 import type { Writer } from './writer.ts'
 
-/** The byte for each type. A number never gets another meaning. */
+/** The byte for each type. A number is never reused. */
 const TYPES = {
   request: 1,
   response: 2,

@@ -1,4 +1,4 @@
-// The parts that occur in records, requests and messages alike, as bytes: keys, dots, vectors, quorums, timers and coordinates.
+// Wire encoding of the parts that records, requests and messages share: keys, dots, vectors, quorums, timers and coordinates.
 import type { Coordinate } from '../coordinate.ts'
 import { type Key, parseKey } from '../key.ts'
 import {
@@ -89,7 +89,7 @@ const PLACES = ['primary', 'replica'] as const
 /**
  * number of timers · for each: flags (every, failures) · name · due · place (1 byte) · every · failures
  *
- * Only timers that run once have failures. A repeating timer with one failure is a given one. The first release keeps this mark, too.
+ * Only timers that run once have failures. On a repeating timer, one failure encodes `given`. The first release keeps this mark, too.
  */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
   to.whole(timers.length)

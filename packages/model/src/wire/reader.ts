@@ -1,8 +1,8 @@
-// Reads numbers, texts and bytes, of which all messages and records consist (docs/wire.md). The bytes may come from anybody. So each length
+// Reads the primitives of the wire format: numbers, texts and bytes (docs/wire.md). The input is untrusted, so each length
 // is compared with its limit, and with the number of bytes that are left, before memory is allocated.
 import { cachedActor, TextCache } from './text-cache.ts'
 
-/** Why the bytes are malformed. The codec makes a ModelError of it. */
+/** Why the bytes are malformed. The codec converts it to a ModelError. */
 export class WireError extends Error {}
 
 export class Reader {
@@ -37,7 +37,7 @@ export class Reader {
     return flags
   }
 
-  /** A whole number within these bounds. It must be written in as few bytes as possible. */
+  /** An unsigned varint within these bounds. It must be in its shortest form. */
   whole(name: string, least = 0, most = Number.MAX_SAFE_INTEGER): number {
     let byte = this.byte()
     let value = byte & 0x7f
@@ -50,7 +50,7 @@ export class Reader {
     throw new WireError(`${name} is ${value}; a whole number from ${least} to ${most} is allowed`)
   }
 
-  /** A copy of so many bytes. */
+  /** A copy of this many bytes. */
   raw(length: number): Uint8Array {
     const copy = new Uint8Array(this.#require(length))
     copy.set(this.#bytes.subarray(this.#at, this.#at + length))
@@ -58,31 +58,31 @@ export class Reader {
     return copy
   }
 
-  /** Bytes behind their length. Returns a copy. */
+  /** Length-prefixed bytes. Returns a copy. */
   bytes(name: string, most: number): Uint8Array {
     return this.raw(this.whole(name, 0, most))
   }
 
-  /** Bytes behind their length. Returns a view, which the caller must not keep. */
+  /** Length-prefixed bytes. Returns a view, which the caller must not keep. */
   view(name: string, most: number): Uint8Array {
     const length = this.#require(this.whole(name, 0, most))
     this.#at += length
     return this.#bytes.subarray(this.#at - length, this.#at)
   }
 
-  /** Text of at most so many characters. */
+  /** Text of at most this many characters. */
   text(name: string, most: number): string {
     const text = this.cached(TEXTS, name, 3 * most)
     if (text.length <= most) return text
     throw new WireError(`${name} has ${text.length} characters; at most ${most} are allowed`)
   }
 
-  /** Text of at most so many UTF-8 bytes. */
+  /** Text of at most this many UTF-8 bytes. */
   utf8(name: string, most: number): string {
     return this.cached(TEXTS, name, most)
   }
 
-  /** Text of at most so many UTF-8 bytes, from this cache if it is there. */
+  /** Text of at most this many UTF-8 bytes, from this cache if it is there. */
   cached(texts: TextCache, name: string, most: number): string {
     const length = this.#require(this.whole(name, 0, most))
     const from = this.#at
@@ -97,7 +97,7 @@ export class Reader {
     return cachedActor(this.#bytes, from)
   }
 
-  /** So many bytes as hexadecimal digits, in lower case. */
+  /** This many bytes as hexadecimal digits, in lower case. */
   hex(bytes: number): string {
     const from = this.#at
     this.#at += this.#require(bytes)
@@ -112,7 +112,7 @@ export class Reader {
     return this.#view(8).getFloat64(0)
   }
 
-  /** Items behind their number. */
+  /** A list, prefixed with the number of its items. */
   list<T>(name: string, most: number, item: (from: Reader) => T): T[] {
     const items: T[] = []
     for (let left = this.whole(name, 0, most); left > 0; left--) items.push(item(this))

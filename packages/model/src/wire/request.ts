@@ -1,5 +1,5 @@
-// Requests and their callers as bytes. The comment above each function that writes lists the parts in their order. In front of optional
-// parts is a byte of flags, with a bit for each.
+// Wire encoding of requests and their callers. The comment above each write function lists the fields in order. Optional fields are
+// preceded by a byte of flags, with a bit for each.
 
 import type { Key } from '../key.ts'
 import {
@@ -33,7 +33,7 @@ import { Writer } from './writer.ts'
 
 const OPERATIONS = ['get', 'put', 'delete', 'inspect'] as const
 
-/** A request and its way, which is sent among the flags of a get. */
+/** A request, and its way (`via`), which is encoded in the flags of a get. */
 type Delivered = Pick<Message & { type: 'request' }, 'request' | 'via'>
 
 /** operation (1 byte) · key · the parts of this operation */
@@ -259,7 +259,7 @@ const CALLER = {
  * flags (address, coordinates, object, depth, capability, proof, more, attempt) · id · address · coordinates · object · depth · capability
  * · proof · attempt
  *
- * @param hasMore whether the message goes on after the caller
+ * @param hasMore whether the message continues after the caller
  */
 export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void {
   const { id, address, coordinates, object, depth, capability, proof, attempt } = caller

@@ -1,4 +1,4 @@
-// The responses to requests, as bytes. The comment above each function that writes lists the parts in their order.
+// Wire encoding of responses. The comment above each write function lists the fields in order.
 import type { Failure } from '../failure.ts'
 import { HANDLERS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, REPLICAS, VALUE_BYTES } from '../limits.ts'
 import type {
@@ -139,7 +139,7 @@ function readWritten(from: Reader, response: Draft<WrittenResponse>): WrittenRes
   return response
 }
 
-/** The response as nodes read it that do not know the form `written` (program.ts). */
+/** The response for a peer that does not read FORMS.written (../peer-version.ts). */
 export function shortened(response: ClientResponse): ClientResponse {
   if (!response.ok || (response.op !== 'put' && response.op !== 'delete')) return response
   const { value: _, code: __, codeKept: ___, concurrent: ____, ...known } = response

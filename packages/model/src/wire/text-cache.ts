@@ -1,4 +1,4 @@
-// Caches for texts that are decoded again and again: ids of nodes, keys, actors. To find a text by its bytes is faster than to decode it.
+// Caches for texts that are decoded repeatedly: node ids, keys, actors. Looking a text up by its bytes is faster than decoding it.
 // Each cache has a fixed size. A new text replaces an old one, so messages from strangers can only make the cache useless, not larger.
 
 /** Longer texts are not cached. In bytes. */
@@ -32,7 +32,7 @@ export class TextCache {
   }
 }
 
-/** The slot depends on so many bytes at the end of the text. Similar texts usually differ there, and not at the beginning. */
+/** The slot depends on this many bytes at the end of the text. Similar texts usually differ there, and not at the beginning. */
 const HASHED = 16
 
 /** Whether the text consists of exactly these bytes. This is only true for ASCII. */

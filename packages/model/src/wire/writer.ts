@@ -1,9 +1,9 @@
-// Writes numbers, texts and bytes, of which all messages and records consist (docs/wire.md).
+// Writes the primitives of the wire format: numbers, texts and bytes (docs/wire.md).
 //
-// Messages are written one behind the other into a large buffer (a slab), and each message is a view of it. So most messages need neither a
+// Messages are written back to back into a large buffer (a slab), and each message is a view of it. So most messages need neither a
 // copy nor an allocation. A view keeps its whole slab in memory, so `copied` must be used for bytes that are kept.
 
-/** The size of a slab in bytes. It has room for some hundreds of usual messages. */
+/** The size of a slab in bytes. It has room for several hundred typical messages. */
 const SLAB_BYTES = 65_536
 
 export class Writer {
@@ -44,7 +44,7 @@ export class Writer {
     this.#slab[this.#at++] = value
   }
 
-  /** A whole number in seven bits of each byte, the lowest first. In all bytes but the last, the highest bit is set. */
+  /** An unsigned varint (LEB128): seven bits in each byte, the lowest first. The highest bit is set in all bytes but the last. */
   whole(value: number): void {
     if (!(value >= 0 && Number.isSafeInteger(value)))
       throw new TypeError(`${value} is not a whole number of at least 0`)
@@ -89,13 +89,13 @@ export class Writer {
     }
   }
 
-  /** Four bytes, the highest first. */
+  /** Four bytes, big-endian. */
   float32(value: number): void {
     this.#provide(4)
     this.#at = this.#slab.writeFloatBE(value, this.#at)
   }
 
-  /** Eight bytes, the highest first. */
+  /** Eight bytes, big-endian. */
   float64(value: number): void {
     this.#provide(8)
     this.#at = this.#slab.writeDoubleBE(value, this.#at)
@@ -119,7 +119,7 @@ export class Writer {
     if (this.#at + bytes > this.#slab.length) this.#renew(bytes)
   }
 
-  /** Makes a new slab with room for the current message and so many more bytes. */
+  /** Makes a new slab with room for the current message and this many more bytes. */
   #renew(bytes: number): void {
     const before = this.#slab.subarray(this.#start, this.#at)
     this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * before.length + bytes))

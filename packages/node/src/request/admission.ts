@@ -1,18 +1,18 @@
-// Limits how many requests this node has in flight at a time. Further requests are refused at once (BUSY), so that they do not time out
-// late.
+// Admission control: limits how many requests this node has in flight at a time. Further requests are refused at once (BUSY), so that they
+// do not time out late.
 //
 //   begin ──► refused (BUSY)
 //     └─────► in flight ──► ended ──► every ADJUST_MS, the limit is adjusted
 //
-//   the median time is above the patience                             ──► the limit × 3/4
-//   the median time is below half the patience, and the limit is used ──► the limit × 5/4
+//   the median time is above the target                             ──► the limit × 3/4
+//   the median time is below half the target, and the limit is used ──► the limit × 5/4
 //
 // The limit is not a constant, because a request may take 0.3 ms, or 10 ms with a handler, and a disk may sync in 0.1 or in 50 ms. By
-// Little's law, the time that requests take settles about the patience, however fast the node is. The median decides, not a tail: if one
+// Little's law, latency settles near the target (`requestPatienceMs`), however fast the node is. The median decides, not a tail: if one
 // replica is dead, some requests wait for its timeout, and refusing others would not help them.
 //
-// Between nodes that are far apart every request is slow, and fewer at a time would not be faster. So the patience is at least three times
-// what a request takes that is nearly alone.
+// Between nodes that are far apart every request is slow, and fewer at a time would not be faster. So the target is at least three times
+// the latency of an uncontended request.
 //
 // When the limit is reached, an origin that has less than an equal share is still admitted. So the origins that have more make room for it:
 // they are refused until the total is below the limit again.
@@ -23,7 +23,7 @@ export interface AdmissionOptions {
   readonly requestsAtMost: number
   /** The lowest limit of requests in flight, however slow they are. */
   readonly requestsAtLeast: number
-  /** Milliseconds that half of the requests may take. If they take longer, fewer may be in flight. */
+  /** The target for the median latency, in milliseconds. If requests take longer, fewer may be in flight. */
   readonly requestPatienceMs: number
 }
 
@@ -43,11 +43,13 @@ const ADJUST_REQUESTS = 16
 /** Between two adjustments, the times of this many requests are kept. */
 const TIMES_AT_MOST = 256
 
-/** A request that begins while fewer than LONELY others are in flight is nearly alone. The times of the last LONELY_TIMES of them are kept. */
+/**
+ * A request is uncontended if fewer than UNCONTENDED others are in flight when it begins. The latest UNCONTENDED_SAMPLES times are kept.
+ */
 const UNCONTENDED = 2
 const UNCONTENDED_SAMPLES = 16
 
-/** The patience is at least this many times what a request takes that is nearly alone, but at most LONGEST_FACTOR times the option. */
+/** The target is at least this many times the latency of an uncontended request, but at most LONGEST_FACTOR times the option. */
 const UNCONTENDED_FACTOR = 3
 const LONGEST_FACTOR = 8
 

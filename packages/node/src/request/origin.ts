@@ -222,7 +222,7 @@ export class Origin {
     })
   }
 
-  // If the ping times out, the node is suspected, and every request that waits for it moves on (Questions.silent).
+  // If the ping times out, the node is suspected, and every request that waits for it moves on (Rpcs.silent).
   #ping(route: Route): void {
     const { replication, options, now, self } = this.#init
     const to = route.asked

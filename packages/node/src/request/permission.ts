@@ -60,7 +60,7 @@ export function requestPermission(
   )
 }
 
-/** At the origin: a coordinator asks for permission. The open question to that coordinator leads to `Origin.permits`. */
+/** At the origin: a coordinator asks for permission. The pending RPC to that coordinator leads to `Origin.permits`. */
 export function answerPermission(
   { replication, send }: PermissionLink,
   from: NodeId,

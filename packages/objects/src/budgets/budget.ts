@@ -1,21 +1,21 @@
-// A budget: a bucket that fills evenly and may be emptied at once. Whoever empties it again and again gets a penalty.
+// A budget: a token bucket that refills at a constant rate and may be spent in one burst. Emptying it repeatedly earns a penalty.
 //
-//   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──fills──► usable again
-//                                 └── dry again within EASE_MS: it fills half as fast, down to a 16th; at most one such step a minute
+//   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──refills──► usable again
+//                                 └── dry again within EASE_MS: it refills half as fast, down to a 16th; at most one such step a minute
 //                                      └── EASE_MS without running dry: twice as fast again, and so on
 //
-// The cost of an event is known when the event is over. So the last event may overdraw the bucket, and the next one waits until that is
-// filled up. In any time t at most `most` + `perMs` · t is spent, plus that last event.
+// The cost of an event is known only when the event is over. So the last event may overdraw the bucket, and the next one waits until the
+// overdraft is paid off. In any time t, at most `most` + `perMs` · t is spent, plus that last event.
 import type { Millis } from '@halley/model'
 
 export interface Terms {
   /** The size of the bucket. */
   readonly most: number
-  /** What the bucket gains in a millisecond, without a penalty. */
+  /** The refill rate per millisecond, without a penalty. */
   readonly perMs: number
 }
 
-/** A bucket and its penalty, as they are stored. 0 as a time: never. */
+/** A bucket and its penalty, as they are stored. A time of 0 means never. */
 export interface BudgetState {
   readonly left: number
   readonly at: Millis
@@ -24,7 +24,7 @@ export interface BudgetState {
   readonly steppedAt: Millis
 }
 
-/** The state with its times moved. Budgets use the monotonic clock, and stored states the wall clock. */
+/** The state with its times shifted by `ms`. Budgets use the monotonic clock, and stored states the wall clock. */
 export function moved(state: BudgetState, ms: Millis): BudgetState {
   const { at, easeAt, steppedAt } = state
   return { ...state, at: at + ms, easeAt: easeAt && easeAt + ms, steppedAt: steppedAt && steppedAt + ms }
@@ -33,10 +33,10 @@ export function moved(state: BudgetState, ms: Millis): BudgetState {
 /** Time without running dry after which a penalty is halved. */
 export const EASE_MS = 600_000
 
-/** What a bucket gains is divided by so much at the most. */
+/** The refill rate is divided by at most this number. */
 export const HIGHEST_PENALTY = 16
 
-/** Shortest time between two steps of the penalty: under constant load a bucket runs dry with every drop that it gains. */
+/** Shortest time between two increases of the penalty. Under constant load, a bucket runs dry again as soon as it gains anything. */
 const STEP_MS = 60_000
 
 export class Budget {
@@ -57,7 +57,7 @@ export class Budget {
     this.#at = now
   }
 
-  /** From a stored state, under the present terms. */
+  /** Restores a stored state, with the current size and rate. */
   static from(terms: Terms, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
     const budget = new Budget(terms, at)
     budget.#left = Math.min(terms.most, left)
@@ -77,7 +77,7 @@ export class Budget {
     }
   }
 
-  /** Takes the amount even if that overdraws the bucket. True: the bucket ran dry now. */
+  /** Spends the amount, even if that overdraws the bucket. Returns true if the bucket has just run dry. */
   spend(amount: number, now: Millis): boolean {
     this.#fill(now)
     const before = this.#left
@@ -99,13 +99,13 @@ export class Budget {
     return 1 - this.#left / this.#terms.most
   }
 
-  /** The gain is divided by this: 1, 2, 4, 8 or 16. */
+  /** The divisor of the refill rate: 1, 2, 4, 8 or 16. */
   penalty(now: Millis): number {
     this.#fill(now)
     return this.#penalty
   }
 
-  /** Whether the budget is empty, overdrawn or under a penalty. If it were forgotten, its name would gain by that. */
+  /** Whether the budget is empty, overdrawn or under a penalty. Evicting such a budget would forgive a debt. */
   isOwing(now: Millis): boolean {
     this.#fill(now)
     return this.#left <= 0 || this.#penalty > 1

@@ -1,5 +1,5 @@
-// Debts outlive the node: budgets that are overdrawn or under a penalty are stored a moment after they change, and read at the next start.
-// Otherwise whoever can make a node restart would get a full budget. Other budgets are not stored; a start fills them.
+// Persists debts across restarts. A debt is a budget that is overdrawn or under a penalty. It is stored shortly after it changes, and read
+// at the next start. Otherwise whoever can make a node restart would get a full budget. Other budgets are not stored; a start fills them.
 //
 //   ledgers ──news──► owe ──► the disk ──(the next start)──► owed ──► ledgers
 import type { Deadline, Millis } from '@halley/model'
@@ -7,7 +7,7 @@ import { type BudgetState, moved } from './budget.ts'
 import type { Ledger } from './ledger.ts'
 
 export interface DebtsOptions {
-  /** Milliseconds after which what an object or an owner owes is written down. */
+  /** Milliseconds after which a changed debt of an object or an owner is stored. */
   readonly debtsMs: number
 }
 
@@ -16,14 +16,14 @@ export const DEBT_KINDS = ['objectCpu', 'objectBytes', 'ownerCpu', 'ownerBytes']
 
 export type DebtKind = (typeof DEBT_KINDS)[number]
 
-/** The debt of one budget. Without a state: there is none any more. */
+/** The debt of one budget. Without a state, the debt is paid off. */
 export interface Debt {
   readonly kind: DebtKind
   readonly name: string
   readonly state?: BudgetState
 }
 
-/** Debts that are stored at once, at most. */
+/** Maximum number of debts in one write. */
 const DEBTS_AT_ONCE = 1_000
 
 export class Debts {

@@ -1,12 +1,12 @@
 // Ledger: one budget for each of many names (objects or owners), in bounded memory.
 //
-// An unknown name has a full budget. So forgetting a name is harmless, unless its budget is overdrawn or under a penalty. Names without
-// such a debt are forgotten first, the least recently used one before all others. Names with a debt have room of their own, so nobody can
-// push them out by using many names. Changes of debts are noted for the disk (debts.ts).
+// An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget that is overdrawn or under a penalty.
+// Names with a debt are kept in a separate LRU map, so nobody can evict them by using many other names. Changed debts are recorded so that
+// they can be stored (debts.ts).
 import { LruMap, type Millis } from '@halley/model'
 import { Budget, type BudgetState, type Terms } from './budget.ts'
 
-/** Names without a debt that are remembered, and as many again with one. */
+/** Capacity of each of the two maps: names without a debt, and names with one. */
 const NAMES = 10_000
 
 interface Account {
@@ -16,7 +16,7 @@ interface Account {
   touchedAt: Millis
 }
 
-/** A busy account becomes the most recently used one at most once in this time, because that costs as much as all the rest of a charge. */
+/** A busy account is moved to the front of the LRU order at most once in this time, because that costs as much as the rest of a charge. */
 const TOUCHED_MS = 1_000
 
 /** An account as operators see it. */
@@ -25,7 +25,7 @@ export interface Statement {
   readonly spent: number
   /** Allowed in a minute, with the present penalty. */
   readonly allowed: number
-  /** The allowance is divided by this, because the budget ran dry again and again: 1, 2, 4, 8 or 16. */
+  /** The allowance is divided by this, because the budget ran dry repeatedly: 1, 2, 4, 8 or 16. */
   readonly penalty: number
   /** Milliseconds until the name may spend again; 0: now. */
   readonly waitMs: Millis
@@ -45,7 +45,7 @@ export class Ledger {
     this.#terms = { most: perMinute, perMs: perMinute / MINUTE_MS }
   }
 
-  /** Charges a name. True: its budget ran dry now. */
+  /** Charges a name. Returns true if its budget has just run dry. */
   spend(name: string, amount: number, now: Millis): boolean {
     const known = this.#clear.peek(name)
     const account = known ?? this.#owing.get(name) ?? accountOf(new Budget(this.#terms, now))
@@ -68,7 +68,7 @@ export class Ledger {
     return this.#news.size > 0
   }
 
-  /** At most so many changed debts. A name without a state has no debt any more. */
+  /** Takes up to `most` changed debts. A name without a state has no debt any more. */
   news(most: number): [name: string, state: BudgetState | undefined][] {
     const names = [...this.#news].slice(0, most)
     for (const name of names) this.#news.delete(name)
@@ -123,8 +123,8 @@ function accountOf(budget: Budget): Account {
 }
 
 /**
- * The sum over about the last 60 seconds: all of the current minute, and the part of the minute before that lies within the 60 seconds.
- * Example: 15 s into a minute, 45/60 of the sum of the minute before count.
+ * A sliding-window sum over about the last 60 seconds: all of the current minute, and the part of the minute before that lies within the 60
+ * seconds. Example: 15 s into a minute, 45/60 of the sum of the minute before count.
  */
 export class Tally {
   #minute = Number.NEGATIVE_INFINITY

@@ -1,4 +1,4 @@
-// Budgets of network operations that handlers may begin: a bucket for each object and one for each owner, which fill evenly.
+// Rate limits on the network operations that handlers start: a token bucket for each object, and one for each owner.
 //
 // Unlike a budget of CPU (budget.ts), a bucket of operations is never overdrawn, because the cost of a call is known before it is made. So
 // there are no debts to store, and a start fills all buckets. The node that runs the object keeps its bucket: if another node becomes the
@@ -14,7 +14,7 @@ export interface OperationsOptions {
   readonly operationsMs: number
 }
 
-/** Buckets that are remembered. The least recently used one is forgotten first, and is full when it is needed again. */
+/** Buckets that are kept. The least recently used one is evicted, and is full when it is needed again. */
 const BUCKETS = 10_000
 
 interface Bucket {
@@ -37,7 +37,7 @@ export class OperationBudget {
     return this.#filled(name, now).left
   }
 
-  /** Takes so many operations, or none if fewer are left. */
+  /** Takes this many operations, or none if fewer are left. */
   spend(name: string, count: number, now: Millis): boolean {
     const bucket = this.#filled(name, now)
     this.#buckets.set(name, bucket)

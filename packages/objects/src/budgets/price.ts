@@ -1,11 +1,11 @@
-// The price of an invocation: microseconds of CPU and bytes.
+// The price of an invocation, in microseconds of CPU and in bytes.
 //
-// The price follows from counts, not from a clock, so every node charges the same for the same invocation. Only the node's own share is
-// charged by the clock, if that shows more.
+// The price is computed from counts, not from a clock, so every node charges the same for the same invocation. Only the node's CPU share is
+// charged the measured time, if that is higher.
 //
-// The prices are rounded from `usage.microseconds` (best of 25 runs, Node 24). Loops, arithmetic, properties and calls took 4 to 7 ns an
-// instruction, and regular expressions 1.3 ns a step. So computing pays about twice what it takes, and backtracking three times. Splitting a
-// text until the memory is full pays two thirds.
+// The prices are rounded from `usage.microseconds` (best of 25 runs, Node 24). Loops, arithmetic, properties and calls took 4 to 7 ns per
+// instruction, and regular expressions 1.3 ns per step. So computation is charged about twice its real cost, and backtracking three times.
+// Splitting a text until the memory is full is charged two thirds.
 import { type EncodedValue, NO_USAGE } from '@halley/model'
 import type { Call } from '../calls.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
@@ -13,13 +13,13 @@ import type { Invocation, Outcome } from '../invocation.ts'
 export interface Price {
   /** Microseconds of CPU. */
   readonly micros: number
-  /** Microseconds for the node's share: as charged, or as measured if that is more. An answer from the cache costs only the search. */
+  /** Microseconds for the node's share: as charged, or as measured if that is more. An answer from the cache costs only the lookup. */
   readonly taken: number
   /** Bytes of replies, to this event and to earlier ones. */
   readonly bytes: number
 }
 
-/** The way into a worker and back, and restoring the heap. */
+/** The round trip to a worker, and restoring the heap. */
 const INVOCATION_MICROS = 25
 
 /** Microseconds of an answer from the cache, at most. */
@@ -47,7 +47,7 @@ const SOURCE_BYTE_MICROS = 0.3
  */
 const TICK_MICROS = 500
 
-/** An invocation whose worker had to be replaced pays for all that an invocation may use (docs/sandbox.md). */
+/** An invocation whose worker had to be replaced is charged the maximum that an invocation may use (docs/sandbox.md). */
 const MOST_MICROS = 40_000
 
 /**
@@ -75,7 +75,7 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
   return { micros, bytes, taken: isRemembered ? REMEMBERED_MICROS : Math.max(micros, measured) }
 }
 
-/** Whether the event brought the code. Then the caller pays, not the object's owner. */
+/** Whether the code came with the request. Then the caller pays, not the object's owner. */
 export function bringsCode({ event }: Invocation): boolean {
   return event === 'load' || event === 'put' || event === 'upgrade'
 }

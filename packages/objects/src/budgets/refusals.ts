@@ -27,7 +27,7 @@ export class Refusals {
     for (const op of ['get', 'put', 'delete'] as const) this.#recent.delete(nameOf(op, key))
   }
 
-  /** The cached failure, if there is one for the event. The owner gets none: it may be allowed to repair the object. */
+  /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
   again(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (this.#recent.size === 0 || (request.op === 'get' && request.source)) return undefined
     const refusal = this.#recent.get(nameOf(request.op, request.key))

@@ -2,7 +2,7 @@
 //
 // The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
 //
-//   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is put off)
+//   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
 //              └─────► handler ──charge──► all budgets
 import { type Failure, type Key, LruMap, type Millis, type NodeId, type Spent } from '@halley/model'
@@ -33,7 +33,7 @@ export interface Spender {
 
 /** Why a handler runs. */
 export interface Occasion {
-  /** The owner puts or deletes the object, for which there is a reserve. */
+  /** The owner puts or deletes the object. Such a write may use the reserve. */
   readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
   readonly isUnasked: boolean
@@ -44,7 +44,7 @@ export interface SpendingState {
   /** Objects, and owners, whose handlers are refused now. */
   readonly objectsOverBudget: number
   readonly ownersOverBudget: number
-  /** Of the bucket of the node's share: 0, none, to 1, all; more where it is overdrawn. */
+  /** The used part of the node's CPU share: 0 to 1, or more if it is overdrawn. */
   readonly shareUsed: number
 }
 
@@ -59,9 +59,9 @@ export class Spending {
   /** Budgets that are overdrawn or under a penalty, for the disk. */
   readonly debts: Debts
   #node: Budget | undefined
-  /** Turns whose handlers run. */
+  /** Turns with a running handler. */
   readonly #running = new Set<number>()
-  /** Expected microseconds of each running handler: the most that one took lately. */
+  /** Expected microseconds of each running handler: a decaying maximum of recent ones. */
   #expected = 0
 
   constructor(
@@ -114,7 +114,7 @@ export class Spending {
   }
 
   #overspent({ key, owner }: Spender, now: Millis): Overspent | undefined {
-    // The usual case, checked without making statements.
+    // Fast path for the usual case, which needs no statements.
     const ofObject = this.#cpu.waitMs(key, now) === 0 && this.#bytes.waitMs(key, now) === 0
     if (ofObject && this.#owners.waitMs(owner, now) === 0 && this.#ownerBytes.waitMs(owner, now) === 0)
       return undefined
@@ -196,17 +196,17 @@ export class Spending {
   }
 }
 
-/** The code of events refused for a budget of an object or an owner. */
+/** The error code for an event that is over the budget of its object or owner. */
 export const OVER = 'BUDGET_EXCEEDED'
 
-/** Microseconds of a millisecond. */
+/** Microseconds per millisecond. */
 const MS = 1_000
 
-/** A full bucket holds a second's worth, and gains nine in ten seconds: together what ten seconds allow. */
+/** The bucket holds one second's allowance and gains nine more in ten seconds, so no ten-second window exceeds its allowance. */
 const NODE_WINDOW_MS = 10_000
 const NODE_BURST_MS = 1_000
 
-/** The expected cost shrinks by this factor with each cheaper invocation: to a tenth after some 230. */
+/** The expected cost shrinks by this factor with each cheaper invocation: to a tenth after about 230. */
 const EXPECTED_DECAY = 0.99
 
 interface Overspent {
@@ -232,13 +232,13 @@ function line({ spent, allowed, penalty, waitMs }: Statement): Spent['bytes'] {
   return { spent: Math.round(spent), allowed: Math.round(allowed), penalty, waitMs }
 }
 
-// Rounded up, for the reason that toldUsage has (step.ts): exact figures would tell steps.
+// Rounded up for the same reason as in `reportedUsage` (step.ts): exact figures would reveal the number of steps.
 function inMillis({ spent, ...rest }: Spent['cpuMicros']): Spent['cpuMicros'] {
   return { spent: Math.ceil(spent / MS) * MS, ...rest }
 }
 
 export interface ReserveOptions {
-  /** Milliseconds in which an owner may put or delete one of its objects whose budget, or its own, is used up. */
+  /** An owner may put or delete one of its objects once in this many milliseconds, even if the object's budget or its own is used up. */
   readonly reserveEveryMs: number
 }
 
@@ -247,7 +247,7 @@ const OWNERS = 10_000
 
 /**
  * The reserve for repairs. While the budget of an object is used up, its owner may still put or delete it, once in a few seconds. So an
- * author can always repair or remove an object that overdoes it. The object's own handlers still decide about the put or delete.
+ * author can always repair or remove a runaway object. The object's own handlers still decide about the put or delete.
  */
 class Reserve {
   readonly #everyMs: Millis

@@ -1,7 +1,8 @@
 // Conditions of requests. They are checked before any handler runs, and if one does not hold, nothing is written.
 //
-// - `match` and `noneMatch` of a put or a delete: whether the object is there, and as the client last saw it. Otherwise PRECONDITION_FAILED.
-//   A deleted or expired object does not count as there.
+// - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it. Otherwise
+//   PRECONDITION_FAILED.
+//   A deleted or expired object counts as absent.
 // - `pin` of a get or a put: which code the object has. Otherwise PIN_MISMATCH.
 import {
   type Conditions,
@@ -48,7 +49,7 @@ export function namesUnknown(request: TurnRequest, record: ObjectRecord): boolea
   return match !== '*' && match.some((context) => !descends(record.context, context))
 }
 
-/** The request with the context that it gets by its condition: if `match` holds, the client has seen all versions, and supersedes them. */
+/** The request with the context that its condition implies: if `match` holds, the client has seen all versions, and supersedes them. */
 export function informed<Request extends PutRequest | DeleteRequest>(
   request: Request,
   record: ObjectRecord
@@ -57,7 +58,7 @@ export function informed<Request extends PutRequest | DeleteRequest>(
   return match === '*' ? request : { ...request, context: record.context }
 }
 
-/** Whether the context covers all versions. Of equal versions, which two coordinators may make of one put, covering one is enough. */
+/** Whether the context covers all versions. Two coordinators may write equal versions for one put; covering one of them is enough. */
 function isCurrent(record: ObjectRecord, context: VersionVector): boolean {
   const { siblings } = record
   return (

@@ -1,6 +1,6 @@
-// A delete. Each live version that the client's context covers (without a context: each live version) may refuse by its onDelete. Then a
-// tombstone supersedes them. It is kept until every replica has it. Equal versions, which two coordinators may make of one put, are deleted
-// together.
+// The delete event. Each live version that the client's context covers (without a context: each live version) may refuse in its onDelete.
+// Then a tombstone supersedes them, and is kept until every replica has it. Equal versions, which two coordinators may write for one put,
+// are deleted together.
 import { covers, type DeleteRequest, type Sibling } from '@halley/model'
 import {
   type Answer,

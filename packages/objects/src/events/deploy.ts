@@ -3,12 +3,12 @@
 //   no live version:  as a put: [put]
 //   live versions:    [load] ──► [update] by the old code ──► [upgrade], or [load] with the old state ──► one edit for each version
 //
-// - The maker, which has put the present code, is not asked. So an object with a faulty onUpdate can be repaired.
+// - For the owner, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
-// - The new code makes the new state: by its onUpgrade or, without one, of its own data with the old state over it.
+// - The new code computes the new state in its onUpgrade. Without one, the old state is laid over the new code's initial data.
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
-// - No onMerge runs, because it may be what is repaired. Versions with the same new code are merged by the next event.
+// - No onMerge runs, because it may be the handler that the deploy fixes. Versions with the same new code are merged by the next event.
 import {
   type Content,
   type Edit,
@@ -72,7 +72,7 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   )
 }
 
-/** Beside versions with code, a plain value is one that a client meant for them. It gets no code of its own. */
+/** Whether the version gets the new code. A plain value beside versions with code does not: a client meant it as an update for them. */
 function isReplaced(
   { code }: Sibling,
   live: readonly Sibling[],

@@ -28,7 +28,7 @@ export function declines(
   const isPlain = request.op === 'get' && runsNothing(live)
   if (request.restriction === 'no-handlers') return !isPlain
   if (request.restriction === undefined) return false
-  // Two copies cannot show that an object does not exist, nor make up a quorum that the object has chosen.
+  // A checked get sees two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has chosen.
   if (request.op === 'get' && request.alone)
     return live.length === 0 || merges(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.

@@ -1,7 +1,7 @@
-// A get. Each live version answers for itself: by its onGet or, without one, with its state.
+// The get event. Each live version answers for itself: with its onGet or, without one, with its state.
 //
-// If onGet changed the state, or onMerge made one version of several, the result is written through the write quorum before the reply
-// leaves. A replica that is asked alone does not change the object, only its own `local`. A get for a watcher changes nothing.
+// If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
+// A replica that is asked alone does not change the object, only its own `local`. A get for a watcher changes nothing.
 import {
   type Edit,
   encodeValue,

@@ -1,4 +1,4 @@
-// onMerge: an object makes one version of its concurrent versions, before the get or the update that found them goes on.
+// onMerge: an object merges its concurrent versions into one, before the get or the update that found them continues.
 //
 //   [a1: x] [b1: y]  ──merge──► z, which replaces a1 and b1 ──get, update──► one edit that supersedes a1 and b1
 //
@@ -21,8 +21,8 @@ export function merges(live: readonly Sibling[]): boolean {
 }
 
 /**
- * The next merge to run. After the last one: the scene with the merged versions in place of the concurrent ones, and without the outcomes of
- * the merges.
+ * The next merge to run. After the last one: the event context with the merged versions in place of the concurrent ones, and without the
+ * outcomes of the merges.
  *
  * @param handler only versions that also define this handler are merged, because the event does not run the others
  */
@@ -80,7 +80,7 @@ function invokeMerge(ctx: EventContext, group: Group): Step {
 }
 
 // The state comes from onMerge, the times are the latest ones, the timers are united, and all else is the latest version's. So every
-// coordinator makes the same of the same versions.
+// coordinator gets the same result from the same versions.
 function mergedVersion(versions: Group, outcome: Outcome): Sibling | undefined {
   if (!outcome.ok) return undefined
   const { expiresAt: _, timers: __, ...latest } = versions.at(-1) as Sibling

@@ -75,7 +75,7 @@ function isMerged({ state }: Content, ctx: EventContext): boolean {
 
 type Choice = Readonly<Record<string, Value>>
 
-// Decoding takes time, and most objects choose nothing. CBOR has property names as they are, so a state without these bytes lacks the
+// Decoding takes time, and most objects choose nothing. CBOR stores property names verbatim, so a state without these bytes lacks the
 // property.
 function choiceOf({ state }: Content): Choice | undefined {
   if (!Buffer.from(state.buffer, state.byteOffset, state.length).includes(PROPERTY)) return undefined

@@ -1,5 +1,5 @@
-// A put. If there is no object, the new object's onPut decides. Otherwise the old object decides: each live version that defines onUpdate,
-// for itself (as in Comet). The client's context says which of the other versions are superseded.
+// The put event. If there is no object, the new object's onPut decides. Otherwise the old object decides: each live version that defines
+// onUpdate, for itself (as in Comet). The client's context says which of the other versions are superseded.
 //
 //   no live version:  [put]                    ──► store, or refuse. A put with `update` fails here
 //   live versions:    [load] [update] [update] ──► the new object supersedes those that accepted it
@@ -113,7 +113,7 @@ function updateEdits(
   return [...kept, { supersedes, content: contentOf(ctx, accepted?.state ?? incoming, loaded) }]
 }
 
-/** The edit by which the object stays as the only version: `set` replaces the values without code that are beside it. */
+/** The edit that leaves the object as the only version: `set` supersedes its siblings that have no code. */
 function alone(ctx: EventContext<PutRequest>, deciders: readonly Sibling[], [kept]: readonly Edit[]): Edit[] {
   const values = ctx.live.filter(({ code }) => code === undefined)
   if (values.length === 0) return kept === undefined ? [] : [kept]
@@ -193,7 +193,7 @@ function lastEnd(versions: readonly Sibling[]): number | undefined {
   return Number.isFinite(end) ? end : undefined
 }
 
-/** What the handlers gave to comet.answer; of several the last one. */
+/** The value that the last handler passed to comet.answer. */
 export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue } {
   const value = outcomes.findLast((outcome) => yielded(outcome)?.reply !== undefined)
   return value?.ok === true && value.reply !== undefined ? { value: value.reply } : {}

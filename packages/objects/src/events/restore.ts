@@ -1,8 +1,8 @@
-// A put of versions from an export. They replace whatever is there, and keep their states, codes, timers, lifetimes and owners. No handler
-// runs, because it has run when the object was first put: an `onPut` might set everything back.
+// The restore event: a put of versions from an export. They replace whatever is there, and keep their states, codes, timers, lifetimes and
+// owners. No handler runs, because onPut already ran when the object was first put, and might reset the state.
 //
-// The object begins a new life, so a `local` of an earlier one is not seen. The versions count as written now. With their old times they
-// would look like copies that have missed a deletion.
+// The object begins a new life (incarnation), so the `local` of an earlier one is not seen. The versions count as written now. With their
+// old times they would look like copies that have missed a deletion.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
 import { bornFrom, contextAfter, type EventContext, type Step, siblingsFull } from '../step.ts'
 import { SELECTS } from './timers.ts'

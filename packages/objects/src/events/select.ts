@@ -1,9 +1,9 @@
-// selectReplicas: the object chooses the nodes that hold copies besides its homes. It is asked after a put has made or replaced it, and with
-// each tick of its timer `replicas`, at the first of its nodes that is up.
+// selectReplicas: the object chooses the nodes that hold copies besides its homes. The handler runs after a put has created or replaced it,
+// and with each tick of its timer `replicas`, at the first of its nodes that is up.
 //
 //   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors) ──► place: leases and copies
 //
-// It sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
+// The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Yielded } from '../invocation.ts'
 import { type EventContext, handles, invoke, localChange, type SelectRequest, type Step } from '../step.ts'

@@ -1,11 +1,11 @@
-// A tick: a timer of the object is due. If several are due, this event runs the one that has been due for longest; the others have events of
-// their own.
+// A tick: a timer of the object is due. If several are due, this event runs the one that is most overdue; the others get their own events.
 //
 //   primary   The object is read from a quorum. If the timer is still due, onTimer runs on the latest version that has it. Its changes and the
-//             timer's next due time are one write. So a committed tick never runs again, and another home runs a tick that was not committed.
+//             timer's next due time are one write. So a committed tick never runs again, and another home runs a tick that was not
+//             committed.
 //   replica   onTimer runs on this node's copy and may change `local` only. The tick is stored with `local`.
 //
-// A tick whose onTimer fails is over as well, so that an error does not stop the object's timers.
+// A tick whose onTimer fails still counts as run, so that an error does not stop the object's timers.
 import {
   type Content,
   dueHere,
@@ -36,13 +36,13 @@ import { keepStep } from './merge.ts'
 import { advance, arm, SELECT_TIMER, SELECTS, sorted, tickOf, timersFull } from './timers.ts'
 
 export function tickStep(ctx: EventContext<TickRequest>): Step {
-  // Such a tick is tried again.
+  // A tick that failed through no fault of its handler is retried.
   const unheard = ctx.outcomes.find((outcome) => !outcome.ok && NOT_ITS_FAULT.has(outcome.failure.code))
   if (unheard !== undefined && !unheard.ok) return { do: 'fail', failure: unheard.failure }
   return ctx.request.on === 'primary' ? primaryStep(ctx) : replicaStep(ctx)
 }
 
-/** Counts a tick that had its turn. */
+/** Counts a tick that has run. */
 export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): void {
   const last = outcomes.at(-1)
   if (last !== undefined) counts.add(last.ok ? 'ticks' : 'ticksFailed')
@@ -104,7 +104,7 @@ function replicaStep(ctx: EventContext<TickRequest>): Step {
     return { do: 'commit', edits: [], quorum: ctx.quorum, answer }
   const due = dueTime(timer) as number
   const over = tickOf({ ...timer, due }, now)
-  // Before this node's first tick of the timer it is unknown since when it has the object, so no tick counts as missed.
+  // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
   const tick = ticks.has(timer.name) ? over : { ...over, missed: 0 }
   const [outcome] = outcomes
   const selects = timer.name === SELECT_TIMER && handles(version, SELECTS)

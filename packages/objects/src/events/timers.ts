@@ -18,9 +18,9 @@ import type { Failed, Outcome, TimerAction, Yielded } from '../invocation.ts'
 export interface TimersOptions {
   /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. */
   readonly timerLeastMs: number
-  /** Interval of the timer `tick`, which an object has that defines onTimer and whose onPut sets no timer, in milliseconds. */
+  /** Interval of the default timer `tick`, in milliseconds. An object gets it if it defines onTimer and its onPut sets no timer. */
   readonly timerEveryMs: number
-  /** Interval in which an object that defines selectReplicas chooses anew, unless it says otherwise, in milliseconds. */
+  /** Interval in which an object that defines selectReplicas chooses again, unless it says otherwise, in milliseconds. */
   readonly selectEveryMs: number
 }
 
@@ -31,13 +31,13 @@ export interface Setting {
   readonly options: TimersOptions
 }
 
-/** How often a timer that runs once is tried. */
+/** Maximum attempts for a timer that runs once. */
 const TRIES = 5
 
-/** Time until the second try. It doubles with each further one. */
+/** Delay before the second attempt. It doubles with each further one. */
 const RETRY_MS = 5_000
 
-/** The timers after what a handler has set and cleared. The first timer that an object sets itself ends the one that it was given. */
+/** Applies the timers that a handler has set and cleared. The first timer that an object sets itself replaces its default timer. */
 export function arm(
   timers: readonly Timer[] | undefined,
   actions: readonly TimerAction[] | undefined,
@@ -74,8 +74,8 @@ export function firstTimers(
 }
 
 /**
- * Where code replaces an object, its onPut does not run, so nobody knows whether it sets timers. It is taken to do what the onPut of the
- * old object did: if that object had an onTimer and no timer `tick`, the new one has none either.
+ * When code replaces an object, its onPut does not run, so it is unknown whether it sets timers. It is assumed to behave like the old
+ * object's onPut: if that object had an onTimer and no timer `tick`, the new one has none either.
  */
 function hadOwnTimers(replaced: readonly Pick<Content, 'code' | 'timers'>[]): boolean {
   return (
@@ -85,7 +85,7 @@ function hadOwnTimers(replaced: readonly Pick<Content, 'code' | 'timers'>[]): bo
 }
 
 /**
- * The timers of an object that gets new code and lives on. It keeps those that the new code can run. For a handler that the former code did
+ * The timers of an object after a deploy. It keeps those that the new code can run. For a handler that the former code did
  * not have, it gets the timer that a new object would get.
  */
 export function upgradedTimers(
@@ -151,7 +151,7 @@ export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
   return timers.length === 0 ? {} : { timers: [...timers].sort((a, b) => (a.name < b.name ? -1 : 1)) }
 }
 
-// A timer with on: 'replica' is not spread here: each replica spreads it for itself.
+// A timer with on: 'replica' gets no jitter here: each replica adds its own.
 function timerOf(
   { name, after, at, every, on }: TimerAction & { type: 'set' },
   { key, now, options }: Setting
