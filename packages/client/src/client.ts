@@ -41,7 +41,7 @@ export interface ClientOptions {
   readonly timeoutMs?: number
 }
 
-/** A watch is signed again after so long, in milliseconds. Signatures are good for five minutes. */
+/** A watch is signed again after this long, in milliseconds. Signatures are good for five minutes. */
 const SIGNED_MS = 240_000
 
 /** A node that names no cluster is asked again after this many milliseconds: it may have been updated. */
@@ -106,7 +106,7 @@ export class Client {
   }
 
   /**
-   * The present state of an object, and then each later one. The loop misses states if it is slow, but never the last one. It goes on if
+   * The present state of an object, and then each later one. The loop misses states if it is slow, but never the last one. It continues if
    * the node fails, and ends when the signal is aborted or the client closed.
    */
   watch<T = Value, P = Value>(
@@ -231,7 +231,7 @@ export class Client {
       : { ...resultOf(reply), found: true }
   }
 
-  /** Ends the connection. Requests under way fail with STOPPING. */
+  /** Ends the connection. Requests in flight fail with STOPPING. */
   close(): void {
     this.#connection.close()
   }

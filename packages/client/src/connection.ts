@@ -65,13 +65,13 @@ export class Connection {
   readonly #token: string | undefined
   readonly #times: typeof TIMES
   readonly #waiting = new Set<Request>()
-  /** The connection that new requests take. Earlier ones may still have requests under way. */
+  /** The connection that new requests take. Earlier ones may still have requests in flight. */
   #link: Link<Request> | undefined
   readonly #links = new Set<Link<Request>>()
   #lastId = 0
   /** The place of the present node in the list. */
   #at: number
-  /** Connections that failed one after the other. */
+  /** Connections that failed one at a time. */
   #failures = 0
   #connectMs = 0
   #lastError: HalleyError | undefined

@@ -83,7 +83,7 @@ function isPlainObject(thing: unknown): thing is Record<string, unknown> {
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-/** So many bytes are arguments of one call: there is a limit to those. */
+/** This many bytes are arguments of one call: there is a limit to those. */
 const PIECE = 4_096
 
 function toBase64(bytes: Uint8Array): string {

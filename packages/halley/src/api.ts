@@ -89,7 +89,7 @@ export interface HalleyNode {
    */
   repair(key?: string): Promise<RepairReport>
   /**
-   * The objects of the whole network, a page at a time. Writes go on meanwhile: each object is as it was when its page was read.
+   * The objects of the whole network, a page at a time. Writes continue meanwhile: each object is as it was when its page was read.
    * @param next the `next` of the page before
    */
   export(next?: string): Promise<ExportPage>
@@ -101,7 +101,7 @@ export interface HalleyNode {
    */
   copy(): Generator<Uint8Array, void>
   /**
-   * Gives the disk space of deleted objects back. The node goes on serving meanwhile.
+   * Gives the disk space of deleted objects back. The node continues serving meanwhile.
    * @throws HalleyError COMPACTION_REFUSED, and then nothing has changed
    */
   compact(): Promise<Compacted>
@@ -259,7 +259,7 @@ export interface WatchOptions<T = Value>
 
 /** A state of a watched object, as a get answers it. `found: false`: there is none, or it was deleted, or has expired. */
 export interface Change<T = Value> extends GetResult<T> {
-  /** The object, or the network, answers with this error at present. The rest is the state before. The loop goes on. */
+  /** The object, or the network, answers with this error at present. The rest is the state before. The loop continues. */
   readonly error?: HalleyError
 }
 
@@ -378,7 +378,7 @@ export interface Status {
   readonly disk?: DiskView
   readonly records: number
   readonly uptimeMs: number
-  /** Requests and operations under way, and hints kept for others. */
+  /** Requests and operations in progress, and hints kept for others. */
   readonly load: Readonly<Record<string, number>>
   /** What objects take, at this moment, of what they may. */
   readonly budgets: BudgetsView
@@ -394,7 +394,7 @@ export interface CopiesView {
   readonly short: readonly number[]
   /** The share of the keys that could not be counted, from 0 to 1, because nodes did not answer. */
   readonly unknown: number
-  /** When all copies will be there, if the repair goes on as in the last minute. Absent: there is none, or it cannot finish. */
+  /** When all copies will be there, if the repair continues as in the last minute. Absent: there is none, or it cannot finish. */
   readonly repairedInMs?: number
   /** Other nodes that refuse writes, and so get no copies. Absent: none. */
   readonly refusing?: readonly RefusingNode[]

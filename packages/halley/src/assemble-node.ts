@@ -263,7 +263,7 @@ const LOOK_MS = 1_000
 /**
  * Tells the node its neighbours in the overlay when they have changed. They decide for which keys it is a home.
  *
- * The neighbours are compared once a second. Nodes often come and go in crowds, and each change makes the node compute its ranges anew.
+ * The neighbours are compared once a second. Nodes often come and go in crowds, and each change makes the node compute its ranges again.
  *
  * @returns a function that ends this
  */

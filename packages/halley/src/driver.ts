@@ -59,7 +59,7 @@ export class Driver {
   readonly #pauseDetector = new PauseDetector(() => this.#resume())
   /** Handlers that are to run, and the followed requests that they belong to. */
   readonly #handlers: { readonly effect: Run; readonly request: string | undefined }[] = []
-  /** Inputs wait, because the process has just gone on after a standstill. */
+  /** Inputs wait, because the process has just gone on after a pause. */
   #isHeld = false
   readonly #logFault = faultLog((said) => this.#init.say?.(said), steadyMs)
   readonly #unwatch: () => void
@@ -222,7 +222,7 @@ export class Driver {
     this.#run()
   }
 
-  /** The process goes on after a standstill. Node.js first reads which clients have gone; then the node gets what has piled up. */
+  /** The process continues after a pause. Node.js first reads which clients have gone; then the node gets what has piled up. */
   #resume(): void {
     this.#isHeld = true
     this.#inputs.unshift({ type: 'time.resumed' })
@@ -305,7 +305,7 @@ export class Driver {
     else client?.(response)
   }
 
-  // The handlers of all messages that arrived together run one after the other. The processor then has the interpreter in its caches, so each
+  // The handlers of all messages that arrived together run one at a time. The processor then has the interpreter in its caches, so each
   // takes less time than between two messages.
   #runHandlers(network: Network): void {
     const ran = this.#handlers
@@ -355,7 +355,7 @@ export class Driver {
 
 type Run = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 
-/** The node is told so often of a large message on its way. */
+/** The node is told this often of a large message on its way. */
 const PROGRESS_MS = 200
 /** Peers of which that is remembered. */
 const PEERS = 1_024

@@ -67,7 +67,7 @@ export class Logs {
 
   #add(key: string, said: Pick<LogLine, 'event' | 'text' | 'failed'>): void {
     const at = this.#now()
-    // Numbers follow the clock, so that a reader can go on after a restart of the node.
+    // Numbers follow the clock, so that a reader can continue after a restart of the node.
     this.#last = Math.max(this.#last + 1, at * 1_000)
     const kept = this.#kept.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
     this.#kept.delete(key)

@@ -67,7 +67,7 @@ export type BackgroundInput =
 
 /** How the comparing of replicas stands. */
 export interface ComparisonState {
-  /** Pieces of background work under way. */
+  /** Pieces of background work in progress. */
   readonly inFlight: number
   /** Questions to other nodes that belong to them. */
   readonly rpcs: number
@@ -93,7 +93,7 @@ export interface BackgroundInit {
   readonly preferences: PreferenceLists
   readonly isDown: (node: NodeId) => boolean
   readonly isPurgeable: (record: ObjectRecord) => boolean
-  /** Reads and writes of requests under way. */
+  /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -300,7 +300,7 @@ export class Background {
     this.timers.tick(now)
   }
 
-  /** The throttle has opened: whatever waits for it goes on. */
+  /** The throttle has opened: whatever waits for it continues. */
   #advance(): void {
     this.handoff.advance()
     this.#exchanges.advance()

@@ -69,7 +69,7 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   reclaimEveryMs: 600_000,
   checkEveryMs: 7 * 24 * 3_600_000,
   graceMs: 7 * 24 * 3_600_000,
-  // 320 timers a second if each takes a tenth of a second. Each request waits behind those that are under way, here and at other homes.
+  // 320 timers a second if each takes a tenth of a second. Each request waits behind those that are in progress, here and at other homes.
   timersAtOnce: 32,
   // Longer than clocks differ, so that homes whose clocks are ahead do not run timers that are another home's to run.
   timerPatienceMs: 10_000,

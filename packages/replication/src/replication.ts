@@ -51,7 +51,7 @@ export interface ReplicationInit {
   readonly epoch: number
   /** When this node was running, as the disk remembers it. */
   readonly uptime: UptimeRecord | undefined
-  /** Where message ids begin: drawn anew at each start (see rpc.ts). */
+  /** Where message ids begin: drawn again at each start (see rpc.ts). */
   readonly boot: number
   readonly options: ReplicationOptions
   /** The wall clock (see model/time.ts). */
@@ -65,7 +65,7 @@ export interface ReplicationInit {
   readonly emit: (effect: ReplicationEffect) => void
 }
 
-/** A replica may take so many times longer for background work, which waits in a queue there, than for a request. */
+/** A replica may take this many times longer for background work, which waits in a queue there, than for a request. */
 const BACKGROUND_TIMEOUT_FACTOR = 5
 
 export class Replication {
@@ -404,7 +404,7 @@ export class Replication {
 
   // ── for operators ──
 
-  /** What is under way: for metrics, and for the simulator to see that nothing is left behind. */
+  /** What is in progress: for metrics, and for the simulator to see that nothing is left behind. */
   get load(): Record<'reads' | 'writes' | 'questions' | 'hints', number> {
     return {
       reads: this.#reads.size,

@@ -46,7 +46,7 @@ export class Rpcs {
   #background = 0
 
   /**
-   * @param boot where ids begin. It is drawn anew at each start, so that an answer to a question from before a crash is not taken
+   * @param boot where ids begin. It is drawn again at each start, so that an answer to a question from before a crash is not taken
    * for the answer to a new one.
    */
   constructor(boot: number, send: (to: NodeId, message: Message) => void) {
@@ -209,7 +209,7 @@ export class RemoteCopies {
   }
 }
 
-/** A node stores so many bytes of a large value in a millisecond, however slow its disk is. */
+/** A node stores this many bytes of a large value in a millisecond, however slow its disk is. */
 const BYTES_PER_MS = 512
 
 /** How much longer a node may take to store the copy than one of usual size. */

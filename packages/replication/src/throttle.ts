@@ -13,14 +13,14 @@ export interface ThrottleOptions {
 
 export interface ThrottleInit {
   readonly options: ThrottleOptions
-  /** Reads and writes of requests under way. */
+  /** Reads and writes of requests in flight. */
   readonly inFlight: () => number
   readonly now: () => Millis
   /** Called when a piece of work has ended, if `begin` returned false since the last call. */
   readonly free: () => void
 }
 
-/** A node with more operations than this under way is busy. */
+/** A node with more operations than this in progress is busy. */
 const FEW_OPERATIONS = 4
 
 /** A node is busy, too, if so many requests a second begin, here or at other nodes that read or write a copy here. */
@@ -107,7 +107,7 @@ export class Throttle {
     return true
   }
 
-  /** Pieces of work under way. */
+  /** Pieces of work in progress. */
   get running(): number {
     return this.#running
   }

@@ -1,7 +1,7 @@
 // Gives the space of deleted entries back to the disk. LMDB uses free pages again, but never makes its file smaller. So a copy without them
 // takes the place of the file: before the database is opened (`compactFile`), or while it is in use (`Compaction`).
 //
-//   1. LMDB copies the database. Commits go on, and the old database notes which keys they change.
+//   1. LMDB copies the database. Commits continue, and the old database notes which keys they change.
 //   2. The copy gets the present values of these keys, again and again until few are left.
 //   3. Commits wait. All that only the log has is written to the old database, and the log ends. The copy gets the last values, and then the name
 //      of the old file.
@@ -27,7 +27,7 @@ import { toText } from './sorted-map.ts'
 
 /** So few changed keys are written to the copy while commits wait. */
 const FEW = 1_000
-/** If the copy does not catch up in so many rounds, it never will. */
+/** If the copy does not catch up in this many rounds, it never will. */
 const ROUNDS = 20
 
 const BUSY = 'clients write too much at present; try it again at a quieter time'

@@ -53,7 +53,7 @@ export async function unpackCopy(
 ): Promise<{ readonly actor: string; readonly changes: AsyncIterable<Change[]> }> {
   const parts = source[Symbol.asyncIterator]()
   let bytes = Buffer.alloc(0)
-  /** Waits until there are so many bytes. */
+  /** Waits until there are this many bytes. */
   const fill = async (length: number): Promise<void> => {
     const arrived = [bytes]
     for (let size = bytes.length; size < length; ) {

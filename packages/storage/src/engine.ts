@@ -36,7 +36,7 @@ export interface Engine {
   recover(): Promise<void>
 
   /**
-   * Makes the files smaller, while reads and commits go on. Absent if there is nothing to gain.
+   * Makes the files smaller, while reads and commits continue. Absent if there is nothing to gain.
    * @param alone runs a task while no commit is in progress
    * @param isClosing whether to give up, because the storage is being closed
    */

@@ -35,7 +35,7 @@ export interface GroupCommit {
   idle(): Promise<void>
 }
 
-/** So many turns of the event loop, but no new one after so many milliseconds. */
+/** This many turns of the event loop, but no new one after this many milliseconds. */
 const GATHER_TURNS = 4
 const GATHER_MS = 2
 

@@ -64,7 +64,7 @@ export const LOG_WAIT_MS = 1_000
 /** A log is made at the 16th commit without a pause of LOG_WAIT_MS in between. A node that writes seldom needs none. */
 export const LOG_FIRST_COMMIT = 16
 
-/** If the disk has no room for a log, the next attempt to make one follows after so many commits. */
+/** If the disk has no room for a log, the next attempt to make one follows after this many commits. */
 export const LOG_RETRY_COMMITS = 1_000
 
 /**
@@ -75,7 +75,7 @@ export const LOG_RETRY_COMMITS = 1_000
 export const CHECKPOINT_CHANGES = 250
 export const CHECKPOINT_BYTES = 512 * KIB
 
-/** So many keys may change while a database is copied to compact it. They take up to 100 MB of memory. */
+/** This many keys may change while a database is copied to compact it. They take up to 100 MB of memory. */
 export const COMPACTION_KEYS = 500_000
 
 /** The space that has to be left on the disk beside the copy: the old database grows meanwhile, because nothing in it is used again. */

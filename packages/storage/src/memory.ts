@@ -21,7 +21,7 @@ export interface MemoryDisk {
 }
 
 export interface MemoryOptions {
-  /** The disk of an earlier storage, to go on after a crash. Default: an empty one. */
+  /** The disk of an earlier storage, to continue after a crash. Default: an empty one. */
   readonly disk?: MemoryDisk
   /** The actor of a new disk, 16 hex digits. Default: made from a counter. */
   readonly actor?: string

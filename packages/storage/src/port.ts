@@ -38,7 +38,7 @@ export interface ScanOptions {
   readonly before?: Uint8Array
   /** Most entries. Corrupt ones are not counted. Default: no limit. */
   readonly limit?: number
-  /** Called for each entry whose checksum is wrong; the scan then goes on. If it is absent, such an entry makes the scan throw. */
+  /** Called for each entry whose checksum is wrong; the scan then continues. If it is absent, such an entry makes the scan throw. */
   readonly onCorrupt?: (corrupt: { space: Space; key: Uint8Array }) => void
 }
 
@@ -70,7 +70,7 @@ export interface Storage {
   recover(): Promise<void>
 
   /**
-   * Gives the space of deleted entries back to the disk. Reads and writes go on meanwhile. Rejects with a StorageError, and then nothing has
+   * Gives the space of deleted entries back to the disk. Reads and writes continue meanwhile. Rejects with a StorageError, and then nothing has
    * changed: COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED.
    */
   compact(): Promise<void>
@@ -82,7 +82,7 @@ export interface Storage {
   scan(space: Space, options?: ScanOptions): Iterable<Entry>
 
   /**
-   * All of the database as it is when the first bytes are read, for `saveCopy`. Writes go on meanwhile. Whoever stops reading early has to
+   * All of the database as it is when the first bytes are read, for `saveCopy`. Writes continue meanwhile. Whoever stops reading early has to
    * call `return`, as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>

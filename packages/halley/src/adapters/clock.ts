@@ -1,4 +1,4 @@
-// The node's timer, and watches for a clock that was set and for a process that stood still. The clocks themselves are in packages/clock.
+// The node's timer, and watches for a clock that was set and for a process that was paused. The clocks themselves are in packages/clock.
 import { every, steadyMs, wallMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
 
@@ -86,9 +86,9 @@ export class Alarm {
 const LATE_MS = 20
 
 /**
- * Notices that the process stood still: it was stopped or swapped out, or its machine was paused.
+ * Notices that the process was paused: it was stopped or swapped out, or its machine was paused.
  *
- * When the process goes on, the first event may be a message and not the timer. So `look` is called before each input as well.
+ * When the process continues, the first event may be a message and not the timer. So `look` is called before each input as well.
  */
 export class PauseDetector {
   readonly #resumed: () => void
@@ -97,7 +97,7 @@ export class PauseDetector {
   #steadyAt = steadyMs()
   #wallAt = wallMs()
 
-  /** @param resumed called when the process goes on */
+  /** @param resumed called when the process continues */
   constructor(resumed: () => void) {
     this.#resumed = resumed
     this.stop = every(BEAT_MS, () => this.look())
@@ -113,7 +113,7 @@ export class PauseDetector {
   }
 }
 
-/** Half of STANDSTILL_MS, so that a late beat is no standstill. More beats would only wake a node at rest. */
+/** Half of STANDSTILL_MS, so that a late beat is no pause. More beats would only wake a node at rest. */
 const BEAT_MS = 500
 
 /** Other nodes give up a silent one after a second (`replicaTimeoutMs`). */

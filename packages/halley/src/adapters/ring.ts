@@ -33,7 +33,7 @@ export function checkStanding(
       `this data folder is that of a ring of ${known.partitions} partitions, not ${partitions}; a ring keeps their number for ever`
     )
   }
-  // If records are left, the node has crashed while it left the ring, and goes on with that.
+  // If records are left, the node has crashed while it left the ring, and continues with that.
   if (standing !== 'left' || rejoin || records > 0) return
   throw new HalleyError(
     'NODE_LEFT',

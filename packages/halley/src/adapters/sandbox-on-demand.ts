@@ -20,7 +20,7 @@ export class SandboxOnDemand implements Sandbox {
   #begun: Begun | undefined
   #beginning: Promise<Begun> | undefined
   #number = 0
-  /** Invocations and resumptions under way. */
+  /** Invocations and resumptions in progress. */
   #open = 0
   /** Whether the sandbox was used since the last look. */
   #asked = false

@@ -24,8 +24,8 @@ export class Condition {
   lastedMs: Millis = 0
 
   /**
-   * @param afterMs it begins when it has held for so long
-   * @param calmMs it is over when it has not held for so long; longer if it has returned
+   * @param afterMs it begins when it has held for this long
+   * @param calmMs it is over when it has not held for this long; longer if it has returned
    */
   constructor(afterMs: Millis, calmMs: Millis) {
     this.#afterMs = afterMs

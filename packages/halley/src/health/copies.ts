@@ -8,7 +8,7 @@ import type { OperatorRequests } from '../adapters/operator-requests.ts'
 import type { CopiesView } from '../api.ts'
 import type { Refusals } from './refusals.ts'
 
-/** Writes are over by then. What is missing still is no write under way. */
+/** Writes are over by then. What is missing still is no write in flight. */
 const AGAIN_MS = 500
 
 /** The repair is as fast as it was in this time. */

@@ -27,7 +27,7 @@ export interface RequestName {
   readonly isTraced: boolean
 }
 
-/** Questions of followed requests that are remembered. An answer that comes later than so many others has no line. */
+/** Questions of followed requests that are remembered. An answer that comes later than this many others has no line. */
 const MAX_TRACKED_RPCS = 1_000
 
 /**
@@ -160,7 +160,7 @@ export class Followed {
   }
 }
 
-/** So many at once, and then one after each `everyMs`. */
+/** This many at once, and then one after each `everyMs`. */
 class Allowance {
   readonly #most: number
   readonly #everyMs: Millis

@@ -51,11 +51,11 @@ export interface SeenPeer {
 
 /** A node that is back sooner was never down. */
 const DOWN_MS = 2_000
-/** Other nodes of a new network may take so long to start. */
+/** Other nodes of a new network may take this long to start. */
 const ALONE_MS = 10_000
 const CALM_MS = 5_000
 
-/** Exchanges between homes always move a few copies, of writes that are under way. */
+/** Exchanges between homes always move a few copies, of writes that are in flight. */
 const REPAIRED_AT_ONCE = 10
 
 /** Most ids in a message. */

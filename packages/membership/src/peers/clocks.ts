@@ -4,7 +4,7 @@
 // included. Two nodes alone cannot tell which of them is wrong, and no single peer can make a node doubt its clock.
 //
 // Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set back is noticed at once. If it jumps
-// forwards, the machine may have slept, while the monotonic clock stood still. Then everything heard from peers before is forgotten.
+// forwards, the machine may have slept, while the monotonic clock was paused. Then everything heard from peers before is forgotten.
 import type { Millis, NodeId } from '@halley/model'
 
 /** Clocks that differ by less than this agree. Most machines are right to the second, and some are never corrected. */

@@ -19,7 +19,7 @@ export interface LivenessOptions {
   readonly probeAfterMs: number
   /** The longest time between two probes of a peer that is missed all the time, in milliseconds. */
   readonly probeAtMostMs: number
-  /** Milliseconds after which a silent peer is forgotten. The next operation that needs it finds out anew whether it is up. */
+  /** Milliseconds after which a silent peer is forgotten. The next operation that needs it finds out again whether it is up. */
   readonly forgetAfterMs: number
   /** Peers remembered as down. If there are more, the one that was suspected first is forgotten. */
   readonly downAtMost: number

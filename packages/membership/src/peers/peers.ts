@@ -18,7 +18,7 @@ import { PeerVersions } from './versions.ts'
 export interface PeersInit {
   readonly options: LivenessOptions & CoordinatesOptions
   readonly self: NodeId
-  /** A number drawn anew at each start. */
+  /** A number drawn again at each start. */
   readonly boot: number
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis

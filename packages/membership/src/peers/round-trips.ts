@@ -41,16 +41,16 @@ export interface RoundTripsInit {
 /** Most peers that are measured. Others that connect are not. */
 const PEERS = 128
 
-/** Half of the pings go to the nearest quarter of these peers, but to no more than so many. */
+/** Half of the pings go to the nearest quarter of these peers, but to no more than this many. */
 const NEAREST = 16
 
 /** Samples kept of each peer. */
 const SAMPLES = 4
 
-/** A peer that leaves so many pings in a row unanswered is not pinged any more, until it connects again or pings itself. */
+/** A peer that leaves this many pings in a row unanswered is not pinged any more, until it connects again or pings itself. */
 const UNANSWERED_AT_MOST = 3
 
-/** The first pings follow each other so many times faster. */
+/** The first pings follow each other this many times faster. */
 const FIRST_PINGS = 32
 const FIRST_FASTER = 10
 

@@ -68,7 +68,7 @@ export class Departure {
     this.tick(now)
   }
 
-  /** So many copies, and hints of copies, are still here. */
+  /** This many copies, and hints of copies, are still here. */
   vacated(left: number): void {
     const isStuck = left === this.left
     this.#lookMs = isStuck ? Math.min(2 * this.#lookMs, LONGEST_LOOK_MS) : LOOK_AGAIN_MS

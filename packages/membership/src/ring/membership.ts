@@ -1,6 +1,6 @@
 // The ring as one node knows it. The node joins, hears of other members, keeps what it heard on its disk, and leaves (departure.ts).
 //
-//   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is made anew ──► `moved`
+//   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is made again ──► `moved`
 //
 // A node says nothing of itself that its disk could still lose. So it neither sends nor answers gossip until its own record is durable.
 import {
@@ -59,7 +59,7 @@ export type MembershipEffect =
   /** This node has left the ring and holds nothing any more, so it may stop. */
   | { readonly type: 'membership.gone' }
 
-/** After the disk has refused the membership, it is stored again so many milliseconds later. */
+/** After the disk has refused the membership, it is stored again this many milliseconds later. */
 const STORE_AGAIN_MS = 1_000
 
 export class Membership {
@@ -177,7 +177,7 @@ export class Membership {
     this.#makeRing()
   }
 
-  /** Answers `vacate`: so many copies are still here, or may still be stored here, and are not at all of their homes. */
+  /** Answers `vacate`: this many copies are still here, or may still be stored here, and are not at all of their homes. */
   vacated(left: number): void {
     this.#departure.vacated(left)
   }

@@ -2,7 +2,7 @@
 //
 //   the disk is empty    it joins
 //   it has joined        it is still a member
-//   it is leaving        it goes on leaving
+//   it is leaving        it continues leaving
 //   it has left          it joins again only if an operator says so
 //
 // A node is leaving until another member knows that it has left. Until then the others rely on it.

@@ -33,7 +33,7 @@ interface Behind {
   homes: readonly NodeId[]
 }
 
-/** A home gets its copy after so many milliseconds at the latest. */
+/** A home gets its copy after this many milliseconds at the latest. */
 const LATE_MS = 500
 
 /** Copies that are due within this time are sent together, so that they take one message of the network and one commit. */

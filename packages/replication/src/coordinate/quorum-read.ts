@@ -9,7 +9,7 @@
 // when the answers differ or know nothing.
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and the word of R homes is needed: fallbacks may know
-// nothing of an object that exists. Only a put goes on without it, since it writes beside whatever there is.
+// nothing of an object that exists. Only a put continues without it, since it writes beside whatever there is.
 //
 // The object's own (N, R). An object may choose them, and a reader learns the choice only from the record that it reads. So the read
 // starts with the defaults and follows what the records say.
@@ -191,7 +191,7 @@ export class QuorumRead {
   }
 
   // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The former
-  // homes are next in the list. Each write is at W of these N, so among any N - W + 1 of them is one that has it. So many more nodes are
+  // homes are next in the list. Each write is at W of these N, so among any N - W + 1 of them is one that has it. This many more nodes are
   // asked, and all of them are waited for. If this node is a home that knows nothing, the object is probably new, and they are asked
   // together with the other homes.
   #widenIfUnknown(): NodeId[] {

@@ -73,10 +73,10 @@ interface Read {
   cancelLateness: Cancel
 }
 
-/** One narrow read in so many asks all homes nevertheless. That finds stale homes, and shows how fast each home answers. */
+/** One narrow read in this many asks all homes nevertheless. That finds stale homes, and shows how fast each home answers. */
 const ALL_HOMES_EVERY = 16
 
-/** After so many milliseconds a replica is late, as long as there were too few answers to compute it. */
+/** After this many milliseconds a replica is late, as long as there were too few answers to compute it. */
 const LATE_MS = 100
 
 export class Reads {
@@ -144,7 +144,7 @@ export class Reads {
     })
   }
 
-  /** Reads under way. */
+  /** Reads in flight. */
   get size(): number {
     return this.#inFlight
   }
@@ -156,7 +156,7 @@ export class Reads {
   /** Asks one more replica for each read whose replicas are late, as far as hedging is allowed. */
   tick(now: Millis): void {
     for (const read of this.#deadlines.due(now)) {
-      // If this node itself stood still, the request has no time left for another replica.
+      // If this node itself was paused, the request has no time left for another replica.
       if (read.quorumRead?.phase !== 'reading' || now >= read.until) continue
       if (!this.#hedging.hedge()) continue
       this.#init.counts.add('readsHedged')

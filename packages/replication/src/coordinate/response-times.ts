@@ -5,10 +5,10 @@ import { LruMap, type Millis, type NodeId } from '@halley/model'
 /** Answers that the percentile is computed from: those of the last minute on an idle node, of the last moment on a busy one. */
 const RECENT_ANSWERS = 64
 
-/** The percentile is computed again after so many answers. Of fewer answers it would say nothing. */
+/** The percentile is computed again after this many answers. Of fewer answers it would say nothing. */
 const COMPUTED_EVERY = 16
 
-/** One request in so many may be hedged, on average, and a burst of HEDGES_AT_MOST. */
+/** One request in this many may be hedged, on average, and a burst of HEDGES_AT_MOST. */
 const HEDGED_SHARE = 20
 const HEDGES_AT_MOST = 10
 

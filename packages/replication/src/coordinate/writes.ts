@@ -4,7 +4,7 @@
 // If this node's disk refuses the copy, the write fails here, although other nodes may have stored theirs. As after a crash of the
 // coordinator, the write may then become visible all the same.
 //
-// Nor does a write succeed if this node stood still for long since the object was read. The new version is dated from then. Once it is older
+// Nor does a write succeed if this node was paused for long since the object was read. The new version is dated from then. Once it is older
 // than the grace time, nodes without a copy do not take it in, because the object may have been deleted since (replica/grace.ts).
 import {
   type Cancel,
@@ -76,7 +76,7 @@ interface Write {
   isRefused: boolean
 }
 
-/** After so many milliseconds a home is late, as long as there were too few answers to compute it. */
+/** After this many milliseconds a home is late, as long as there were too few answers to compute it. */
 const LATE_MS = 100
 
 export class Writes {
@@ -99,7 +99,7 @@ export class Writes {
     preferences.find(commit.key, now(), (list) => this.#storeHere(turn, commit, until, list))
   }
 
-  /** Writes under way. */
+  /** Writes in flight. */
   get size(): number {
     return this.#inFlight
   }

@@ -9,7 +9,7 @@
 // Which home acts is decided in turn.ts. If two homes merge at the same time they make equal versions, which need no merging
 // (model/record/record.ts), so it ends there. If onMerge fails, the versions stay as they are until another one arrives.
 //
-// A node that is no home does not merge, because the homes that will get its copy do. It goes on looking, because it may become a home
+// A node that is no home does not merge, because the homes that will get its copy do. It continues looking, because it may become a home
 // when others are gone for good.
 //
 // Keys that wait are in memory. They are also marked in the index, where a start finds them again. If there are more than KEYS_AT_MOST,
@@ -44,7 +44,7 @@ const KEYS_AT_MOST = 10_000
 /** The average time until the first look at a key, and between two looks. A burst of transfers leads to one merge. */
 const LOOK_MS = 1_000
 
-/** A home steps in for another one after so many looks. */
+/** A home steps in for another one after this many looks. */
 const LOOKS_PER_HOME = 5
 
 /** Waiting times double with each failure, from the first to the second value. */

@@ -231,7 +231,7 @@ export class Timers {
     this.#init.emit({ type: 'timer', key: alarm.key, on })
   }
 
-  /** The alarm is not under way any more. If the object was not written meanwhile, its timer is still due, and is tried again. */
+  /** The alarm is not in progress any more. If the object was not written meanwhile, its timer is still due, and is tried again. */
   #ended(alarm: Alarm): void {
     if (alarm.nextDue === undefined) {
       const tries = alarm.tries + 1

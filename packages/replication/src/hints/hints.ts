@@ -17,9 +17,9 @@ export interface HintsOptions {
   readonly handoffsAtOnce: number
   /** Milliseconds after which a copy that did not arrive is sent again to a home that is up. */
   readonly handoffRetryMs: number
-  /** Hints kept at the most, for all homes together; beyond it, hinted copies are refused. */
+  /** Hints kept at most, for all homes together; beyond it, hinted copies are refused. */
   readonly hintsAtMost: number
-  /** Hints kept for one home at the most. */
+  /** Hints kept for one home at most. */
   readonly hintsOfOneHomeAtMost: number
 }
 

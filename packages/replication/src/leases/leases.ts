@@ -29,11 +29,11 @@ import {
 import type { ReplicationCounts } from '../counts.ts'
 
 export interface LeasesOptions {
-  /** Milliseconds for which a copy is kept at the most for an object that chose this node, since it last asked. This node asks for as long. */
+  /** Milliseconds for which a copy is kept at most for an object that chose this node, since it last asked. This node asks for as long. */
   readonly leaseMs: number
-  /** Copies kept at the most for objects that chose this node; one other node may ask for a quarter of them. */
+  /** Copies kept at most for objects that chose this node; one other node may ask for a quarter of them. */
   readonly leasesAtMost: number
-  /** Bytes that copies for objects that chose this node take together at the most. */
+  /** Bytes that copies for objects that chose this node take together at most. */
   readonly leaseBytes: number
 }
 

@@ -6,7 +6,7 @@
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
-// Writes under way look like missing copies as well. So the caller passes on what was missing a moment ago, and only what is missing still
+// Writes in flight look like missing copies as well. So the caller passes on what was missing a moment ago, and only what is missing still
 // is counted.
 import {
   COMPARED_REGIONS,

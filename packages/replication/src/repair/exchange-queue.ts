@@ -8,7 +8,7 @@ import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
 
 const FRUITLESS = 3
 
-/** A peer waits 2, 4, 8 … exchange periods, and at most so many. */
+/** A peer waits 2, 4, 8 … exchange periods, and at most this many. */
 const WAIT_PERIODS = 64
 
 interface Backoff {
@@ -40,7 +40,7 @@ export class ExchangeQueue {
 
   /**
    * The homes have changed. New plans are urgent. Plans that are as before keep their state: if they had their turn in this round, it
-   * counts. Otherwise each change would begin everything anew in a network where nodes come and go all the time.
+   * counts. Otherwise each change would begin everything again in a network where nodes come and go all the time.
    */
   replan(plans: readonly ExchangePlan[]): void {
     const open = new Set(this.#plans.map(nameOf))

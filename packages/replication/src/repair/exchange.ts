@@ -5,7 +5,7 @@
 //   list      the keys and digests of both sides there
 //   transfer  read the peer's copy, merge it into the own one, and send back what the peer lacks
 //
-// The three steps go on side by side, as the throttle allows. Nothing is remembered of an exchange that ends early: the next one finds what
+// The three steps continue side by side, as the throttle allows. Nothing is remembered of an exchange that ends early: the next one finds what
 // still differs.
 import {
   type Bits64,
@@ -62,13 +62,13 @@ export interface ExchangeSteps {
 /** What the transfer of one key came to: this node learned something, only the peer did, neither did, or it failed. */
 export type Transfer = 'learned' | 'given' | 'nothing' | 'failed'
 
-/** A region with at most so many keys on both sides is listed, which costs less than the sums of its parts. */
+/** A region with at most this many keys on both sides is listed, which costs less than the sums of its parts. */
 const FEW_KEYS = 8
 
 /** Most regions in one question. */
 const REGIONS_AT_ONCE = 64
 
-/** While so many differing keys wait to be moved, no more are looked for. */
+/** While this many differing keys wait to be moved, no more are looked for. */
 const ENOUGH_KEYS = 256
 
 /** Most questions and keys of one exchange. A peer that lies about its sums costs no more than that. */

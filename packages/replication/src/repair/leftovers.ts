@@ -253,7 +253,7 @@ export class Leftovers {
   }
 
   // A node may have become a home while the others were asked. It has not vouched, so the copy stays until the next look. So it does
-  // where the answer took long: this process may have stood still, and the homes may be others since.
+  // where the answer took long: this process may have was paused, and the homes may be others since.
   #confirmHomes(candidate: Candidate, homes: readonly NodeId[], record: ObjectRecord): void {
     const { preferences, leases, now, options } = this.#init
     const { key, n } = candidate

@@ -24,7 +24,7 @@ import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 const NOTE_EVERY_MS = 3_600_000
 const NOTES_IN_GRACE = 16
 
-/** After a standstill, the node has received everything that had piled up for it within this time. */
+/** After a pause, the node has received everything that had piled up for it within this time. */
 const BACKLOG_MS = 5_000
 
 export interface AbsenceInit {
@@ -33,17 +33,17 @@ export interface AbsenceInit {
   readonly known: UptimeRecord | undefined
   /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
   readonly doubted: () => void
-  /** The node goes on after it stood still. */
+  /** The node continues after it was paused. */
   readonly resumed: () => void
   readonly emit: (effect: ReplicationEffect & { type: 'storage.remember' }) => void
 }
 
 /**
  * Notices when this node was away. The node notes now and then that it is running. After a start, the last note tells how long it was away.
- * The same holds after the clock has leapt: the machine slept, or the process stood still. The note also says when the node last heard
+ * The same holds after the clock has leapt: the machine slept, or the process was paused. The note also says when the node last heard
  * from another one, and whether its copies are still in doubt, so that a restart hides neither.
  *
- * What others sent to a process that stood still reaches it when it goes on, however long ago that was. That may include a copy of an object
+ * What others sent to a process that was paused reaches it when it continues, however long ago that was. That may include a copy of an object
  * whose deletion is forgotten. So for a while the node takes no old copies of keys of which it has nothing, and the sender tries
  * again later. Answers to earlier questions may be as old, so those questions are given up.
  */
@@ -56,7 +56,7 @@ export class Absence {
   /** Whether another node was heard since the start, and since the latest absence. */
   #isInTouch = false
   #noteAt: Millis | undefined
-  /** When the node went on after a standstill, by the monotonic clock. */
+  /** When the node continued after a pause, by the monotonic clock. */
   #resumedAt = Number.NEGATIVE_INFINITY
   /** The node knows its neighbours. Before that there is nothing worth a note. */
   #isPlaced = false
@@ -137,7 +137,7 @@ export class Absence {
     return this.#doubt?.wasAwake === true && !this.#isInTouch
   }
 
-  /** Whether a message that arrives now may have been sent before a long standstill. */
+  /** Whether a message that arrives now may have been sent before a long pause. */
   isCatchingUp(now: Millis): boolean {
     return now < this.#resumedAt + BACKLOG_MS
   }
@@ -188,7 +188,7 @@ const UNSURE: Failure = {
  *
  *   a home knows a version of it   The copy is as good as theirs, and merging does the rest. If a home knows that a version was superseded,
  *                                  the copy is trusted this once: soon the homes may have forgotten that, too.
- *   no home does, two witnesses    The object was deleted, and the deletion is forgotten. The copy begins anew.
+ *   no home does, two witnesses    The object was deleted, and the deletion is forgotten. The copy begins again.
  *   no home does, too few          This proves nothing. The copy stays, for it may be the last.
  *   not all of them answer         Nothing can be said about the key for now.
  *

@@ -5,7 +5,7 @@
 //   - It was there already when the copy was written, and when this node went away. A home that came later may simply not have been given
 //     the object.
 //   - Some home was given the copy. If this node still keeps it for each of them (hints), none ever got it, as far as is known here.
-// A home may know the key and yet none of the copy's versions: the object was made anew since. Then it is a witness, too.
+// A home may know the key and yet none of the copy's versions: the object was made again since. Then it is a witness, too.
 import {
   covers,
   type Dot,

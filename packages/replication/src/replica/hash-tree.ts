@@ -119,7 +119,7 @@ function wordOf(group: number, way: number): number {
   return (group % SLAB_GROUPS) * GROUP_WORDS + way * WORDS
 }
 
-/** Sums as messages carry them: SUM_BYTES each, one after the other. */
+/** Sums as messages carry them: SUM_BYTES each, one at a time. */
 export function packSums(sums: readonly Sum[]): Uint8Array {
   const bytes = new Uint8Array(SUM_BYTES * sums.length)
   const view = new DataView(bytes.buffer)

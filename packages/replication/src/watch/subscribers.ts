@@ -39,7 +39,7 @@ interface Subscription {
   copiedAt: Millis
 }
 
-/** Subscriptions at the most, about 200 bytes each. */
+/** Subscriptions at most, about 200 bytes each. */
 const SUBSCRIPTIONS = 100_000
 
 /** While there is no room, ended subscriptions are looked for this often. Each look goes through all of them. */

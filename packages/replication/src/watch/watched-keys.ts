@@ -64,7 +64,7 @@ interface Followed {
 /** Each key is renewed this often. Its subscriptions last three times as long. */
 const RENEW_MS = 5_000
 
-/** With many keys they are renewed less often: one in so many milliseconds. */
+/** With many keys they are renewed less often: one in this many milliseconds. */
 const RENEWAL_MS = 10
 
 /** How soon a home whose clock is behind is asked again whether a version has expired. */

@@ -13,7 +13,7 @@
 //
 // Failed disk. If a write to the log or a checkpoint fails, nothing is written until `recover` succeeds. Nobody knows what the disk has
 // really stored, but all acknowledged changes are in the log and in memory. `recover` writes them to the database, and ends the log: it may
-// have a frame that was refused. Commits then go on as in a new folder. Only if the process ends before that can a refused commit come back.
+// have a frame that was refused. Commits then continue as in a new folder. Only if the process ends before that can a refused commit come back.
 
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -204,7 +204,7 @@ export async function createLoggedEngine(
     try {
       madeSalt = await createLogFile(draftOf(file))
     } catch {
-      // There is no room for a log. Commits go on without it, and another attempt follows.
+      // There is no room for a log. Commits continue without it, and another attempt follows.
       making = undefined
     }
   }

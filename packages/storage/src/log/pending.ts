@@ -119,7 +119,7 @@ export class PendingChanges {
 /** Reads entries from the database, like the `chunk` of an engine. */
 type ReadChunk = (span: Span, entries: number, bytes: number) => Entry[]
 
-/** If all entries of a chunk were removed by pending changes, the next chunk is so many times as large. */
+/** If all entries of a chunk were removed by pending changes, the next chunk is this many times as large. */
 const GROWTH = 4
 const MOST_ENTRIES = 1_000
 
