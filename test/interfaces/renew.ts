@@ -1,12 +1,16 @@
 // `npm run interfaces`: adds to the report what is new, and says what it added. What is gone or has changed it only names, and leaves the
 // report as it is, so that nobody takes back an interface by chance: `npm run interfaces -- --broken` accepts that. The reference pages of
 // docs it makes anew.
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { added, broken } from './compare.ts'
+import { DECLARATIONS } from './pages/declarations.ts'
 import { makePages } from './pages/pages.ts'
 import { makeReport, REPORT, survey } from './report.ts'
 
 const before = readFileSync(REPORT, 'utf8')
+// The survey reads these declarations.
+writeFileSync(DECLARATIONS.path, DECLARATIONS.text)
 const found = await survey()
 const now = await makeReport(found)
 for (const { path, text } of makePages(now, found)) writeFileSync(path, text)

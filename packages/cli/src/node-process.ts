@@ -1,5 +1,6 @@
 // Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has checked its arguments. It is a module of
 // its own because it loads the code of the network, which other commands do not need.
+
 import { flushCompileCache } from 'node:module'
 import { setTimeout } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
@@ -7,6 +8,7 @@ import { runInNewContext } from 'node:vm'
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import { wallMs } from '@halley/clock'
 import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway'
+import { NODE_OPTIONS } from '@halley/model'
 import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
 import { beginBittorrent } from './bittorrent.ts'
 import { OPEN } from './commands/status.ts'
@@ -144,11 +146,12 @@ function announce(
 
 /** The event that a node has started, with its configuration. */
 function started(node: HalleyNode, { url }: Gateway, options: NodeProcess): Omit<LogEvent, 'at'> {
-  const { data, bootstrap, announce, weight, zone, workers, mdns, upnp, relay, relayBytes, tuning } = options
+  const { data, tuning } = options
   const { placement, quorum, programs } = node.status()
   const configuration = {
-    ...{ version: programs.version, data, listen: node.addresses(), http: url, placement, ...quorum },
-    ...{ bootstrap, announce, weight, zone, workers, mdns, upnp, relay, relayBytes, ...tuning }
+    ...{ version: programs.version, data, http: url },
+    ...Object.fromEntries(Object.keys(NODE_OPTIONS).map((name) => [name, Reflect.get(options, name)])),
+    ...{ listen: node.addresses(), placement, ...quorum, ...tuning }
   }
   const shown = Object.entries(configuration).flatMap(([name, value]) =>
     value === undefined ? [] : `${name}=${value}`

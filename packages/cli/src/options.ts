@@ -1,6 +1,5 @@
 // Options that several commands share, and helpers to describe options. docs/options.md is generated from the descriptions. Each ends with
 // the allowed range and the default in brackets, unless commander adds these itself.
-import { DEFAULT_QUORUM, REPLICAS } from '@halley/model'
 import { type Command, Option } from 'commander'
 import { nodeArgument, wholeArgument } from './arguments.ts'
 import type { Target } from './ask.ts'
@@ -61,21 +60,6 @@ export function wholeOption(
   return new Option(flags, `${text} (${least} to ${most}${otherwise})`).argParser((typed) =>
     wholeArgument(typed, least, most)
   )
-}
-
-/** Adds `--n`, `--r` and `--w`. @param unset their default, for the description; if absent, the defaults of a node */
-export function withQuorum(command: Command, unset?: string): Command {
-  const { n, r, w } = DEFAULT_QUORUM
-  const option = (flag: string, text: string, otherwise: string | number) =>
-    wholeOption(`--${flag} <count>`, text, [1, REPLICAS], unset ?? otherwise)
-  return command
-    .addOption(option('n', 'replicas of an object', n))
-    .addOption(
-      option('r', 'replicas that a read waits for, not more than --n', `${r}, or --n if that is less`)
-    )
-    .addOption(
-      option('w', 'replicas that a write waits for, not more than --n', `${w}, or --n if that is less`)
-    )
 }
 
 /** Adds examples to the help of a command. */

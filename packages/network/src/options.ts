@@ -2,6 +2,7 @@
 // are derived from it.
 //
 // Times are in milliseconds and their names end in `Ms`. Sizes are in bytes and their names end in `Bytes`.
+import { type Bounds, NODE_OPTIONS } from '@halley/model'
 import { NetworkError } from './errors.ts'
 
 interface Row {
@@ -9,6 +10,10 @@ interface Row {
   readonly min: number
   readonly max: number
   readonly meaning: string
+}
+
+function fromNodeOption(row: { default: number; range: Bounds; text: string }): Row {
+  return { default: row.default, min: row.range[0], max: row.range[1], meaning: row.text }
 }
 
 export const NETWORK_OPTIONS = {
@@ -91,18 +96,8 @@ export const NETWORK_OPTIONS = {
       'most inbound connections that are not admitted yet; a further one replaces the oldest of its address'
   },
   handshakeTimeoutMs: { default: 5_000, min: 100, max: 60_000, meaning: 'time for an inbound handshake' },
-  relayConnections: {
-    default: 128,
-    min: 0,
-    max: 65_535,
-    meaning: 'most connections relayed at a time between nodes that cannot dial each other; 0: none'
-  },
-  relayBytesPerSecond: {
-    default: 1_000_000,
-    min: 1_000,
-    max: 10_000_000_000,
-    meaning: 'bytes relayed in a second, for all these connections together; what exceeds it waits'
-  },
+  relayConnections: fromNodeOption(NODE_OPTIONS.relay),
+  relayBytesPerSecond: fromNodeOption(NODE_OPTIONS.relayBytes),
   heartbeatMs: {
     default: 30_000,
     min: 1_000,

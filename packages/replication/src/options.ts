@@ -1,5 +1,5 @@
 // The options of replication, with their defaults. Each option is described where it is used, in the interfaces below.
-import { DEFAULT_QUORUM, type Quorum, VECTOR_KEEP } from '@halley/model'
+import { DEFAULT_QUORUM, type Quorum, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
 import type { TimersOptions } from './duties/timers.ts'
 import type { HintsOptions } from './hints/hints.ts'
 import type { LeasesOptions } from './leases/leases.ts'
@@ -64,18 +64,17 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   standInAfterMs: 10_000,
   exchangeEveryMs: 10_000,
   transfersAtOnce: 16,
-  repairPercent: 25,
+  repairPercent: TUNING_OPTIONS.repairPercent.default,
   sweepEveryMs: 30_000,
   reclaimEveryMs: 600_000,
-  checkEveryMs: 7 * 24 * 3_600_000,
+  checkEveryMs: TUNING_OPTIONS.checkEveryMs.default,
   graceMs: 7 * 24 * 3_600_000,
   // 320 timers a second if each takes a tenth of a second. Each request waits behind those that are in progress, here and at other homes.
   timersAtOnce: 32,
   // Longer than clocks differ, so that homes whose clocks are ahead do not run timers that are another home's to run.
   timerPatienceMs: 10_000,
-  // Ten million small objects of one owner, a hundred million in all.
-  ownerStorageBytes: 10_000_000_000,
-  storageBytes: 100_000_000_000,
+  ownerStorageBytes: TUNING_OPTIONS.ownerStorageBytes.default,
+  storageBytes: TUNING_OPTIONS.storageBytes.default,
   vectorKeep: VECTOR_KEEP,
   vectorGraceMs: 7 * 24 * 3_600_000
 }

@@ -1,20 +1,17 @@
 // docs/options.md: the flags of the command line, as `--help` has them, and the options of the libraries, as their declarations have them.
+import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/node'
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox'
 import type { Command, Option } from 'commander'
-import { TUNING } from '../../../packages/cli/src/commands/start.ts'
 import { createProgram, ENVIRONMENT } from '../../../packages/cli/src/program.ts'
-import { parseDuration } from '../../../packages/model/src/time.ts'
 import { commandsOf } from '../commands.ts'
 import type { DeclaredOption } from '../types.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 
-/** @throws Error where an option is not described, or the command line names another default than the library has */
+/** @throws Error where an option is not described */
 export function optionsPage(options: readonly DeclaredOption[]): string {
   const named = commandsOf(createProgram({ out: () => {}, err: () => {}, colour: false }, []))
   const commands = named.map(([, command]) => command)
-  const start = commands.find((command) => command.name() === 'start')
-  for (const option of start?.options ?? []) checkDefault(option)
   const missing = options.filter(({ text }) => text === '').map(({ of, name }) => `${of}.${name}`)
   if (missing.length > 0) throw new Error(`no description stands beside ${missing.join(', ')}`)
   const common = commonOptions(commands)
@@ -151,17 +148,6 @@ function explained({ description, argChoices, defaultValue, defaultValueDescript
   }
 }
 
-function checkDefault(option: Option): void {
-  const tuning = Object.hasOwn(TUNING, option.attributeName())
-    ? TUNING[option.attributeName() as keyof typeof TUNING]
-    : undefined
-  if (tuning === undefined) return
-  const { unset } = explained(option)
-  const named = /^\d+$/.test(unset) ? Number(unset) : parseDuration(unset)
-  if (named !== NODE_DEFAULTS[tuning])
-    throw new Error(`${option.long} names the default ${unset}, and the library has ${NODE_DEFAULTS[tuning]}`)
-}
-
 function libraryTable(of: string, options: readonly DeclaredOption[]): string {
   return table(
     ['option', 'default', 'meaning'],
@@ -173,17 +159,17 @@ function libraryTable(of: string, options: readonly DeclaredOption[]): string {
 }
 
 function tuningTable(options: readonly DeclaredOption[]): string {
-  const flags = Object.fromEntries(Object.entries(TUNING).map(([flag, option]) => [option, flag]))
+  const rows: OptionTable = TUNING_OPTIONS
   return table(
     ['option', 'default:', 'flag', 'meaning'],
     options
       .toSorted((a, b) => (a.name < b.name ? -1 : 1))
       .map(({ name, text }) => {
-        const flag = flags[name]?.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
+        const flag = rows[name]?.flag.split(' ')[0]
         return [
           `${anchor(`tuning.${name}`)}\`${name}\``,
           grouped(NODE_DEFAULTS[name as keyof typeof NODE_DEFAULTS] as number),
-          flag === undefined ? '' : `[\`--${flag}\`](#start--${flag})`,
+          flag === undefined ? '' : `[\`${flag}\`](#start${flag})`,
           sentence(text)
         ]
       })

@@ -1,6 +1,8 @@
 // The reference pages of docs, made from the code like the report.
+
 import { join } from 'node:path'
 import type { Survey } from '../report.ts'
+import { DECLARATIONS } from './declarations.ts'
 import { errorsPage } from './errors.ts'
 import { httpApiPage } from './http-api.ts'
 import { labPage } from './lab.ts'
@@ -19,6 +21,7 @@ export function makePages(report: string, { declared, gateway }: Survey): Refere
   const { lines, routes, metrics } = gateway
   const errorCodes = [...report.matchAll(/^error (\w+):/gm)].map(([, code = '']) => code)
   return [
+    DECLARATIONS,
     { path: join(DOCS, 'errors.md'), text: errorsPage(errorCodes) },
     { path: join(DOCS, 'http-api.md'), text: httpApiPage(routes, lines) },
     { path: join(DOCS, 'lab.md'), text: labPage(join(DOCS, 'lab.md')) },

@@ -1,13 +1,16 @@
 // halley demo: starts a network on this machine, puts an object, kills a node, and shows that the object is still there. Then the network
 // stays up for the user to try.
+
 import { fileURLToPath } from 'node:url'
-import { type Command, Option } from 'commander'
+import { NODE_OPTIONS } from '@halley/model'
+import type { Command } from 'commander'
 import { ask } from '../ask.ts'
 import type { Child } from '../demo/child.ts'
 import { type Cluster, startCluster } from '../demo/cluster.ts'
 import { type Narrator, narratorFor } from '../demo/narrator.ts'
 import { tellStory } from '../demo/story.ts'
 import { readText } from '../files.ts'
+import { withFlags } from '../flags.ts'
 import { example, wholeOption, withJson } from '../options.ts'
 import { type StopRequest, stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
@@ -26,13 +29,9 @@ export function addDemo(program: Command, terminal: Terminal): void {
     .command('demo')
     .description('Start a local network, and show how an object runs in it and survives the loss of a node.')
     .addOption(wholeOption('--nodes <count>', 'number of nodes', [4, 20]).default(5))
-    .addOption(
-      new Option('--placement <name>', 'how keys are assigned to nodes')
-        .choices(['xor', 'ring'])
-        .default('xor')
-    )
     .option('--once', 'stop the network after the demonstration')
     .action((options: DemoCommand) => demo(options, terminal))
+  withFlags(command, { placement: NODE_OPTIONS.placement })
   example(withJson(command), 'halley demo', 'halley demo --once')
 }
 

@@ -1,13 +1,15 @@
 // halley dev FILE: runs an object in a simulated network, gives it the new code each time the file is saved, and offers a prompt to use it.
 //
 // Answers go to the standard output, and all else to standard error. So scripts can use the prompt, too.
+
 import { basename } from 'node:path'
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
+import { LIMIT_OPTIONS } from '@halley/model'
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
-import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
+import { readLimits, withFlags } from '../flags.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { example } from '../options.ts'
 import { plural } from '../print.ts'
@@ -20,7 +22,7 @@ const TICK_MS = 100
 
 const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 
-interface DevCommand extends LimitArguments {
+interface DevCommand {
   readonly signed?: boolean
 }
 
@@ -33,7 +35,11 @@ export function addDev(program: Command, terminal: Terminal): void {
     .argument('<file>', 'JavaScript or TypeScript module whose default export is the object')
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .action((file: string, options: DevCommand) => develop(file, options, terminal))
-  example(withLimits(command), 'halley dev counter.aso.ts', "echo 'get' | halley dev counter.aso.ts")
+  example(
+    withFlags(command, LIMIT_OPTIONS),
+    'halley dev counter.aso.ts',
+    "echo 'get' | halley dev counter.aso.ts"
+  )
 }
 
 async function develop(file: string, options: DevCommand, terminal: Terminal): Promise<void> {
@@ -45,7 +51,13 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   const prompt = new Prompt(terminal, WORDS)
   const tell = (text: string): void => prompt.tell(text)
   const key = basename(file).replace(/(?:\.aso)?\.\w+$/, '') || 'object'
-  const session = new Session({ file, key, signed: options.signed === true, limits: limitsOf(options), tell })
+  const session = new Session({
+    file,
+    key,
+    signed: options.signed === true,
+    limits: readLimits(options),
+    tell
+  })
   const take = async (version: string | CliError): Promise<void> => {
     try {
       if (version instanceof CliError) throw version

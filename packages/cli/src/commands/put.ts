@@ -1,4 +1,5 @@
 // halley put KEY: stores a value, the code of an object, or both.
+
 import { bareText, parseJson, toJson, type Usage } from '@halley/model'
 import type { Command } from 'commander'
 import { Option } from 'commander'
@@ -14,7 +15,8 @@ import {
 } from '../arguments.ts'
 import { ask, conditionQuery, objectPath, type Reply } from '../ask.ts'
 import { readCode, readText } from '../files.ts'
-import { example, type NodeOptions, withNode, withQuorum } from '../options.ts'
+import { withQuorum } from '../flags.ts'
+import { example, type NodeOptions, withNode } from '../options.ts'
 import { aligned, printableLine, quoted, showUsage } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -81,7 +83,7 @@ export function addPut(program: Command, terminal: Terminal): void {
           : showWritten(key, reply, { file: options.code })
       )
     })
-  withNode(withQuorum(command, 'that of the node'))
+  withNode(withQuorum(command))
   example(
     command,
     'halley put greeting --code examples/greeting/greeting.aso.js',

@@ -1,4 +1,5 @@
 // halley set KEY VALUE: replaces a value, as often as one likes.
+
 import { ModelError, toJson, type Value } from '@halley/model'
 import type { Command } from 'commander'
 import { Option } from 'commander'
@@ -11,7 +12,8 @@ import {
 } from '../arguments.ts'
 import { ask, conditionQuery, objectPath } from '../ask.ts'
 import { exactJson, typedValue } from '../dev/typed-value.ts'
-import { example, type NodeOptions, withNode, withQuorum } from '../options.ts'
+import { withQuorum } from '../flags.ts'
+import { example, type NodeOptions, withNode } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { showWritten } from './put.ts'
 
@@ -62,7 +64,7 @@ export function addSet(program: Command, terminal: Terminal): void {
           : showWritten(key, reply, { title })
       )
     })
-  withNode(withQuorum(command, 'that of the node'))
+  withNode(withQuorum(command))
   example(
     command,
     'halley set colour blue',

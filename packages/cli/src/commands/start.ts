@@ -1,17 +1,14 @@
 // halley start: runs a node in the foreground. This module has its flags; node-process.ts runs it.
-import { MEMBER_WEIGHT, parseDuration, REPLICAS } from '@halley/model'
+import { LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { type Command, Option } from 'commander'
 import {
   collected,
-  durationArgument,
   type HostPort,
   hostPortArgument,
   originsArgument,
   proxiesArgument,
   type QuorumArguments,
-  quorumFault,
-  tokenArgument,
-  wholeArgument
+  quorumFault
 } from '../arguments.ts'
 import {
   type BittorrentArguments,
@@ -20,22 +17,15 @@ import {
   withBittorrent
 } from '../bittorrent.ts'
 import { readSecret } from '../files.ts'
-import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
+import { millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
 import { LOG_FORMS, type LogForm } from '../log-line.ts'
-import { example, wholeOption, withJson, withQuorum } from '../options.ts'
-import { grouped } from '../print.ts'
+import { example, wholeOption, withJson } from '../options.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 
-interface StartCommand
-  extends QuorumArguments,
-    BittorrentArguments,
-    LimitArguments,
-    Partial<Readonly<Record<keyof typeof TUNING, number>>> {
+/** The flags that the tables of options do not have: those of the process and of its HTTP interface. */
+interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly data: string
-  readonly listen?: string[]
-  readonly announce?: string[]
-  readonly bootstrap?: string[]
   readonly http: HostPort
   readonly httpHost?: string[]
   readonly httpAdmin?: HostPort
@@ -45,24 +35,8 @@ interface StartCommand
   readonly tokens?: string
   readonly tlsCert?: string
   readonly tlsKey?: string
-  readonly placement: 'xor' | 'ring'
-  readonly weight?: number
-  readonly zone?: string
-  readonly strict?: boolean
-  readonly rejoin?: boolean
-  readonly refill?: boolean
-  readonly compact?: boolean
-  readonly moved?: boolean
-  readonly operatorKey?: string[]
-  readonly revoke?: string[]
-  readonly mdns?: boolean
-  readonly upnp?: boolean
-  readonly relay?: number
-  readonly relayBytes?: number
-  readonly cluster?: string
   readonly secretFile?: string[]
   readonly secretOptional?: boolean
-  readonly workers?: number
   readonly log?: LogForm
   readonly drain?: number
   readonly json?: boolean
@@ -71,51 +45,20 @@ interface StartCommand
 
 const HTTP: HostPort = { host: '127.0.0.1', port: 7070 }
 
-/** As many connections as a node may have. */
-const RELAYED = 65_535
-/** Allowed milliseconds of CPU per minute: at most the time of 64 cores. */
-const CPU_PER_MINUTE = [1, 64 * 60_000] as const
-const BYTES_OF_DISK = [1, 999_999_999_999_999] as const
-
-/**
- * The option of the library's `tuning` that each flag sets. The descriptions of these flags repeat the defaults of the library, and a test
- * compares them.
- */
-export const TUNING = {
-  handlerPercent: 'handlerPercent',
-  repairPercent: 'repairPercent',
-  checkEvery: 'checkEveryMs',
-  objectCpu: 'objectCpuMs',
-  objectBytes: 'objectBytes',
-  ownerCpu: 'ownerCpuMs',
-  ownerBytes: 'ownerBytes',
-  ownerStorage: 'ownerStorageBytes',
-  storage: 'storageBytes',
-  maxN: 'replicasAtMost',
-  maxLifetime: 'lifetimeMostMs',
-  minInterval: 'selectLeastMs'
-} as const
-
 export function addStart(program: Command, terminal: Terminal): void {
   const command = program
     .command('start')
     .description('Start a node with its HTTP interface; Ctrl-C stops it.')
     .option('--data <folder>', 'folder for the identity and the objects of the node', './halley-data')
-    .option(
-      '--listen <multiaddr>',
-      'TCP address for other nodes; port 0 reuses the port of the last start; repeatable (default: port 0 on loopback)',
-      collected
+    .addOption(
+      new Option(
+        '--secret-file <file>',
+        'file with the secret of the cluster; other nodes have to know it; repeatable, to replace a secret (default: none)'
+      )
+        .argParser(listed)
+        .env('HALLEY_SECRET_FILE')
     )
-    .option(
-      '--announce <multiaddr>',
-      'address at which other nodes reach this one, if it is behind NAT or in a container; repeatable (default: the addresses of --listen)',
-      collected
-    )
-    .option(
-      '--bootstrap <multiaddr>',
-      'address of a node to join; repeatable (default: none, a new network)',
-      collected
-    )
+  withFlags(command, NODE_OPTIONS)
     .addOption(
       new Option('--http <host:port>', 'address of the HTTP interface; port 0 takes a free one')
         .argParser(hostPortArgument)
@@ -162,169 +105,6 @@ export function addStart(program: Command, terminal: Terminal): void {
       )
     )
     .addOption(
-      new Option('--placement <name>', 'how keys are assigned to nodes')
-        .choices(['xor', 'ring'])
-        .default('xor')
-    )
-    .addOption(
-      wholeOption(
-        '--weight <number>',
-        'ring: share of the keys, relative to the weights of other members',
-        [1, MEMBER_WEIGHT],
-        1
-      )
-    )
-    .option(
-      '--zone <name>',
-      'ring: name of a group that fails together, such as a rack; copies go to distinct zones'
-    )
-    .option(
-      '--strict',
-      "ring: fresh reads; refuse requests that reach fewer than R or W of an object's own nodes. Two conflicting writes can still both succeed"
-    )
-    .option('--rejoin', 'ring: join again after having left')
-    .option(
-      '--compact',
-      'before the start, give the disk space of deleted objects back; that needs room for a copy of the others'
-    )
-    .option(
-      '--moved',
-      'the data folder was copied from a node that has not run since: objects keep their local state'
-    )
-    .option('--refill', 'if the data file is damaged, rename it and fetch the objects from the other nodes')
-    .option(
-      '--operator-key <public>',
-      'public key of an operator, as keygen prints it; objects with code that it signed may address other keys; repeatable (default: none)',
-      collected
-    )
-    .option(
-      '--revoke <public>',
-      'public key of an operator whose signatures are no longer accepted; repeatable (default: none)',
-      collected
-    )
-    .option('--mdns', 'find other nodes on the local network by multicast')
-    .option(
-      '--upnp',
-      'ask the router to forward the port of --listen to this machine, so that others can dial the node'
-    )
-    .option(
-      '--relay <connections>',
-      `connections to relay at a time between nodes that cannot dial each other, or off (1 to ${grouped(RELAYED)}; default: 128)`,
-      (text) => (/^\s*off\s*$/i.test(text) ? 0 : wholeArgument(text, 1, RELAYED))
-    )
-    .addOption(
-      wholeOption(
-        '--relay-bytes <bytes>',
-        'bytes to relay in a second, for all these connections together',
-        [1_000, 9_999_999_999],
-        1_000_000
-      )
-    )
-    .option(
-      '--cluster <name>',
-      'name of the cluster; nodes with another name are refused (default: none)',
-      tokenArgument
-    )
-    .addOption(
-      new Option(
-        '--secret-file <file>',
-        'file with the secret of the cluster; other nodes have to know it; repeatable, to replace a secret (default: none)'
-      )
-        .argParser(listed)
-        .env('HALLEY_SECRET_FILE')
-    )
-    .option('--secret-optional', 'accept nodes without the secret as well, while it is introduced')
-    .addOption(
-      wholeOption(
-        '--workers <count>',
-        'number of threads that run handlers',
-        [1, 64],
-        'one fewer than the cores, at least 1'
-      )
-    )
-    .addOption(
-      wholeOption(
-        '--handler-percent <percent>',
-        'CPU that handlers may use, in percent of one core; 200 is two cores',
-        [1, 6_400],
-        50
-      )
-    )
-    .addOption(
-      wholeOption(
-        '--repair-percent <percent>',
-        'time for repair, in percent, while requests keep the node busy; otherwise repair takes what they leave',
-        [1, 100],
-        25
-      )
-    )
-    .option(
-      '--check-every <duration>',
-      'time in which each stored copy is read once, to find and replace damaged ones (1ms to 3650d; default: 7d)',
-      inMillis
-    )
-    .addOption(
-      wholeOption(
-        '--object-cpu <ms>',
-        'CPU time per minute for the handlers of one object',
-        CPU_PER_MINUTE,
-        1_000
-      )
-    )
-    .addOption(
-      wholeOption(
-        '--object-bytes <bytes>',
-        'bytes per minute that the handlers of one object may send',
-        [1, 999_999_999],
-        10_000_000
-      )
-    )
-    .addOption(
-      wholeOption(
-        '--owner-cpu <ms>',
-        'CPU time per minute for the handlers of all objects that were put through the same node',
-        CPU_PER_MINUTE,
-        10_000
-      )
-    )
-    .addOption(
-      wholeOption(
-        '--owner-bytes <bytes>',
-        'bytes per minute that the handlers of all objects that were put through the same node may send',
-        [1, 9_999_999_999],
-        100_000_000
-      )
-    )
-    .addOption(
-      wholeOption(
-        '--owner-storage <bytes>',
-        'storage at this node for all objects that were put through the same node',
-        BYTES_OF_DISK,
-        10_000_000_000
-      )
-    )
-    .addOption(
-      wholeOption('--storage <bytes>', 'storage at this node for all objects', BYTES_OF_DISK, 100_000_000_000)
-    )
-    .addOption(
-      wholeOption(
-        '--max-n <copies>',
-        'largest number of replicas that an object may choose',
-        [1, REPLICAS],
-        REPLICAS
-      )
-    )
-    .option(
-      '--max-lifetime <duration>',
-      'longest lifetime that an object may choose (1ms to 3650d; default: 3650d)',
-      inMillis
-    )
-    .option(
-      '--min-interval <duration>',
-      'shortest interval at which an object may choose the nodes for its copies again (1ms to 3650d; default: 1m)',
-      inMillis
-    )
-    .addOption(
       new Option(
         '--log <form>',
         'form of the log on standard error, one line for each event (default: text, or json with --json)'
@@ -333,7 +113,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     .option(
       '--drain <duration>',
       'when asked to stop, answer for so long while /readyz says no, so that load balancers turn away (0s to 3650d; default: 10s if /readyz was asked in the last minute, otherwise 0s)',
-      (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : inMillis(text))
+      (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())
     .action(async (options: StartCommand) => {
@@ -346,7 +126,7 @@ export function addStart(program: Command, terminal: Terminal): void {
       if (fault !== undefined) command.error(`error: ${fault}`)
       await start(options, terminal)
     })
-  withJson(withQuorum(withBittorrent(withLimits(command))))
+  withJson(withBittorrent(withFlags(command, { ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
   example(
     command,
     'halley start',
@@ -365,10 +145,7 @@ function secretFault({ secretOptional, secretFile }: StartCommand): string | und
 }
 
 async function start(options: StartCommand, terminal: Terminal): Promise<void> {
-  const { data, listen, announce, bootstrap, http, placement, mdns = false, json = false } = options
-  const { upnp, relay, relayBytes } = options
-  const { n, r, w, workers, weight, zone, strict, rejoin, refill, compact, moved } = options
-  const { operatorKey: operatorKeys, revoke: revokedKeys, cluster, secretFile, secretOptional } = options
+  const { data, http, secretFile, json = false } = options
   // This comes first, so that a Ctrl-C during the start stops the node as soon as it has started.
   const stop = stopRequest(options.lifeline ? process.stdin : undefined)
   try {
@@ -376,47 +153,17 @@ async function start(options: StartCommand, terminal: Terminal): Promise<void> {
     const { runNode } = await import('../node-process.ts')
     const chosen = {
       data,
+      mdns: false,
+      ...readFlags(NODE_OPTIONS, options),
+      limits: readLimits(options),
+      tuning: readFlags(TUNING_OPTIONS, options),
       gateway: { ...http, ...gatewayOptions(options) },
-      placement,
-      limits: limitsOf(options),
-      mdns,
       json,
       logForm: options.log ?? (json ? 'json' : 'text')
     }
     const bittorrent = await bittorrentOptions(options)
     const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
-    const rest = given({
-      listen,
-      announce,
-      upnp,
-      relay,
-      relayBytes,
-      bootstrap,
-      n,
-      r,
-      w,
-      workers,
-      weight,
-      zone,
-      strict,
-      rejoin,
-      refill,
-      compact,
-      moved,
-      operatorKeys,
-      revokedKeys,
-      drainMs: options.drain,
-      cluster,
-      secrets,
-      secretOptional,
-      bittorrent
-    })
-    const tuning = given(
-      Object.fromEntries(
-        Object.entries(TUNING).map(([flag, option]) => [option, options[flag as keyof typeof TUNING]])
-      )
-    )
-    await runNode({ ...chosen, ...rest, tuning }, stop, terminal)
+    await runNode({ ...chosen, ...given({ secrets, bittorrent, drainMs: options.drain }) }, stop, terminal)
   } finally {
     stop.dispose()
   }
@@ -455,8 +202,4 @@ function given<T extends object>(options: T): { [K in keyof T]?: Exclude<T[K], u
 /** The values of a repeatable option, each as it is. */
 function listed(value: string, before: readonly string[] = []): string[] {
   return [...before, value]
-}
-
-function inMillis(text: string): number {
-  return parseDuration(durationArgument(text))
 }

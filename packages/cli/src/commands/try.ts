@@ -1,20 +1,20 @@
 // halley try FILE: runs a handler of an object in this process, without a network. With --watch it runs again each time the file is saved.
 import { basename } from 'node:path'
 import { EVENTS, runEvent, sharesOf, type Trial, trialJson, warningsAbout } from '@halley/console'
-import { sandboxLimits, type Value } from '@halley/model'
+import { LIMIT_OPTIONS, sandboxLimits, type Value } from '@halley/model'
 import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type Given, jsonArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readCode } from '../files.ts'
-import { type LimitArguments, limitsOf, withLimits } from '../limits.ts'
+import { readLimits, withFlags } from '../flags.ts'
 import { example, withJson } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { failure, show } from '../trial/show.ts'
 
-interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'>, LimitArguments {
+interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
   readonly payload?: Given
   readonly incoming?: Given
   readonly previous?: Given
@@ -57,7 +57,7 @@ export function addTry(program: Command, terminal: Terminal): void {
         command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
       await tryFile(file, options, terminal)
     })
-  withJson(withLimits(command))
+  withJson(withFlags(command, LIMIT_OPTIONS))
   example(
     command,
     'halley try examples/greeting/greeting.aso.js',
@@ -121,7 +121,7 @@ async function report(
     ...(incoming === undefined ? {} : { incoming: incoming.value }),
     ...(previous === undefined ? {} : { previous: previous.value })
   }
-  const limits = limitsOf(options)
+  const limits = readLimits(options)
   const { outcome, calls } = await runEvent(sandbox, code, basename(file), trial, limits)
   if (!outcome.ok) throw failure(file, outcome)
   const warnings = await warningsAbout(code, outcome)

@@ -1,0 +1,94 @@
+// Turns the tables of options in `@halley/model` into flags, and parsed flags back into the options of the library.
+import {
+  LIMIT_OPTIONS,
+  OBJECT_LIMITS,
+  type ObjectLimits,
+  type OptionRow,
+  type OptionTable,
+  parseDuration,
+  QUORUM_OPTIONS,
+  TTL_MS
+} from '@halley/model'
+import { type Command, Option } from 'commander'
+import { collected, durationArgument, tokenArgument, wholeArgument } from './arguments.ts'
+
+type ValueOf<Row extends OptionRow> = {
+  switch: boolean
+  text: string
+  name: string
+  choice: string
+  list: string[]
+  number: number
+  duration: number
+}[Row['type']]
+
+/** Adds a flag for each row. @param unset words that replace the defaults of all rows in the help */
+export function withFlags(command: Command, table: OptionTable, unset?: string): Command {
+  for (const row of Object.values(table)) command.addOption(flagOf(row, table, unset))
+  return command
+}
+
+/** The options that the user has set, under the names of their rows. @param parsed what commander passes to an action */
+export function readFlags<Table extends OptionTable>(
+  table: Table,
+  parsed: object
+): { [Name in keyof Table]?: ValueOf<Table[Name]> } {
+  const values = Object.entries(table).map(([name, { flag }]) => [
+    name,
+    Reflect.get(parsed, new Option(flag).attributeName())
+  ])
+  return Object.fromEntries(values.filter(([, value]) => value !== undefined))
+}
+
+/** Adds `--n`, `--r` and `--w` to a command that writes through a node. */
+export function withQuorum(command: Command): Command {
+  return withFlags(command, QUORUM_OPTIONS, 'that of the node')
+}
+
+export function readLimits(parsed: object): ObjectLimits {
+  return { ...OBJECT_LIMITS, ...readFlags(LIMIT_OPTIONS, parsed) }
+}
+
+/** Reads a duration such as `8h` as milliseconds. */
+export function millisArgument(text: string): number {
+  return parseDuration(durationArgument(text))
+}
+
+function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option {
+  // The allowed values and the default go in brackets at the end, where docs/options.md looks for them.
+  const flag = (text: string, allowed?: string, shown = unset) => {
+    const notes = [allowed, shown && `default: ${shown}`].filter(Boolean).join('; ')
+    const help = notes === '' ? text : `${text} (${notes})`
+    return new Option(
+      row.flag,
+      help.replace(/`(\w+)`/g, (quoted, name) => table[name]?.flag.split(' ')[0] ?? quoted)
+    )
+  }
+  switch (row.type) {
+    case 'switch':
+    case 'text':
+      return flag(row.text)
+    case 'name':
+      return flag(row.text).argParser(tokenArgument)
+    case 'list':
+      return flag(`${row.text}; repeatable`).argParser(collected)
+    case 'choice':
+      return new Option(row.flag, row.text).choices(row.choices).default(row.default)
+    case 'duration':
+      return flag(row.text, `1ms to ${asTyped(TTL_MS)}`, asTyped(Number(unset))).argParser(millisArgument)
+    case 'number': {
+      const [min, max] = row.range
+      if (min > 0)
+        return flag(row.text, `${min} to ${max}`).argParser((text) => wholeArgument(text, min, max))
+      return flag(row.text, `1 to ${max}, or off`).argParser((text) =>
+        /^\s*off\s*$/i.test(text) ? 0 : wholeArgument(text, 1, max)
+      )
+    }
+  }
+}
+
+/** A duration in the largest unit that divides it: `7d`, `90s`. */
+function asTyped(ms: number): string {
+  const unit = ['d', 'h', 'm', 's'].find((name) => ms % parseDuration(`1${name}`) === 0) ?? 'ms'
+  return `${ms / parseDuration(`1${unit}`)}${unit}`
+}
