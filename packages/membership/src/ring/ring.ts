@@ -46,7 +46,7 @@ export class Ring implements Ranges {
   readonly complete = true
   readonly #bits: number
   #bidders: readonly Bidder[] = []
-  #zones = 0
+  #zones: readonly (string | undefined)[] = []
   /** The members that the ring was made of, as text. */
   #made = '[]'
   #lists = new Map<number, readonly NodeId[]>()
@@ -67,7 +67,7 @@ export class Ring implements Ranges {
     if (made === this.#made) return false
     this.#made = made
     const zones = [...new Set(sorted.map(({ zone }) => zone))]
-    this.#zones = zones.length
+    this.#zones = zones
     this.#bidders = sorted.map(({ id, weight, zone }) => ({
       id,
       zone: zones.indexOf(zone),
@@ -139,13 +139,15 @@ export class Ring implements Ranges {
   }
 
   #rank(partition: number): NodeId[] {
-    const best: Bid[][] = Array.from({ length: this.#zones }, () => [])
-    for (const { id, zone, tokens } of this.#bidders) insert(best[zone] as Bid[], id, tokens.bid(partition))
+    const best = this.#zones.map((): Bid[] => [])
+    for (const { id, zone, tokens } of this.#bidders)
+      insert(best[zone] as Bid[], { id, bid: tokens.bid(partition) })
     const list: NodeId[] = []
     for (let rank = 0; list.length < REPLICAS; rank++) {
-      const round = best.flatMap((bids) => bids[rank] ?? [])
+      const round: Bid[] = []
+      for (const bids of best) if (rank < bids.length) insert(round, bids[rank] as Bid)
       if (round.length === 0) break
-      for (const { id } of round.sort(byBid)) list.push(id)
+      for (const { id } of round) list.push(id)
     }
     return list.slice(0, REPLICAS)
   }
@@ -185,12 +187,10 @@ interface Bid {
 }
 
 /** Adds a bid. The REPLICAS lowest are kept, in order. */
-function insert(bids: Bid[], id: NodeId, bid: number): void {
-  if (bids.length >= REPLICAS && bid > (bids[REPLICAS - 1] as Bid).bid) return
-  const made = { id, bid }
+function insert(bids: Bid[], bid: Bid): void {
   let at = bids.length
-  while (at > 0 && byBid(made, bids[at - 1] as Bid) < 0) at--
-  bids.splice(at, 0, made)
+  for (; at > 0 && byBid(bid, bids[at - 1] as Bid) < 0; at--) bids[at] = bids[at - 1] as Bid
+  bids[at] = bid
   if (bids.length > REPLICAS) bids.pop()
 }
 

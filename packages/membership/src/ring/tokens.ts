@@ -26,14 +26,14 @@ export class Tokens {
 
   /** The bid for a partition. It is the same on every machine that computes the same logarithms. */
   bid(partition: number): number {
-    const u = (this.#permuted(partition) + this.#remainder(partition)) / 2 ** this.#bits
+    const u = (this.#permuted(partition) + this.#remainder(partition)) / (1 << this.#bits)
     return -Math.log(u) / this.#weight
   }
 
   // A permutation, because each step can be undone: multiplying by an odd number, adding, and folding the upper half onto the lower.
   #permuted(partition: number): number {
     const constants = this.#constants
-    const mask = 2 ** this.#bits - 1
+    const mask = (1 << this.#bits) - 1
     const fold = Math.max(1, this.#bits >> 1)
     let permuted = partition
     for (let round = 0; round < ROUNDS; round++) {

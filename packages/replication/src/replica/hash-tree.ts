@@ -133,9 +133,8 @@ export function packSums(sums: readonly Sum[]): Uint8Array {
 
 export function unpackSums(bytes: Uint8Array): Sum[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-  return Array.from({ length: bytes.length / SUM_BYTES }, (_, at) => ({
-    high: view.getUint32(SUM_BYTES * at),
-    low: view.getUint32(SUM_BYTES * at + 4),
-    count: view.getUint32(SUM_BYTES * at + 8)
-  }))
+  const sums: Sum[] = []
+  for (let at = 0; at + SUM_BYTES <= bytes.length; at += SUM_BYTES)
+    sums.push({ high: view.getUint32(at), low: view.getUint32(at + 4), count: view.getUint32(at + 8) })
+  return sums
 }

@@ -55,6 +55,7 @@ class Keeping {
   readonly #lists = new Map<string, Set<readonly NodeId[]>>()
   /** In a ring: the members that each node has heard of. */
   readonly #members = new Map<NodeId, ReadonlyMap<NodeId, Member>>()
+  readonly #rings = new Map<NodeId, Ring>()
 
   constructor(story: Story, plan: Plan) {
     this.#story = story
@@ -72,8 +73,10 @@ class Keeping {
 
   heard({ node, members }: { readonly node: NodeId; readonly members: readonly Member[] }): void {
     this.#members.set(node, new Map(members.map((member) => [member.id, member])))
-    const ring = new Ring(node, this.#plan.world.node.partitions)
-    ring.make(members.filter(({ status }) => status === 'joined'))
+    const ring = this.#rings.get(node) ?? new Ring(node, this.#plan.world.node.partitions)
+    const hasChanged = ring.make(members.filter(({ status }) => status === 'joined'))
+    if (!hasChanged && this.#rings.has(node)) return
+    this.#rings.set(node, ring)
     for (const { key } of this.#plan.keys) {
       const name = `${node} ${key}`
       this.#lists.set(name, (this.#lists.get(name) ?? new Set()).add(ring.list(key)))
@@ -82,7 +85,7 @@ class Keeping {
 
   received({ node, from, message }: Of<'received'>): void {
     // A node uses new members as soon as it receives them. The event `members` comes later, when the node stores them.
-    if ('members' in message) {
+    if ('members' in message && (message.members.length > 0 || !this.#rings.has(node))) {
       const known = new Map(this.#members.get(node))
       for (const member of message.members) {
         const before = known.get(member.id)

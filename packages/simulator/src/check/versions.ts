@@ -40,6 +40,14 @@ const FAULTS_MS: Millis = 10_000
  *   vectors remember.
  */
 export function bringsBack(plan: Plan): boolean {
+  if (judged?.plan !== plan) judged = { plan, bringsBack: judge(plan) }
+  return judged.bringsBack
+}
+
+/** The checkers ask about the same plan for every store. */
+let judged: { readonly plan: Plan; readonly bringsBack: boolean } | undefined
+
+function judge(plan: Plan): boolean {
   const { world, faults } = plan
   const { placement, vectorGraceMs, graceMs } = world.node
   const removed = new Set(faults.map((step) => (step.do === 'remove' ? step.node : undefined)))

@@ -63,6 +63,8 @@ export class Host {
   #earlierWays: readonly Way[] = []
   #stalledUntil: Millis = 0
   readonly #inbox: Input[] = []
+  /** The node's deadline after its latest step. */
+  #deadline: Deadline | undefined
   /** The world's time of the next wake-up. */
   #wakesAt = Number.POSITIVE_INFINITY
 
@@ -155,6 +157,7 @@ export class Host {
     const { id, trace } = this.#init
     this.#earlierWays = this.ways
     this.#node = undefined
+    this.#deadline = undefined
     this.#inbox.length = 0
     this.#stalledUntil = 0
     this.#wakesAt = Number.POSITIVE_INFINITY
@@ -233,12 +236,13 @@ export class Host {
       return
     }
     for (const effect of effects) perform(this, effect)
+    this.#deadline = this.#node?.deadline()
     this.#arrangeWaking()
   }
 
   // There is one wake-up at a time. If it comes too early, it arranges the next one.
   #arrangeWaking(): void {
-    const deadline = this.#node?.deadline()
+    const deadline = this.#deadline
     if (deadline === undefined) return
     const { agenda, clock } = this.#init
     const at = Math.max(agenda.now, clock.worldTimeOf(deadline.at))
@@ -255,11 +259,11 @@ export class Host {
   #wake(): void {
     const { id, agenda, clock, trace } = this.#init
     const now = clock.steady(agenda.now)
-    const deadline = this.#node?.deadline()
+    const deadline = this.#deadline
     if (deadline === undefined) return
     if (deadline.at > now) return this.#arrangeWaking()
     this.#step({ type: 'time.reached' })
-    const next = this.#node?.deadline()?.at
+    const next = this.#deadline?.at
     trace.add(id, { type: 'ticked', now, deadline: deadline.at, ...(next === undefined ? {} : { next }) })
     // A faulty node may name the same deadline again. Virtual time would then stand still, so the node is stalled.
     if (next !== undefined && next <= now) this.stall(1_000)
