@@ -1,48 +1,48 @@
-// What callers of the sandbox give and get.
+// The sandbox's public types: the invocation that a caller passes in, and the outcome that it gets back.
 import type { Limits } from './limits.ts'
 import type { Decision, EventType, InvocationError, Usage } from './machine/outcome.ts'
 import type { PlainObject, Value } from './values/value.ts'
 
-/** A network coordinate: what the round trip between two nodes is expected to be can be told from theirs. */
+/** A Vivaldi network coordinate. Two nodes' coordinates predict the round-trip time between them. */
 export type Coordinates = {
-  /** Places in milliseconds. */
+  /** The position, in milliseconds. */
   readonly vector: readonly number[]
   /** Milliseconds. */
   readonly height: number
-  /** By which share of a round trip it is usually wrong. */
+  /** The typical relative error of a prediction. */
   readonly error: number
 }
 
 export interface Caller {
   readonly id: string
   readonly address?: string
-  /** The handler reads them by name: its copies of the caller are without them. */
+  /** Not included in the handler's copy of the caller. The handler fetches coordinates on demand. */
   readonly coordinates?: Coordinates
   readonly payload?: Value
   /** The public key of the user who signed the request. */
   readonly user?: string
-  /** For a write that a user signed: its id, which a repetition has as well. */
+  /** The id of a signed write. A retry has the same id. */
   readonly request?: string
-  /** The key of the object whose handler asks, running at the node with that id. */
+  /** If the caller is a handler: the key of its object. `id` is then the node that runs it. */
   readonly object?: string
-  /** By which the caller can be answered later, once: comet.reply(capability, data). */
+  /** Lets a handler answer this caller later, once: comet.reply(capability, data). */
   readonly capability?: string
 }
 
 export interface SandboxEvent {
   readonly type: EventType
   readonly caller?: Caller
-  /** Of an update: the value that was put. Of an upgrade: the state that the object had with its former code. */
+  /** For an update: the value that was put. For an upgrade: the object's state under its previous code. */
   readonly incoming?: Value
-  /** Of a merge: the concurrent versions. */
+  /** For a merge: the concurrent versions. */
   readonly siblings?: Value
-  /** Of a select event: the nodes to choose from. */
+  /** For a select event: the nodes to choose from. */
   readonly neighbors?: Value
-  /** Of a timer event. */
+  /** Set for a timer event. */
   readonly timer?: Value
-  /** Milliseconds since the epoch: what clocks show to the handler. */
+  /** The time that the handler's clock shows, in milliseconds since the epoch. */
   readonly time: number
-  /** Decides what Math.random answers. */
+  /** The seed of Math.random. */
   readonly seed: string
 }
 
@@ -52,22 +52,22 @@ export interface Invocation {
   /** The file name that errors and stacks show for it; default `object.aso.js`. */
   readonly name?: string
   readonly event: SandboxEvent
-  /** The object's replicated state; for `load`, `put` and `upgrade` it is laid over the code's own data. */
+  /** The object's replicated state. For `load`, `put` and `upgrade` it overrides the initial data in the code. */
   readonly state?: Value
   /** This replica's own state; default `{}`. */
   readonly local?: Value
-  /** The handler has to do without `local`: it fails with LOCAL_WITHHELD as soon as it uses it. Default: no. */
+  /** Makes the handler fail with LOCAL_WITHHELD as soon as it uses `local`. Default: false. */
   readonly withholdLocal?: boolean
   readonly limits?: Partial<Limits>
-  /** What comet.getASOKey answers. */
+  /** What comet.getASOKey returns. */
   readonly key?: string
-  /** What comet.getNodeID, comet.getNodeIP and comet.coordinates answer. */
+  /** What comet.getNodeID, comet.getNodeIP and comet.coordinates return. */
   readonly node?: {
     readonly id: string
     readonly address?: string
     readonly coordinates?: Coordinates | undefined
   }
-  /** Invocations with the same key wait for each other, others take turns with them; default: the code's hash. */
+  /** The key in the fair queue. Invocations with one key run in order; different keys are served round-robin. Default: the code's hash. */
   readonly fairness?: string
 }
 
@@ -84,10 +84,10 @@ export type Action =
       readonly on?: 'primary' | 'replica'
     }
   | { readonly type: 'clearTimer'; readonly name: string }
-  /** Answers a caller of this or an earlier event, by the capability that it came with. */
+  /** Answers a caller of this or an earlier event, identified by its capability. */
   | { readonly type: 'reply'; readonly capability: string; readonly data: Value }
 
-/** What a handler asks of its host: comet.get, comet.put, comet.delete and comet.lookup. */
+/** A call from a handler to its host: comet.get, comet.put, comet.delete or comet.lookup. */
 export type Call =
   | {
       readonly id: number
@@ -107,7 +107,7 @@ export type Call =
   | { readonly id: number; readonly type: 'delete'; readonly key: string; readonly payload?: Value }
   | { readonly id: number; readonly type: 'lookup'; readonly key: string }
 
-/** The answer to a call: what its promise is resolved with, or the `code` and `message` of the Error that it is rejected with. */
+/** The result of a call: the value that resolves its promise, or the `code` and `message` of the Error that rejects it. */
 export type CallResult =
   | { readonly id: number; readonly ok: true; readonly value?: Value }
   | {
@@ -116,7 +116,7 @@ export type CallResult =
       readonly error: { readonly code: string; readonly message: string }
     }
 
-/** The handler has come to its end. */
+/** The handler has finished. */
 export interface Finished {
   readonly ok: true
   readonly chain?: undefined
@@ -128,9 +128,8 @@ export interface Finished {
   readonly reply: Value | undefined
   readonly actions: readonly Action[]
   /**
-   * Whether code, limits, and the invocation but for `time`, `seed` and coordinates decided all of this: with the same of those it would
-   * come to the same, to the last count. The handler read neither its clock nor coordinates, drew no random number and asked nothing of
-   * its host.
+   * Whether the outcome, usage counts included, is independent of `time`, `seed` and coordinates, and can therefore be cached. True if the
+   * handler read neither the clock nor coordinates, drew no random number and made no host call.
    */
   readonly repeatable: boolean
   /** Names of the object's handlers. */
@@ -138,14 +137,14 @@ export interface Finished {
   readonly usage: Usage
 }
 
-/** The handler waits for its host. Nothing else of it is known yet: what it did so far counts when it has come to its end. */
+/** The handler is suspended until its host calls return. Its effects so far are reported only when it finishes. */
 export interface Waiting {
   readonly ok: true
-  /** By which it is resumed or dropped. */
+  /** The id with which to resume or drop the suspended handler. */
   readonly chain: string
-  /** What it asks for that it had not asked for before. */
+  /** The calls that it made since it was last suspended. */
   readonly actions: readonly Call[]
-  /** Of the whole chain so far. */
+  /** The handler's total usage so far. */
   readonly usage: Usage
   readonly decision?: undefined
   readonly state?: undefined

@@ -1,16 +1,15 @@
-// Every bound of the sandbox, with its unit, default and derivation.
+// Every limit of the sandbox, with its unit, default and derivation.
 //
-// A limit either belongs to an invocation (`Limits`: a caller may set it for the whole sandbox or for one call) or to the
-// sandbox as a whole (`SANDBOX_LIMITS`). A limit that is exceeded ends the invocation with a typed error and leaves
-// nothing behind.
+// A limit either belongs to an invocation (`Limits`: a caller may set it for the whole sandbox or for one call) or to the sandbox as a
+// whole (`SANDBOX_LIMITS`). Exceeding a limit ends the invocation with a typed error and leaves nothing behind.
 
 export interface Limits {
   /** Bytecode instructions of a handler and everything it awaits. Comet's figure: 100,000. Beyond it: INSTRUCTIONS_EXCEEDED. */
   readonly instructions: number
   /**
-   * Native steps: inside the interpreter, the entry of a function is 2, the pass of a loop 1 or 2, a copy 1 and 1 for
-   * each 64 bytes (docs/sandbox.md). The attack suite's lasting steps cost 2 to 5 ns, so 2,000,000 are about 10 ms of CPU
-   * at the most. 100,000 plain instructions take a few hundred thousand. Beyond it: STEPS_EXCEEDED.
+   * Native steps, which measure work inside the interpreter: a function entry costs 2, a loop iteration 1 or 2, a copy 1 plus 1 per 64
+   * bytes (docs/sandbox.md). Sustained steps cost 2 to 5 ns in the attack suite, so 2,000,000 are at most about 10 ms of CPU. 100,000 plain
+   * instructions take a few hundred thousand steps. Beyond it: STEPS_EXCEEDED.
    */
   readonly steps: number
   /**
@@ -21,15 +20,15 @@ export interface Limits {
   /** Bytes of C stack. A call of a JavaScript function takes about 190, so 256 KiB are some 1,300 nested calls. Beyond it: STACK_EXCEEDED. */
   readonly stackBytes: number
   /**
-   * Bytes of the state, of `local`, and of the reply, each, in CBOR. Comet's figure for an object: 100 KB. A state that is larger already
-   * may stay as large. Beyond it: STATE_TOO_LARGE.
+   * Bytes of the state, of `local`, and of the reply, each, in CBOR. Comet's figure for an object: 100 KB. A state that is already larger
+   * may keep its size. Beyond it: STATE_TOO_LARGE.
    */
   readonly stateBytes: number
   /** Bytecode instructions for evaluating the module, once. Most modules spend fewer than 100. Beyond it: INSTRUCTIONS_EXCEEDED. */
   readonly loadInstructions: number
   /**
-   * Native steps for parsing, compiling and evaluating the module, once: about 40 a byte of honest source, so 64 KiB fit
-   * easily. At 5 ns these are 20 ms. Beyond it: STEPS_EXCEEDED.
+   * Native steps for parsing, compiling and evaluating the module, once: about 40 per byte of ordinary source, so 64 KiB fit easily. At 5
+   * ns these are 20 ms. Beyond it: STEPS_EXCEEDED.
    */
   readonly loadSteps: number
   /** Bytes of heap for the parsed and compiled module beyond an empty heap: source, bytecode and constants. Beyond it: MEMORY_EXCEEDED. */
@@ -37,8 +36,8 @@ export interface Limits {
   /** UTF-8 bytes of source. Beyond it: CODE_INVALID. */
   readonly sourceBytes: number
   /**
-   * Milliseconds after which a worker that does not answer is replaced. Never the rule: steps end first. A large input gets
-   * as much again for each 25 KB. Beyond it: WALL_CLOCK_EXCEEDED.
+   * Milliseconds after which an unresponsive worker is replaced. This is a backstop: steps normally run out first. A large input adds the
+   * same time for each 25 KB. Beyond it: WALL_CLOCK_EXCEEDED.
    */
   readonly wallClockMs: number
 }
@@ -56,7 +55,7 @@ export const DEFAULT_LIMITS: Limits = {
   wallClockMs: 1000
 }
 
-/** What callers may raise a limit to; beyond these the derivations above and the heap's size no longer hold. */
+/** The highest limits that a caller may set. Above them, the derivations above no longer hold and the heap is too small. */
 export const MAXIMAL_LIMITS: Limits = {
   instructions: 1_000_000_000,
   steps: 2_000_000_000,
@@ -70,7 +69,7 @@ export const MAXIMAL_LIMITS: Limits = {
   wallClockMs: 60_000
 }
 
-/** Defaults overlaid with `overrides`. @throws RangeError for what is not an integer between 1 and the maximum */
+/** Defaults overlaid with `overrides`. @throws RangeError for a limit that is not an integer between 1 and the maximum */
 export function resolveLimits(base: Limits, overrides: Partial<Limits> | undefined): Limits {
   if (overrides === undefined) return base
   const limits: Record<string, number> = { ...base }
@@ -87,26 +86,29 @@ export function resolveLimits(base: Limits, overrides: Partial<Limits> | undefin
 }
 
 /**
- * What the input of an event (state, `local`, arguments and results of calls) may take, and what it adds to the handler's limits.
+ * The budget for an event's input (state, `local`, arguments and results of calls), and the allowance that it adds to the handler's limits.
  *
- * Work on a large state takes memory and steps in proportion to it, also where the handler does little: one `push` may copy an array, and
- * `this.list = []` frees every item. With fixed limits, an object could grow until it can neither be read nor shrunk.
+ * Even a simple handler needs memory and steps in proportion to the state: one `push` may copy an array, and `this.list = []` frees every
+ * item. With fixed limits, an object could grow until it could be neither read nor shrunk.
  */
 export const INPUT = {
-  /** Bytes of heap up to which an input adds nothing. */
+  /** An input of up to this many heap bytes adds no allowance. */
   smallBytes: 32_768,
   /** Bytes of memory, and steps, that each further byte of heap adds. Filtering an object by `Object.entries` takes 2.6 bytes. */
   extraPerByte: 3,
-  /** The most bytes of heap that a byte of a message becomes: an empty array is written in 2 bytes, and takes 96. */
+  /** The most heap bytes per message byte: an empty array is encoded in 2 bytes, and takes 96 in the heap. */
   heapPerByte: 48,
-  /** Steps for reading a message, and more for each of its bytes. Most values take fewer than 11; objects that all differ in their names, 76. */
+  /**
+   * Steps for decoding a message: a base, plus a rate per byte. Most values take fewer than 11 per byte; objects with all-different
+   * property names take 76.
+   */
   steps: 450_000,
   stepsPerByte: 128,
-  /** Bytes of message for which a worker gets `wallClockMs` once more. */
+  /** A worker gets another `wallClockMs` for each this many bytes of message. */
   wallClockBytes: 25_000
 } as const
 
-/** Bytes of memory, and steps, that a handler gets on top of its limits when its input takes so many bytes of heap. */
+/** The extra memory bytes and steps that a handler gets for an input that takes `inputBytes` of heap. */
 export function extraFor(inputBytes: number): number {
   return INPUT.extraPerByte * Math.max(0, inputBytes - INPUT.smallBytes)
 }
@@ -115,23 +117,23 @@ export function extraFor(inputBytes: number): number {
 export const HEAPS = {
   /** Static data, 5 MiB of C stack (of which little may be used), and the heap. */
   small: 16 * 2 ** 20,
-  /** What of it is free for an event. */
+  /** The part of the small heap that is free for an event. */
   smallRoom: 9_000_000,
-  /** The highest limit of a state, 1 MiB, allows a million empty objects, which take 92 MB. */
+  /** The highest state limit, 1 MiB, allows a million empty objects, which take 92 MB. */
   large: 512 * 2 ** 20,
-  /** A large machine that has used more is dropped. */
+  /** A large machine is discarded once it has used more than this. */
   retained: 64 * 2 ** 20,
-  /** A state that takes more gets no image, because it would push hundreds of others out of the cache. */
+  /** A larger state gets no cached image, because it would evict hundreds of others. */
   imaged: 2_000_000
 } as const
 
 /**
- * What an invocation may take that is attempted in the caller's own thread (pool/attempts.ts); what would take more runs in a
- * worker instead. At 4 ns a step and 8 an instruction the handler takes 160 µs at the most, reading its input, writing its
- * outcome and telling why it threw 80 µs each: less than half a millisecond for which the thread is held.
+ * Limits for an attempt: an invocation that runs in the caller's own thread (pool/attempts.ts). One that exceeds them runs in a worker
+ * instead. At 4 ns per step and 8 ns per instruction, the handler takes at most 160 µs. Decoding the input, encoding the outcome and
+ * describing an exception take 80 µs each. So the thread is blocked for less than half a millisecond.
  */
 export const ATTEMPT = {
-  /** Lower ones of the caller's hold. */
+  /** The caller's limits apply where they are lower. */
   limits: {
     instructions: 10_000,
     steps: 20_000,
@@ -139,65 +141,65 @@ export const ATTEMPT = {
     stackBytes: 65_536,
     stateBytes: 4_096,
     loadInstructions: 5_000,
-    /** A code of some 8 KB, once: 0.8 ms. */
+    /** Enough to load about 8 KB of code, once: 0.8 ms. */
     loadSteps: 200_000,
     loadMemoryBytes: 65_536,
     sourceBytes: 8_192
   },
   /** Bytes of state, `local` and event together. */
   frameBytes: 8_192,
-  /** Bytes of images of code and of code with state that are kept for it, each. */
+  /** The size of each of the two image caches: code, and code with state. */
   imageBytes: 8_388_608,
-  /** Steps of an attempt that do not count as holding the thread: 40 µs. */
+  /** Steps per attempt that are not charged to the token bucket: 40 µs. */
   freeSteps: 10_000,
-  /** Steps beyond these that all attempts may take in a millisecond: 50 µs, 5 % of the thread. A second's worth may be taken at once. */
+  /** The bucket's refill rate, shared by all attempts: 50 µs per millisecond, or 5 % of the thread. The burst is one second's worth. */
   stepsPerMs: 12_500,
-  /** Milliseconds for which a code is not attempted again that took more than it may; twice as many after each such attempt. */
+  /** Backoff in milliseconds for code whose attempt exceeded the limits. It doubles after each such attempt. */
   restMs: 1_000,
   mostRestMs: 64_000,
-  /** Codes of which that is remembered. */
+  /** The most codes whose backoff is tracked. */
   resting: 1_024,
-  /** Microseconds that an attempt is taken to have used at the most, whatever the clock says: the rest is another process's. */
+  /** The most microseconds that an attempt is charged. Any more on the clock is assumed to be another process's time. */
   microseconds: 2_000
 } as const
 
 export const SANDBOX_LIMITS = {
-  /** Invocations that may wait; more are answered BUSY. 10,000 of the smallest take about 0.1 s to work off. */
+  /** The queue's length; further invocations fail with BUSY. 10,000 of the smallest take about 0.1 s to process. */
   queued: 10_000,
   /** Invocations of one fairness key that may wait, so that no key can fill the queue alone. */
   queuedPerKey: 2_000,
-  /** Invocations that a worker is given ahead: enough to keep it busy while the caller's thread is at something else. */
+  /** Invocations dispatched to a worker in advance: enough to keep it busy while the caller's thread does other work. */
   aheadPerWorker: 128,
   /**
-   * Microseconds of work that a worker is given ahead, as far as recent invocations of the same codes tell. An object that
-   * costs its full budget each time thus delays others by the one invocation that is running, not by 128. One that takes
-   * this much longer than expected makes the worker hand back what waits behind it.
+   * Microseconds of work dispatched to a worker in advance, estimated from recent invocations of the same code. An object that always uses
+   * its full budget thus delays others by one invocation, not by 128. If an invocation overruns its estimate by this much, the worker
+   * returns its backlog to the queue.
    */
   aheadMicroseconds: 2_000,
-  /** Bytes of images of objects' code that a worker keeps: at 8 KB for a small one, some 4,000 codes. */
+  /** The size of a worker's cache of code images: about 4,000 small codes at 8 KB each. */
   imageBytes: 33_554_432,
-  /** Bytes of images of code with state that a worker keeps: at about 90 KB for a state of 10 KB, some 370 hot objects. */
+  /** The size of a worker's cache of images with state: about 370 hot objects, at 90 KB for a state of 10 KB. */
   stateImageBytes: 33_554_432,
   /**
-   * Bytes of an object's message from which on its state always gets an image when it comes again. Building a smaller one takes 5 µs less
-   * than putting its image in the place of another object's, which a node with many objects did for each event.
+   * A state whose message has at least this many bytes always gets an image on its second use. Decoding a smaller state is 5 µs faster than
+   * switching images, which a node with many objects would do for each event.
    */
   builtBytes: 512,
   /**
-   * Handlers that may wait for their host in one worker. Each costs what it touched, about 10 KB for a small one, so that
-   * as a rule their number is reached first.
+   * Suspended handlers per worker. Each costs the memory that it touched, about 10 KB for a small one, so this limit is usually reached
+   * before `chainBytes`.
    */
   chains: 2_000,
-  /** Bytes of all of them. One that fills its memory takes about 100 KB, so 300 of those fit. */
+  /** Total bytes of suspended handlers. One that fills its memory takes about 100 KB, so 300 of those fit. */
   chainBytes: 33_554_432,
-  /** Chains of more bytes have `chainBytes` of their own, so that a few objects with large states cannot take the room of all others. */
+  /** Larger suspended handlers share a separate `chainBytes`, so that a few objects with large states cannot crowd out all others. */
   largeChainBytes: 262_144,
   /**
-   * Milliseconds that a chain may take altogether: a backstop for callers that never answer. The longest that a handler
-   * should wait is the time of a few quorum reads, seconds at worst.
+   * The total milliseconds that a handler may stay suspended: a backstop for callers that never resume it. A handler should wait for a few
+   * quorum reads at most, which take seconds at worst.
    */
   chainMs: 60_000,
-  /** Attempts at loading a code, and what they came to, that a worker remembers: at most about 5 KB each. */
+  /** Results of loading code that a worker caches: at most about 5 KB each. */
   attempts: 1_000,
   /** MiB of native stack of a worker: the interpreter's deepest recursion within `stackBytes` must fit. */
   stackMegabytes: 16

@@ -1,11 +1,10 @@
-// The suspended handlers as the caller's side knows them: which calls each waits for, and since when. A chain that waits for too long is
-// given up.
+// Tracks suspended handlers (chains) in the caller's thread: their pending calls and their start times. One that waits too long is dropped.
 import { steadyMs } from '@halley/clock'
 import type { Call } from './contract.ts'
 
 interface Open<T> {
   readonly begun: T
-  /** Calls whose results were not given yet. */
+  /** The ids of pending calls. */
   readonly outstanding: Set<number>
   readonly since: number
 }
@@ -18,8 +17,8 @@ export class OpenChains<T> {
   #timer: NodeJS.Timeout | undefined
 
   /**
-   * @param most milliseconds that a chain may take
-   * @param expired is told of each that took longer
+   * @param most milliseconds until a chain expires
+   * @param expired called for each expired chain
    */
   constructor(most: number, expired: (begun: T) => void) {
     this.#most = most
@@ -30,7 +29,7 @@ export class OpenChains<T> {
     return this.#chains.get(name)
   }
 
-  /** A chain waits for these calls, besides those that it waits for already. */
+  /** Adds to a chain's pending calls. */
   waits(name: string, begun: T, calls: readonly Call[]): void {
     let open = this.#chains.get(name)
     if (open === undefined) {
@@ -41,7 +40,7 @@ export class OpenChains<T> {
     for (const { id } of calls) open.outstanding.add(id)
   }
 
-  /** A chain has ended; answers what it began with, if it was there. */
+  /** Removes a chain, and returns the data that it was registered with, if it existed. */
   end(name: string): T | undefined {
     const open = this.#chains.get(name)
     this.#chains.delete(name)
@@ -59,7 +58,7 @@ export class OpenChains<T> {
     this.#timer = undefined
   }
 
-  // Looks again when the oldest is due.
+  // Sets a timer for the expiry of the oldest chain.
   #watch(): void {
     const [oldest] = this.#chains.values()
     if (oldest === undefined || this.#timer !== undefined) return

@@ -1,4 +1,4 @@
-// Makes outcomes from the replies of machines.
+// Decodes a machine's reply into the outcome that the sandbox's caller gets, and enforces the size limits.
 import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { chainLost } from './machine/failures.ts'
@@ -17,7 +17,7 @@ import {
   ValueError
 } from './values/value.ts'
 
-/** What a handler that came to its end left. @throws ValueError when it is no value, SizeError when it is too large */
+/** The outcome of a finished handler. @throws ValueError if its output is not a value, SizeError if it is too large */
 export function finished(
   {
     decision,
@@ -59,7 +59,7 @@ export function finished(
   const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
   const answer = within(reader, 'the reply', stateBytes, () => replySize(invocation))
   const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as Asked[]).flatMap(apart)
-  // Nobody waits for the answer to a timer or to an event that is refused.
+  // A timer or a refused event has no reply.
   const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
   return {
     ok: true,
@@ -117,7 +117,7 @@ function apart(action: Asked): Action | Action[] {
   return action.capability.map((capability) => ({ ...action, capability }))
 }
 
-/** What a handler that waits asks for. @throws ValueError, SizeError */
+/** The host calls of a suspended handler. @throws ValueError, SizeError */
 export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
   const message = openMessage(frame)
   const reader = new ValueReader(message)
@@ -133,7 +133,7 @@ export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
 /** What a call may take besides its value: a key, and the ids of nodes. */
 const CALL_BYTES = 8_192
 
-/** A failure, with the name that the caller has for the code. */
+/** A failed outcome, with the caller's file name in place of the default module name. */
 export function failure({ error, usage }: MachineReply & { ok: false }, { name }: Invocation): Failed {
   if (name === undefined) return { ok: false, error, usage }
   const named = (text: string) => text.replaceAll(MODULE_NAME, name)
@@ -149,7 +149,7 @@ export function lost(): Failed {
   return { ok: false, error: chainLost(), usage: NO_USAGE }
 }
 
-/** What was given is no value, or too large. @throws `error` itself when it is neither of these */
+/** The outcome for a ValueError or SizeError. @throws `error` itself if it is neither */
 export function rejected(error: unknown, usage = NO_USAGE, event?: EventType): Failed {
   const handler = event === undefined ? {} : { handler: handlerName(event) }
   if (error instanceof ValueError) {

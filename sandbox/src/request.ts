@@ -1,4 +1,4 @@
-// Makes machine requests from invocations: checks and encodes the values, hashes the code, and turns the seed into a number.
+// Converts an invocation into a machine request: checks and encodes the values, hashes the code, and turns the seed into a number.
 import { createHash } from 'node:crypto'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { ATTEMPT, type Limits, MAXIMAL_LIMITS } from './limits.ts'
@@ -59,26 +59,30 @@ export function seedOf(seed: string): bigint {
   return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0)
 }
 
-/** What a machine is told of an invocation. */
-type Told = Pick<MachineRequest, 'frame' | 'coordinates'>
+/** The encoded part of a machine request. */
+type Encoded = Pick<MachineRequest, 'frame' | 'coordinates'>
 
 /**
- * @param isAttempt whether a machine of this thread runs it at once: then all parts have to be small, and coordinates are only encoded if
- * the handler asks for them
+ * @param isAttempt whether it runs in the caller's thread. If so, all parts have to be small, and coordinates are only encoded if the
+ * handler asks for them
  * @throws ValueError, and SizeError when a part is larger than it may be
  */
-export function encodeInvocation(invocation: Invocation, { stateBytes }: Limits, isAttempt: boolean): Told {
+export function encodeInvocation(
+  invocation: Invocation,
+  { stateBytes }: Limits,
+  isAttempt: boolean
+): Encoded {
   const maxBytes = isAttempt ? Math.min(ATTEMPT.limits.stateBytes, stateBytes) : stateBytes
   // What an object has stored may be above the present limit, which may have been lowered since.
   const stored = isAttempt ? ATTEMPT.limits.stateBytes : MAXIMAL_LIMITS.stateBytes
   const { event, state, local = {}, withholdLocal = false, key, node } = invocation
   if (state !== undefined && !isPlainObject(state)) throw new ValueError('the state', 'is not a plain object')
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
-  // It goes beside the frame, which is the same whatever time it is.
+  // The time travels outside the frame, so that the frame does not vary with it.
   if (!Number.isFinite(event.time)) throw new ValueError('the time', `is ${event.time}`)
   const overlaid = MAKING.has(event.type)
   const [first, second] = argumentsOf(event)
-  const isToldCaller = first.name === CALLER || second.name === CALLER
+  const passesCaller = first.name === CALLER || second.name === CALLER
   const object = [
     { name: 'the state', value: state ?? (overlaid ? undefined : {}), maxBytes: stored },
     { name: "the node's id", value: node?.id ?? '', maxBytes },
@@ -94,9 +98,9 @@ export function encodeInvocation(invocation: Invocation, { stateBytes }: Limits,
     { name: 'the key', value: key ?? '', maxBytes }
   ]
   const frame = encodeMessages([object, happening])
-  // A caller that is told is encoded by then, so reading it runs no code of whoever gave it.
-  const places = [isToldCaller ? event.caller?.coordinates : undefined, node?.coordinates]
-  if (isAttempt && places.every(isUsual))
+  // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
+  const places = [passesCaller ? event.caller?.coordinates : undefined, node?.coordinates]
+  if (isAttempt && places.every(hasStandardShape))
     return { frame, coordinates: () => encodeCoordinates(places, maxBytes) }
   const coordinates = encodeCoordinates(places, maxBytes)
   const whole = room(frame.length + coordinates.length)
@@ -113,8 +117,8 @@ function encodeCoordinates(places: readonly (Coordinates | undefined)[], maxByte
   ]).bytes
 }
 
-/** Whether coordinates are such that encoding them can not fail. */
-function isUsual(place: Coordinates | undefined): boolean {
+/** Whether the coordinates have the standard shape, which always encodes successfully. */
+function hasStandardShape(place: Coordinates | undefined): boolean {
   if (place === undefined) return true
   if (!isPlainObject(place) || Object.keys(place).length !== 3) return false
   const { vector, height, error } = place

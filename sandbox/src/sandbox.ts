@@ -19,45 +19,44 @@ export interface SandboxOptions {
   /** Overrides of the default limits, for all invocations. */
   readonly limits?: Partial<Limits>
   /**
-   * Worker threads. With 0 handlers run in the caller's own thread, which stands still meanwhile: outcomes and counts are the
-   * same, but nothing queues, and `wallClockMs` does not count. For tests, and for whoever runs code of their own. Default: one
-   * fewer than the cores, at least 1.
+   * Worker threads. With 0 handlers run in the caller's own thread, and block it: outcomes and counts are the same, but nothing queues, and
+   * `wallClockMs` does not count. For tests, and for trusted code. Default: one fewer than the cores, at least 1.
    */
   readonly workers?: number
-  /** Whether `attempt` runs what is short in the caller's own thread. Worker threads are started when one is needed. Default: false. */
+  /** Whether `attempt` runs short invocations in the caller's own thread. Worker threads are started when one is needed. Default: false. */
   readonly attempts?: boolean
 }
 
 export interface Sandbox {
   /**
-   * Runs one event of one object. When the handler asks something of its host and waits, the outcome is a chain, which
-   * `resume` goes on with. Never rejects for what the object or its values do.
+   * Runs one event of one object. If the handler awaits a host call, the outcome names a chain: a suspended handler to pass to `resume`.
+   * Never rejects because of the object's code or values.
    *
-   * @throws RangeError for impossible limits or events
+   * @throws RangeError for invalid limits or events
    */
   invoke(invocation: Invocation): Promise<Outcome>
   /**
-   * Runs the event at once, in the caller's thread, if it is a short one (ATTEMPT, in limits.ts): outcome and counts are those of
-   * `invoke`. Undefined where it is not, where its code was not lately, or where the sandbox makes no attempts: nothing has happened
-   * then, and it takes `invoke`.
+   * Runs a short event synchronously in the caller's thread (ATTEMPT, in limits.ts), with the same outcome and counts as `invoke`. Returns
+   * undefined if the event is not short, if its code recently was not, or if attempts are off. Nothing has happened then, and the caller
+   * must use `invoke`.
    *
-   * @throws RangeError for impossible limits or events
+   * @throws RangeError for invalid limits or events
    */
   attempt(invocation: Invocation): Outcome | undefined
   /**
-   * Goes on with a chain. The results may be some of those that are missing; the handler then runs as far as it can with
-   * these. CHAIN_LOST when the chain failed, was dropped, took too long, was lost with its worker, or never was.
+   * Resumes a suspended handler with the results of some or all of its pending calls. It runs as far as these allow. Fails with CHAIN_LOST
+   * if the chain failed, was dropped, expired, was lost with its worker, or never existed.
    *
-   * @throws RangeError for results that the chain does not wait for, or that are no values
+   * @throws RangeError for results that the chain does not wait for, or that are not values
    */
   resume(chain: string, results: readonly CallResult[]): Promise<Outcome>
-  /** Gives a chain up; nothing of it remains. */
+  /** Discards a suspended handler and all its effects. */
   drop(chain: string): void
-  /** Ends all workers. What was not answered yet is answered CLOSED. */
+  /** Stops all workers. Pending invocations fail with CLOSED. */
   close(): Promise<void>
 }
 
-/** @throws RewriteError when the installed interpreter is not the pinned one; RangeError for impossible limits */
+/** @throws RewriteError when the installed interpreter is not the pinned one; RangeError for invalid limits */
 export async function createSandbox(options: SandboxOptions = {}): Promise<Sandbox> {
   const limits = resolveLimits(DEFAULT_LIMITS, options.limits)
   const workers = options.workers ?? Math.max(1, availableParallelism() - 1)
@@ -70,7 +69,7 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
 
 type EventRequest = Running['request']
 
-/** What is kept of a chain on this side. */
+/** What the caller's thread keeps of a suspended handler. */
 interface Begun {
   readonly invocation: Invocation
   readonly request: MachineRequest
@@ -95,7 +94,7 @@ class MeteredSandbox implements Sandbox {
   attempt(invocation: Invocation): Outcome | undefined {
     const hash = this.#hashes.of(invocation.code)
     if (this.#attempts?.takes(hash, invocation.code) !== true) return undefined
-    // What is larger is not looked at any further.
+    // Encoding stops early if the input is too large for an attempt.
     const request = this.#request(invocation, hash, true)
     if ('error' in request) return undefined
     const reply = this.#attempts.run(request)
@@ -163,7 +162,7 @@ class MeteredSandbox implements Sandbox {
     await this.#workplace.close()
   }
 
-  // What a machine is asked, or why it is not.
+  // The machine request, or the failure that prevents it.
   #request(invocation: Invocation, hash: string, isAttempt: boolean): EventRequest | Failed {
     const { code, event } = invocation
     const { type, time, seed } = event
@@ -181,7 +180,7 @@ class MeteredSandbox implements Sandbox {
     this.#workplace.run({ ...request, type: 'drop', frame: NO_BYTES }, fairness, () => undefined, workerId)
   }
 
-  // What a part of a chain came to; most chains have one part, and are never heard of here.
+  // Converts a reply into an outcome. Most handlers finish without being suspended, and are never registered as open chains.
   #outcome(reply: MachineReply, begun: Begun): Outcome {
     const { invocation, request } = begun
     const { limits } = request

@@ -226,7 +226,7 @@ test('a reader that is woken for nothing sleeps on', async () => {
 
 test('the watch finds a job stuck that made no progress in its time', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
-  const seen = { progress: 0, patience: 1000 as number | undefined }
+  const seen = { progress: 0, timeoutMs: 1000 as number | undefined }
   let stuck = 0
   const watch = new Watch(
     () => ({ ...seen }),
@@ -249,7 +249,7 @@ test('a watch that is begun again while it looks still looks once at a time', (c
     () => {
       looks++
       watch.begin(1000)
-      return { progress: looks, patience: 1000 }
+      return { progress: looks, timeoutMs: 1000 }
     },
     () => undefined
   )
@@ -261,18 +261,18 @@ test('a watch that is begun again while it looks still looks once at a time', (c
 test('a watch that finds nothing running rests until it is begun again', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
   let looks = 0
-  let patience: number | undefined
+  let timeoutMs: number | undefined
   const watch = new Watch(
     () => {
       looks++
-      return { progress: 0, patience }
+      return { progress: 0, timeoutMs }
     },
     () => undefined
   )
   watch.begin(1000)
   context.mock.timers.tick(1000)
   assert.equal(looks, 1)
-  patience = 50
+  timeoutMs = 50
   watch.begin(50)
   context.mock.timers.tick(40)
   assert.ok(looks > 1)

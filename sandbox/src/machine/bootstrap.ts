@@ -4,25 +4,25 @@
 // Array.prototype or Symbol.iterator can change it: it looks up no method on a value, destructures and iterates no array, and all its
 // descriptors have no prototype.
 
-/** Positions of the bootstrap's functions in the array that the script answers with. */
+/** Indices of the bootstrap's functions in the array that the script returns. */
 export const BOOTSTRAP = {
-  /** (namespace) → [[data, names of handlers], the default export, handlers…], or [[a text that says what is wrong with the module]] */
+  /** (namespace) → [[data, names of handlers], the default export, handlers…], or [[an error message]] */
   adopt: 0,
-  /** ([state, node's id, node's address]) → `this`; gives it the state, and tells `comet` where it is */
+  /** ([state, node's id, node's address]) → `this`; installs the state, and tells `comet` which node it runs on */
   receive: 1,
-  /** ([local, first, second, pure, caller's index, is local withheld?, key]) → nothing; arms `local` and `comet` for one event */
+  /** ([local, first, second, pure, caller's index, is local withheld?, key]) → nothing; sets up `local` and `comet` for one event */
   prepare: 2,
   /** (reply) → [local, reply, actions] */
   collect: 3,
-  /** ([state], [local, reply, actions], calls; each may be undefined) → [what in them cannot leave, and where], or [''] */
+  /** ([state], [local, reply, actions], calls; each may be undefined) → [the part that is not a valid value, with its path], or [''] */
   examine: 4,
-  /** (thrown) → [[name, message, stack, code]], all texts */
+  /** (thrown) → [[name, message, stack, code]], all strings */
   describe: 5,
-  /** () → [[stack]] of whoever was running */
+  /** () → [[stack]] of the code that was running */
   whereabouts: 6,
-  /** () → what the handler asked of the host since this was called last */
+  /** () → the host calls that the handler made since the previous `requested()` */
   requested: 7,
-  /** ([{ id, ok, value } or { id, ok, code, message }…]) → nothing; settles the promises of what was asked */
+  /** ([{ id, ok, value } or { id, ok, code, message }…]) → nothing; settles the promises of host calls */
   answer: 8,
   /** (value) → [value] */
   wrap: 9,
@@ -37,26 +37,29 @@ export const BOOTSTRAP = {
 /** Actions and calls that one event may ask for. */
 export const MAX_ACTIONS = 64
 
-/** Characters that are kept of a logged text, and of an error's message and stack. */
+/** Log lines, error messages and stacks are truncated to this many characters. */
 export const MAX_TEXT = 2048
 
 /** Nodes that a call may name. */
 const MAX_NODES = 64
 
-/** Callers that one `comet.replyAll()` may answer. The memory of an event has room for fewer capabilities. */
+/** Callers that one `comet.replyAll()` may answer. An event's memory limit is reached before this one. */
 const MAX_CALLERS = 1024
 
 /**
- * A dated capability begins with this mark and the second, in 8 hex digits, until which its client waits (packages/model/src/request.ts).
- * The clocks of two nodes may differ by CLOCKS_MS.
+ * A dated capability begins with this prefix, followed by its client's deadline in seconds, as 8 hex digits
+ * (packages/model/src/request.ts). CLOCKS_MS is the clock skew allowed between two nodes.
  */
 const DATED = 'da7e'
 const CLOCKS_MS = 60_000
 
-/** Characters of a timer's name, and of a time that is text, that leave the heap: the caller allows fewer. */
+/**
+ * A timer's name, and a time given as a string, are truncated to this many characters when they leave the heap. The caller's limit is
+ * lower.
+ */
 const MAX_CHARACTERS = 256
 
-/** Numbers of the host functions. */
+/** Ids of the host functions. */
 export const HOST = {
   remaining: 1,
   announce: 2,

@@ -1,5 +1,7 @@
-// Suspended handlers, called chains: they wait for their host. A chain is kept as an image of the heap, so it holds no thread, and goes on
-// from the same bytes whatever ran in between. Chains are never evicted. If there is no room, the handler that wants to wait fails.
+// Holds a machine's suspended handlers, called chains. A handler is suspended while it awaits a host call such as comet.get.
+//
+// A chain is stored as a heap snapshot. It therefore occupies no thread, and resumes from the same bytes whatever ran in between. Chains
+// are never evicted: if there is no room, the handler that wants to wait fails with BUSY.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { chainsFull } from './failures.ts'
 import type { HeapImage } from './image.ts'
@@ -8,22 +10,22 @@ import type { Spent } from './meter.ts'
 import { type EventType, InvocationFailure, type MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
 
-/** An invocation whose handler was called. */
+/** An invocation whose handler has started. */
 export interface Running {
   readonly program: Program
   readonly request: MachineRequest & { readonly type: EventType }
-  /** The object's message and the event's. */
+  /** The encoded object and the encoded event (frame.ts). */
   readonly object: Uint8Array
   readonly event: Uint8Array
-  /** Those of the caller and of the node, which the host tells the handler when it asks. */
+  /** The encoded network coordinates of the caller and of the node. The handler fetches them on demand. */
   readonly coordinates: Uint8Array
-  /** Pointers to what the handler got and what it returned. */
+  /** Pointers to the handler's `this`, its first argument and its return value. */
   readonly self: Pointer
   readonly first: Pointer
   readonly result: Pointer
-  /** The state's words in the heap, if they are known. */
+  /** The indices of the heap words that make up the state (footprint.ts), if known. */
   readonly words: Int32Array | undefined
-  /** Numbers of calls that were not answered yet, and how many there were in all. */
+  /** The ids of pending host calls, and the total number of calls made. */
   readonly outstanding: ReadonlySet<number>
   readonly asked: number
 }
@@ -53,14 +55,14 @@ export class Chains {
     const bytes = bytesOf(chain)
     if (this.#chains.size >= chains) throw new InvocationFailure(chainsFull(`${chains} handlers`))
     const held = this.#bytes[classOf(bytes)]
-    // The first one always fits, so that no state is too large to wait with.
+    // The first chain of a size class always fits, so that an object of any size can wait.
     if (held > 0 && held + bytes > chainBytes)
       throw new InvocationFailure(chainsFull(`${held} bytes of ${chainBytes}`))
     this.#chains.set(number, chain)
     this.#bytes[classOf(bytes)] += bytes
   }
 
-  /** Takes a chain out; undefined when there is none of this number. */
+  /** Removes and returns a chain, if it exists. */
   take(number: number): Chain | undefined {
     const chain = this.#chains.get(number)
     if (chain === undefined) return undefined

@@ -1,8 +1,8 @@
 // comet.hash and comet.verify: the host computes SHA-256 and Ed25519 while the handler waits. The results depend on the operands alone, so
 // onMerge may use both.
 //
-// Handlers pay for them in native steps, before they are computed. A step stands for 4 to 5 ns, and the prices are about twice what the
-// slowest part took. So the limit of steps also bounds the time of these calls.
+// Handlers pay for them in native steps, before they are computed. A step represents 4 to 5 ns, and the prices are about twice the slowest
+// measured cost. So the step limit also bounds the time spent in these calls.
 import { createPublicKey, hash, verify } from 'node:crypto'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
@@ -11,19 +11,22 @@ import { HOST } from './bootstrap.ts'
 import { InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
 
-/** For carrying operands out and the answer in: about 5 µs, and twice as much until the engine has compiled it. */
+/** The cost of copying the operands out and the result in: about 5 µs, or twice that until V8 has optimised the code. */
 const CALL_STEPS = 2_500
 
 /**
- * For each byte of the operands as the interpreter holds them, which is up to 2 of UTF-8. SHA-256 takes 0.6 ns a byte with the
- * instructions that processors have for it, and 3 to 4 ns without; SHA-512, which Ed25519 uses, 1.1 ns.
+ * Per byte of the operands in the interpreter, which is up to 2 bytes of UTF-8. SHA-256 takes 0.6 ns per byte with hardware support and 3
+ * to 4 ns without. SHA-512, which Ed25519 uses, takes 1.1 ns.
  */
 const BYTE_STEPS = 2
 
 /** For a signature: 130 µs, of which 25 are for the key. */
 const VERIFY_STEPS = 50_000
 
-/** Answers host functions that are given an array of texts and bytes: a pointer to an array of one, or 0 when they cannot be read. */
+/**
+ * Implements the host functions that take an array of strings and bytes. Returns a pointer to a one-element array, or 0 if the operands
+ * cannot be read.
+ */
 export function digests(interpreter: Interpreter): (id: number, operands: Pointer) => Pointer {
   return (id, operands) => {
     spend(interpreter, id === HOST.verify ? VERIFY_STEPS + CALL_STEPS : CALL_STEPS)
@@ -49,13 +52,13 @@ function compute(id: number, operands: readonly Operand[]): string | boolean {
   }
 }
 
-// Traps, as the interpreter does when its own steps are spent; the meters tell why.
+// Charges steps. Traps if they run out, as the interpreter does; the meters then show the cause.
 function spend({ instance: { meters } }: Interpreter, steps: number): void {
   meters.steps.value -= steps
   if (meters.steps.value < 0) throw new WebAssembly.RuntimeError('no native steps are left')
 }
 
-// The copy in the heap is the host's, so it is not held against the object's memory.
+// The serialised copy is made for the host, so it does not count against the object's memory.
 function readOperands(interpreter: Interpreter, operands: Pointer): readonly Operand[] | undefined {
   const { meters } = interpreter.instance
   const { memoryLimit, memoryPeak, memory } = meters
@@ -69,7 +72,7 @@ function readOperands(interpreter: Interpreter, operands: Pointer): readonly Ope
   try {
     const message = openMessage(bytes)
     const reader = new ValueReader(message)
-    // The bootstrap has looked at their types.
+    // The bootstrap has checked their types.
     return Array.from(
       { length: message.length },
       () => reader.next('an operand', 2 * bytes.length) as Operand
@@ -80,10 +83,10 @@ function readOperands(interpreter: Interpreter, operands: Pointer): readonly Ope
   }
 }
 
-/** Writing holds the bytes twice while it makes room for more, half as much again each time. */
+/** The serialiser's buffer grows by half each time, and the old and the new buffer exist together while it does. */
 const COPIES = 4
 
-/** What is not a key has signed nothing, and what is not a signature is of nobody. */
+/** A malformed key or signature fails verification instead of throwing. */
 function verified(publicKey: Operand, data: Operand, signature: Operand): boolean {
   const key = bytesOf(publicKey, KEY_BYTES)
   const found = bytesOf(signature, SIGNATURE_BYTES)
@@ -105,14 +108,14 @@ function verified(publicKey: Operand, data: Operand, signature: Operand): boolea
 const KEY_BYTES = 32
 const SIGNATURE_BYTES = 64
 
-/** So many bytes: as they are, in hex, or in base64url as `halley keygen` prints them. */
+/** Reads exactly `length` bytes, given raw, in hex, or in base64url as `halley keygen` prints them. */
 function bytesOf(operand: Operand, length: number): Uint8Array | undefined {
   if (typeof operand !== 'string') return operand.length === length ? operand : undefined
   if (operand.length === 2 * length) return decoded(operand, 'hex')
   return operand.length === Math.ceil((4 * length) / 3) ? decoded(operand, 'base64url') : undefined
 }
 
-// Decoding skips what is not of the alphabet; what is written back differs then.
+// Buffer.from skips invalid characters, so the result is encoded again and compared.
 function decoded(text: string, form: 'hex' | 'base64url'): Uint8Array | undefined {
   const bytes = Buffer.from(text, form)
   return bytes.toString(form) === (form === 'hex' ? text.toLowerCase() : text) ? bytes : undefined

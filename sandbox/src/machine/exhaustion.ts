@@ -1,4 +1,4 @@
-// Explains why the interpreter stopped before its end: the meters know which budget ran out.
+// Sets the interpreter's budgets, and turns a trap into an error. The meters show which budget ran out.
 import type { Limits } from '../limits.ts'
 import { ClockForbidden, HeapFull, type Instance, InterpreterFault } from './instance.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'
@@ -12,7 +12,7 @@ export interface Budget {
   readonly names: Readonly<Record<'instructions' | 'steps' | 'memory', keyof Limits>>
 }
 
-/** A chunk of memory may be this much larger than what was asked for, so this much below a limit nothing is refused. */
+/** A chunk can be this much larger than the requested size, so allocations only succeed for certain this far below a limit. */
 export const LARGEST_REMAINDER = 24
 
 export const HANDLER_NAMES = { instructions: 'instructions', steps: 'steps', memory: 'memoryBytes' } as const
@@ -22,7 +22,7 @@ export const LOAD_NAMES = {
   memory: 'loadMemoryBytes'
 } as const
 
-/** Sets the meters to a budget, from a resting instance. */
+/** Sets the meters of an idle instance to a budget. */
 export function arm({ meters, stackPointer }: Instance, budget: Budget): void {
   meters.instructions.value = budget.instructions
   meters.steps.value = budget.steps
@@ -30,7 +30,7 @@ export function arm({ meters, stackPointer }: Instance, budget: Budget): void {
   meters.stackLimit.value = stackPointer.value - budget.stackBytes
 }
 
-/** Lifts all budgets: for work of the sandbox itself that no program can influence. */
+/** Lifts all budgets, for sandbox work that the object's code cannot influence. */
 export function disarm({ meters, stackPointer }: Instance): void {
   meters.instructions.value = 0x7fffffff
   meters.steps.value = 0x7fffffff
@@ -39,11 +39,11 @@ export function disarm({ meters, stackPointer }: Instance): void {
 }
 
 /**
- * Turns what the interpreter was stopped by into an invocation's error.
+ * Converts the exception that stopped the interpreter into an invocation error.
  *
- * @param doing the handler, or what else was going on, for the message
+ * @param doing the handler or other activity, for the message
  * @param base the allocator's bytes when the budget began
- * @throws `stopped` itself when it is our own bug
+ * @throws `stopped` itself if it is a bug in the sandbox
  */
 export function explain(
   instance: Instance,
@@ -55,7 +55,7 @@ export function explain(
   const { meters } = instance
   const refused = meters.memoryRefused.value >>> 0
   if (stopped instanceof InvocationFailure) return stopped.error
-  // The engine's own stack ended first, whatever else was used up by then.
+  // V8's own stack overflowed. That takes precedence over any other exhausted budget.
   if (stopped instanceof RangeError) return stackExceeded(doing, budget)
   if (stopped instanceof ClockForbidden) return { code: 'HANDLER_THREW', message: clockForbidden(doing) }
   if (stopped instanceof HeapFull) {

@@ -22,7 +22,7 @@ export function pending(handler: string): InvocationError {
   }
 }
 
-/** The handler looked into `local`, which the invocation withholds from it. */
+/** The handler accessed `local`, which this invocation withholds. */
 export function localWithheld(): InvocationError {
   return { code: 'LOCAL_WITHHELD', message: 'the handler uses `local`, which this run has to do without' }
 }
@@ -38,7 +38,7 @@ export function chainsFull(what: string): InvocationError {
   return { code: 'BUSY', message: `too many handlers wait for their host already: ${what}; try again later` }
 }
 
-/** The serialiser's own recursion reached its limit long after the nesting that a value may have. */
+/** The serialiser hit its recursion limit, which is far beyond the nesting that a value may have. */
 export function tooDeep(handler: string): InvocationError {
   return invalidValue(`what ${handler} left is nested more than ${VALUE_DEPTH} levels deep`)
 }
@@ -64,7 +64,7 @@ export function invalidValue(problem: string): InvocationError {
   }
 }
 
-/** Why a value could not be read or written, as a failure of its invocation. @throws `error` itself when it tells of none */
+/** Converts an encoding or decoding error into an invocation failure. @throws `error` itself if it is of another kind */
 export function valueFailure(error: unknown): InvocationFailure {
   if (error instanceof ValueError) return new InvocationFailure(invalidValue(error.message))
   if (!(error instanceof SizeError)) throw error

@@ -1,15 +1,12 @@
-// The words of the heap that a value consists of.
+// Finds a value's footprint: the heap words that it consists of. The machine uses it to detect an unchanged state without serialising it.
 //
-// Whether a handler changed its state is usually answered without serialising it. The interpreter's serialiser only reads:
-// it runs no code of the object, follows no prototype, and its output depends on nothing but the words it reads. So if
-// all words that it would read are the same after the handler as before, it would write the same bytes, whatever
-// happened in between: it does not matter whether a part was moved away and back, or freed and built again in the same
-// place. Reference counts and the links of the garbage collector's lists are no part of what it reads.
+// The interpreter's serialiser runs none of the object's code and follows no prototype, so its output depends only on the words that it
+// reads. If those words are the same before and after the handler, the output is the same too, even if a part was moved and put back, or
+// freed and rebuilt in place. The serialiser does not read reference counts or the garbage collector's links.
 //
-// This walk reads the same structures in the same order and notes every word. It knows only what the decoder builds, plain
-// objects and dense arrays of primitives; whatever else it meets has no footprint, and is serialised and compared instead.
-// It also answers the value it read, so that its understanding of the heap can be held against the bytes the value was
-// built from before anybody relies on it.
+// This walk visits the same structures in the same order, and records every word. It supports only what the decoder builds: plain objects
+// and dense arrays of primitives. Any other value has no footprint, and is serialised and compared instead. The walk also returns the value
+// that it read, so that the caller can check it against the original bytes before trusting the footprint.
 import { setOwn, VALUE_DEPTH, type Value } from '../values/value.ts'
 import type { Interpreter, Pointer } from './interpreter.ts'
 
@@ -19,7 +16,10 @@ export interface Footprint {
   readonly words: Int32Array
 }
 
-/** @param root points to an object; undefined when it holds something that the walk does not know */
+/**
+ * @param root points to an object
+ * @returns undefined if the object holds something that the walk does not support
+ */
 export function footprint(interpreter: Interpreter, root: Pointer): Footprint | undefined {
   const walk = new Walk(interpreter)
   try {
@@ -30,14 +30,14 @@ export function footprint(interpreter: Interpreter, root: Pointer): Footprint | 
   }
 }
 
-/** Whether an object is an ordinary one: no Proxy, whose traps are code of the object's. */
+/** Whether an object is an ordinary one. A Proxy is not: its traps would run the object's code. */
 export function isOrdinary({ instance: { view } }: Interpreter, object: Pointer): boolean {
   return view.getUint32(view.getUint32(object, true) + OBJECT.flags, true) >>> 16 === CLASS.object
 }
 
 class Unfamiliar extends Error {}
 
-// The upper word of a value tells its type; other upper words belong to floats, shifted so that no float collides.
+// The upper word of a value is its type tag. All other upper words belong to floats, which are shifted so that none collides with a tag.
 const TYPE = {
   bigint: 0xfffffff7,
   text: 0xfffffff9,
@@ -61,17 +61,19 @@ const ATOMS = 56
 
 const CLASS = { object: 1, array: 2, buffer: 19, uint8Array: 23 } as const
 
-/** Of an object's flags: its elements lie in one piece. */
+/** An object flag: the elements are contiguous. */
 const DENSE = 0x800
 
-/** Of a property's flags, in the upper six bits: enumerable, and a value rather than an accessor or a reference. */
+/** Property flags, in the upper six bits: enumerable, and a value rather than an accessor or a reference. */
 const ENUMERABLE_VALUE = { mask: 0x3c, flags: 0x04 } as const
 
-/** An atom that stands for an integer, and of the text that others stand for, the mark of a name rather than a symbol. */
+/**
+ * INTEGER_ATOM marks an atom that represents an integer. Other atoms refer to a string, in which NAME marks a name rather than a symbol.
+ */
 const INTEGER_ATOM = 0x80000000
 const NAME = 1
 
-/** The atom in the place of a property that was deleted. */
+/** The atom that replaces a deleted property. */
 const DELETED = 0
 
 class Walk {
@@ -87,7 +89,7 @@ class Walk {
     this.#atoms = this.#word(runtime + ATOMS)
   }
 
-  /** @param at where the value's two words lie */
+  /** @param at the address of the value's two words */
   value(at: number, depth: number): Value {
     const low = this.#word(at)
     const type = this.#word(at + 4)
@@ -118,7 +120,7 @@ class Walk {
     return this.#view.getUint32(at, true)
   }
 
-  // Notes all words that `length` bytes lie in.
+  // Records all words that overlap `length` bytes at `at`.
   #run(at: number, length: number): Buffer {
     for (let word = at >>> 2; 4 * word < at + length; word++) this.words.push(word)
     return this.#bytes.subarray(at, at + length)

@@ -1,4 +1,4 @@
-// Frames: several messages in one run of bytes, as they cross between threads.
+// Frames: several encoded messages in one buffer, as passed between threads.
 //
 //   request     [state, node's id, node's address]   the object: often the same in the next invocation
 //               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event
@@ -8,10 +8,10 @@
 //   resumption  [ids]
 //               [result…]
 //
-// The calls of a handler that waits are one message without a frame: [request…].
+// The calls of a suspended handler are one message without a frame: [request…].
 import { room } from '../values/sink.ts'
 
-/** The length of the first message stands before it. */
+/** The first message is prefixed with its length. */
 export function joinMessages(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
   const joined = room(4 + first.length + second.length)
   const { length } = first

@@ -15,15 +15,15 @@ export const HANDLERS: Readonly<Record<Exclude<EventType, 'load'>, string>> = {
   upgrade: 'onUpgrade'
 }
 
-/** What messages call the code that runs for an event. */
+/** How error messages name the code that runs for an event. */
 export function handlerName(type: EventType): string {
   return type === 'load' ? 'loading the module' : HANDLERS[type]
 }
 
-/** Events that make an object of its code's own data. */
+/** Events that create the state from the initial data in the code. */
 export const MAKING: ReadonlySet<string> = new Set<EventType>(['load', 'put', 'upgrade'])
 
-/** What is decided when the object has no handler for the event. */
+/** The default decision when the object has no handler for the event. */
 export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
   load: 'accept',
   put: 'accept',
@@ -42,13 +42,13 @@ export interface Verdict {
   readonly reply: Pointer
 }
 
-/** Pointers to what a handler got. */
+/** Pointers to a handler's `this` and first argument. */
 export interface Given {
   readonly self: Pointer
   readonly first: Pointer
 }
 
-/** What an answer means; undefined when it is not one that the event knows. */
+/** Interprets a handler's return value. Returns undefined if the value is invalid for this event. */
 export function judge(interpreter: Interpreter, type: EventType, given: Given, answer: Pointer): Verdict {
   const { undefinedValue, nullValue, falseValue } = interpreter
   const is = (pointer: Pointer) => same(interpreter, answer, pointer)
@@ -58,7 +58,7 @@ export function judge(interpreter: Interpreter, type: EventType, given: Given, a
     case 'get':
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
-      // What `comet.answer` was given is no choice.
+      // A value passed to `comet.answer` is only a reply, never a decision.
       return { decision: 'keep', state: self, reply: is(undefinedValue) ? nullValue : answer }
     case 'timer':
       return { decision: 'keep', state: self, reply: nothing }

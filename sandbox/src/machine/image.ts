@@ -1,44 +1,42 @@
-// Heap images: what the linear memory holds, and the globals, at a moment when nothing is running.
+// Heap images: snapshots of the linear memory and the globals, taken while nothing is running.
 //
 //   0            data             stack                              heap
 //   |------------|................|---------------------------|.....|
 //   static data, C stack (5 MiB, zero at rest)                 ^ heapTop
 //
-// An image is kept as the pieces in which it differs from its parent: an object's code differs from the empty interpreter in a few
-// kilobytes of some 200, a state in the heap of its code, or a suspended handler, in what it touched. At the root stands the base, the
-// empty interpreter's memory in full.
+// An image is stored as a diff against its parent. An object's code differs from the empty interpreter in a few of about 200 kilobytes. A
+// state or a suspended handler differs from its code's image in the memory that it touched. The root is the base image: the empty
+// interpreter's memory in full.
 //
-// One image at a time is written out, in `#active`. Restoring copies from there the blocks of memory that were written since, about 10 KB
-// after a short handler: marks tell which (wasm/marks.ts). Writing out another image undoes the pieces of the one before, puts in its own,
-// and marks both.
+// One image at a time is materialised, in `#active`. Restoring it copies back only the dirty blocks (wasm/marks.ts), about 10 KB after a
+// short handler. Switching images reverts the old diff, applies the new one, and marks both as dirty.
 //
-// After a trap a mark may be missing. So if the last run did not end in an orderly way, everything is copied: the static data, and the
-// heap up to the highest chunk that was handed out. The stack is always cleared down to its lowest pointer. So every invocation starts
-// from the same bytes, whatever ran before.
+// After a trap a dirty mark may be missing, so everything is copied: the static data, and the heap up to the highest allocated chunk. The
+// stack is always cleared down to its lowest pointer. So every invocation starts from the same bytes, whatever ran before.
 import { MARKS, markWritten } from '../wasm/marks.ts'
 import type { Instance } from './instance.ts'
 
 export interface HeapImage {
-  /** What it differs from; the base when undefined. */
+  /** The image that this one is a diff against. Undefined means the base. */
   readonly parent: HeapImage | undefined
-  /** Pairs of where a piece starts and ends. */
+  /** The start and end offset of each piece of the diff. */
   readonly places: Uint32Array
-  /** The pieces' bytes, one behind the other. */
+  /** The pieces' bytes, concatenated. */
   readonly pieces: Uint8Array
   /** Bytes that the allocator holds. */
   readonly memory: number
   readonly heapTop: number
-  /** What keeping it costs. */
+  /** The memory that the image takes in a cache. */
   readonly bytes: number
 }
 
 /** The C stack's size is a property of the build: it lies between the static data and the resting stack pointer. */
 const STACK_BYTES = 5 * 1024 * 1024
 
-/** Functions that call none may use this much below the stack pointer without moving it. */
+/** Leaf functions may use this many bytes below the stack pointer without moving it. */
 const RED_ZONE = 128
 
-/** The allocator's header of the free space behind the highest chunk. */
+/** The allocator's header for the free space after the highest chunk. */
 const MARGIN = 64
 
 /**
@@ -47,33 +45,33 @@ const MARGIN = 64
  */
 const PIECE_BYTES = 64
 
-/** Marked blocks are copied together if no more than this is between them: a copy costs as much as a few kilobytes of it. */
+/** Dirty blocks at most this far apart are copied together, because the overhead of a copy equals a few kilobytes of copying. */
 const GAP_BYTES = 2048
 
-/** What the objects of an image cost beside its bytes. */
+/** The overhead of an image's JavaScript objects. */
 const OVERHEAD_BYTES = 512
 
 export class Images {
   /** The empty interpreter. */
   readonly base: HeapImage
-  /** Where the stack rests, which is where the heap starts. */
+  /** The idle stack pointer, which is also where the heap starts. */
   readonly resting: number
   readonly #instance: Instance
   readonly #words: Int32Array
-  /** Four marks each. */
+  /** The dirty marks, four per element. */
   readonly #marks: Int32Array
   /** Where the static data ends, and the stack starts. */
   readonly #dataEnd: number
-  /** The memory of the base up to its last chunk, and that of the image that was restored last. Pages of zeros take no room. */
+  /** The base's memory up to its last chunk, and the memory of the most recently restored image. Zero pages are not resident. */
   readonly #baseBytes: Uint8Array
   readonly #active: Buffer
   readonly #activeWords: Int32Array
   #image: HeapImage
-  /** Whether everything that was written since the last restoring is marked. */
+  /** Whether all writes since the last restore are marked. */
   #isMarked = false
   #highest = 0
 
-  /** Takes the resting instance as the base of all images. */
+  /** Takes the idle instance as the base of all images. */
   constructor(instance: Instance) {
     const { memory, meters, stackPointer } = instance
     this.#instance = instance
@@ -108,7 +106,7 @@ export class Images {
     return Math.max(this.#highest, this.#instance.meters.heapTop.value)
   }
 
-  /** Makes the instance's memory what it was when the image was taken. */
+  /** Resets the instance's memory to the image. */
   restore(image: HeapImage): void {
     const { meters, stackPointer } = this.#instance
     this.#write(image)
@@ -125,15 +123,15 @@ export class Images {
     meters.memoryRefused.value = 0
   }
 
-  /** What ran since the last restoring has ended in an orderly way: nothing in it trapped. */
+  /** Records that the code run since the last restore ended without a trap. */
   ended(): void {
     this.#isMarked = true
   }
 
   /**
-   * Takes an image of the resting instance, as what it differs in from `parent`, and clears the stack.
+   * Takes an image of the idle instance as a diff against `parent`, and clears the stack.
    *
-   * @param parent the image that was restored last, or one that it builds on
+   * @param parent the most recently restored image, or one of its ancestors
    */
   capture(parent: HeapImage): HeapImage {
     const { meters } = this.#instance
@@ -156,7 +154,7 @@ export class Images {
     meters.stackLow.value = resting
   }
 
-  /** Do all these words of the heap hold what they hold in the image that was restored last? */
+  /** Whether all these heap words still match the most recently restored image. */
   unchanged(words: Int32Array): boolean {
     const memory = this.#words
     const active = this.#activeWords
@@ -187,7 +185,7 @@ export class Images {
     marks.fill(0, groupOf(this.resting), groupOf(top) + 1)
   }
 
-  /** Where marked blocks lie together, as pairs of start and end, in order. */
+  /** The runs of dirty blocks, as ordered pairs of start and end. */
   #markedRuns(top: number): number[] {
     const runs: number[] = []
     this.#addRuns(runs, 0, this.#dataEnd)
@@ -211,7 +209,7 @@ export class Images {
     }
   }
 
-  /** Whether a program wrote into the table of marks, which only a flaw of the interpreter can let it do. */
+  /** Whether a program wrote into the mark table. Only a bug in the interpreter would allow that. */
   #isTableWritten(): boolean {
     const marks = this.#marks
     const end = groupOf(MARKS.table + marks.byteLength)
@@ -219,7 +217,7 @@ export class Images {
     return false
   }
 
-  // Writes an image out in `#active`, and marks where it differs from the one before.
+  // Materialises an image in `#active`, and marks where it differs from the previous one.
   #write(image: HeapImage): void {
     if (image === this.#image) return
     const { memory } = this.#instance
@@ -273,7 +271,7 @@ export class Images {
   }
 }
 
-/** Four marks are read at once: the group of an address. */
+/** The index of the group of four marks that covers an address. Marks are read four at a time. */
 function groupOf(address: number): number {
   return address >>> (MARKS.shift + 2)
 }

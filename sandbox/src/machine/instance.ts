@@ -1,7 +1,7 @@
-// One running copy of the interpreter: its linear memory, its exports by meaning, its meters, and what it may ask of the host.
+// One WebAssembly instance of the interpreter: its linear memory, its exports under readable names, its meters and its host imports.
 //
-// All contact with the world is here. The time is what `clock` says, and the time zone is UTC. There is no environment, no file and no
-// randomness, and the heap cannot grow.
+// This is the interpreter's only contact with the outside. The time comes from `clock`, and the time zone is UTC. There are no environment
+// variables, files or randomness, and the heap cannot grow.
 import { HEAPS } from '../limits.ts'
 import { METERS, type Meter, meterExport, STACK_POINTER_EXPORT, TABLE_EXPORT } from '../wasm/globals.ts'
 import { type ExportName, type ImportName, LAYOUT } from '../wasm/layout.ts'
@@ -12,7 +12,7 @@ const PAGE_BYTES = 65_536
 type Native = (...operands: (number | bigint)[]) => number
 
 export interface Instance {
-  /** Whoever writes here marks what it has written (wasm/marks.ts). */
+  /** Code that writes here must mark the bytes as dirty (wasm/marks.ts). */
   readonly memory: Uint8Array<ArrayBuffer>
   readonly view: DataView<ArrayBuffer>
   /** Writes 32 bits, and marks them. */
@@ -20,38 +20,38 @@ export interface Instance {
   readonly native: Readonly<Record<ExportName, Native>>
   readonly meters: Readonly<Record<Meter, WebAssembly.Global<'i32'>>>
   readonly stackPointer: WebAssembly.Global<'i32'>
-  /** Pointers to the counting allocator, for the interpreter's table of four. */
+  /** Function pointers to the counting allocator, for the interpreter's four-entry allocator table. */
   readonly allocator: readonly [malloc: number, free: number, realloc: number, size: number]
   readonly host: Host
 }
 
-/** What the interpreter may ask of its host. The machine changes these fields; imports read them. */
+/** State shared between the machine and the interpreter's imports. The machine sets these fields; the imports read them. */
 export interface Host {
   /** Milliseconds since the epoch, or undefined where reading the clock is forbidden. */
   clock: number | undefined
-  /** Whether the handler read the clock. It is noted outside of the heap, where no program can change it. */
+  /** Whether the handler read the clock. Recorded outside the heap, where no program can change it. */
   clockRead: boolean
   /** The message [caller's coordinates, node's coordinates]. */
   coordinates: () => Uint8Array
   /** Whether the handler read any coordinates. */
   coordinatesRead: boolean
-  /** How many calls the handler has asked of its host. */
+  /** The number of host calls that the handler has made. */
   asked: number
   /** Whether the run is an attempt, whose lower limits the program must not see. */
   attempted: boolean
-  /** Answers a host function by its number; a pointer to a value, or 0 for undefined. */
+  /** Runs the host function with this id. Returns a pointer to a value, or 0 for undefined. */
   call: (context: number, id: number, operands: number) => number
-  /** The same for those that are given a value. */
+  /** Like `call`, for host functions that take a value. */
   compute: (id: number, operand: number) => number
 }
 
-/** Thrown through the interpreter when a program reads the clock where there is none. */
+/** Thrown through the interpreter when a program reads the clock where that is forbidden. */
 export class ClockForbidden extends Error {}
 
 /** Thrown through the interpreter when an attempt does what only a worker may. */
 export class AttemptEnded extends Error {}
 
-/** Thrown when the interpreter aborts, or calls what a sandbox does not have. */
+/** Thrown when the interpreter aborts, or calls an import that the sandbox does not provide. */
 export class InterpreterFault extends Error {}
 
 /** Thrown through the interpreter when the linear memory is used up. Without it the program would get an error that it can catch. */

@@ -21,9 +21,9 @@ export interface Interpreter {
   readonly falseValue: Pointer
   /** Room for the pointers to a call's arguments. */
   readonly argumentsAt: number
-  /** Where the context keeps the state of Math.random. */
+  /** The address of Math.random's state. */
   readonly randomAt: number
-  /** Where the runtime keeps the heap size at which it collects garbage. */
+  /** The address of the runtime's garbage collection threshold. */
   readonly collectAt: number
 }
 
@@ -34,7 +34,7 @@ const MODULE_FLAG = 1
 
 export function setUp(instance: Instance): Interpreter {
   const { native, host, allocator } = instance
-  // Math.random's generator starts from the clock, so a clock that is set shows where its state is kept.
+  // Math.random is seeded from the clock, so setting a known time lets us find its state in memory.
   host.clock = 1_234_567
   growHeapOnce(instance)
   const runtime = native.newRuntime()
@@ -60,8 +60,7 @@ export function setUp(instance: Instance): Interpreter {
   return { ...interpreter, bootstrap: runBootstrap(interpreter) }
 }
 
-// All the heap there will ever be is taken from the system once, so that the allocator's bookkeeping at its end is part
-// of every image and nothing else grows.
+// Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image and never changes by growth.
 function growHeapOnce({ native, meters, memory, stackPointer }: Instance): void {
   const room = memory.length - stackPointer.value - 512 * 1024
   const block = native.malloc(room)
@@ -119,7 +118,7 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
   return Object.fromEntries(entries) as Interpreter['bootstrap']
 }
 
-/** Evaluates source; answers a pointer to the result, which may be an exception. */
+/** Evaluates source; returns a pointer to the result, which may be an exception. */
 function evaluate(
   { instance, context }: Pick<Interpreter, 'instance' | 'context'>,
   source: string,
@@ -148,11 +147,11 @@ export function call(
   return instance.native.call(context, target, self, operands.length, argumentsAt)
 }
 
-/** Copies bytes into the heap, with a zero behind them. What the host puts there is not the object's memory. */
+/** Copies bytes into the heap, zero-terminated. They do not count against the object's memory. */
 function writeBytes(instance: Instance, bytes: Uint8Array): number {
   const at = instance.native.malloc(bytes.length + 1)
   if (at === 0) throw new InterpreterFault('the heap has no room for the input')
-  // The interpreter's own requests are noted by the meter; this one goes past it.
+  // The meter only sees the interpreter's own allocations, and this one bypasses it.
   const { heapTop } = instance.meters
   heapTop.value = Math.max(heapTop.value, at + bytes.length + 1)
   instance.memory.set(bytes, at)
@@ -192,12 +191,12 @@ export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array 
   return bytes
 }
 
-/** Gives up a pointer to a value, and the value if nothing else holds it. */
+/** Releases a reference to a value, and frees the value if it was the last. */
 export function release({ instance, context }: Interpreter, value: Pointer): void {
   instance.native.freeValue(context, value)
 }
 
-/** Builds the value that bytes hold. Of the bytes themselves nothing stays in the heap. */
+/** Decodes bytes into a value in the heap. The bytes themselves do not stay there. */
 export function deserialise(interpreter: Interpreter, bytes: Uint8Array): Pointer {
   const { instance, context } = interpreter
   const { native, memory } = instance

@@ -1,4 +1,4 @@
-// The machine: one interpreter that runs invocations one after the other. Each one gets a heap that is restored from an image of its
+// The machine: one interpreter that runs invocations one at a time. Each one gets a heap that is restored from an image of its
 // object's code, or of the code with the state.
 //
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
@@ -17,7 +17,7 @@ import { HANDLERS, handlerName, judge, MAKING, WITHOUT_HANDLER } from './handler
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
 import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
-import { ATTEMPT_CHORES, InvocationMeter } from './meter.ts'
+import { ATTEMPT_OVERHEADS, InvocationMeter } from './meter.ts'
 import { type InvocationError, InvocationFailure, type MachineReply, type MachineRequest } from './outcome.ts'
 import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
@@ -26,7 +26,7 @@ import { requests, results } from './results.ts'
 import { isStumble, located, settle, threw } from './running.ts'
 import { States } from './states.ts'
 
-/** What comes of one part of an invocation. */
+/** The result of running a handler until it finishes or is suspended. */
 type Part = Omit<MachineReply & { ok: true }, 'ok' | 'handlers' | 'usage'>
 
 export class Machine {
@@ -39,9 +39,9 @@ export class Machine {
   readonly #chains = new Chains()
 
   /**
-   * @param imageBytes how many bytes of images of code to keep
-   * @param stateImageBytes and of images with state
-   * @param builtBytes states of objects whose messages are shorter are kept only while they repeat
+   * @param imageBytes the size of the cache of code images
+   * @param stateImageBytes the size of the cache of images with state
+   * @param builtBytes states with shorter messages are cached only while they repeat consecutively
    * @param memoryBytes the size of the linear memory
    */
   constructor(
@@ -62,7 +62,7 @@ export class Machine {
     )
   }
 
-  /** Bytes of what the machine keeps from one invocation to the next. */
+  /** Bytes that the machine retains between invocations. */
   get kept(): { readonly programs: number; readonly states: number; readonly chains: number } {
     return { programs: this.#programs.bytes, states: this.#states.bytes, chains: this.#chains.bytes }
   }
@@ -77,7 +77,7 @@ export class Machine {
     return this.#chains.has(chain)
   }
 
-  /** Runs one invocation, or one part of a chain. Never throws for what the object did. */
+  /** Runs an invocation, or resumes or drops a suspended one. Never throws because of the object's code. */
   run(request: MachineRequest): MachineReply {
     const started = steadyMs()
     if (!isEvent(request)) return this.#again(request, started)
@@ -91,16 +91,16 @@ export class Machine {
   }
 
   /**
-   * Runs an invocation if it is a short one, and tells how many steps that took in all. No reply: it would take more than ATTEMPT
-   * allows, waits for its host, or fails otherwise than by an error of its own. Nothing of it remains then. A reply is the one
-   * that `run` gives, to the last count.
+   * Runs an invocation under the ATTEMPT limits, and returns the total steps used. There is no reply, and no effect, if it exceeds those
+   * limits, awaits a host call, or fails with anything but one of OWN_ERRORS. Otherwise the reply is identical to that of `run`, usage
+   * counts included.
    */
   attempt(request: Running['request']): { readonly reply?: MachineReply; readonly steps: number } {
     const started = steadyMs()
     const short = { ...request, limits: shortened(request.limits) }
     const { host } = this.#instance
     const { loads } = this.#programs
-    const meter = new InvocationMeter(this.#interpreter, short.limits, undefined, ATTEMPT_CHORES)
+    const meter = new InvocationMeter(this.#interpreter, short.limits, undefined, ATTEMPT_OVERHEADS)
     const steps = () => meter.steps + (this.#programs.loads - loads) * ATTEMPT.limits.loadSteps
     host.attempted = true
     try {
@@ -180,7 +180,7 @@ export class Machine {
     )
   }
 
-  // Goes on with a chain: settles the promises of what was answered.
+  // Resumes a suspended handler by settling the promises of the answered calls.
   #resume({ running, image }: Chain, frame: Uint8Array, meter: InvocationMeter): Part {
     const interpreter = this.#interpreter
     const { bootstrap, undefinedValue } = interpreter
@@ -202,8 +202,8 @@ export class Machine {
     return this.#advance({ ...running, words: undefined, outstanding }, meter)
   }
 
-  // Runs what can run, and then either ends or suspends the chain. It ends when the handler has come to its end and all
-  // that it asked for was answered, so everything it began is over before its outcome is released.
+  // Runs all pending jobs, then finishes or suspends the handler. It finishes only when it has returned and all its host calls are
+  // answered, so nothing that it started outlives its outcome.
   #advance(running: Running, meter: InvocationMeter): Part {
     const interpreter = this.#interpreter
     const { request, self, words } = running
@@ -222,14 +222,15 @@ export class Machine {
     const repeatable = asked === 0 && isRepeatable(interpreter, request)
     const part = { ...results(interpreter, meter, verdict, running, untouched), repeatable }
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
-    // Only an event that would otherwise leave nothing is refused: a handler may as well change such data to build its state from them.
+    // Fail only if the event would otherwise have no effect: a handler may legitimately modify the initial data to build its state.
     else if (WRITING.has(type) && part.decision === 'keep' && changedInitial(interpreter, running.program))
       throw new InvocationFailure(changeLost(handlerName(type)))
     return part
   }
 
-  // A state whose names collide takes quadratic time to read. It is refused before it takes more steps than reading may, or the object
-  // could never be loaded again. Reading takes about what building took, so it is only tried if that was expensive.
+  // A state whose property names collide in the hash table takes quadratic time to decode. It is refused before it exceeds the decoding
+  // budget, or the object could never be loaded again. Decoding costs about as much as building did, so it is only tested if building was
+  // expensive.
   #checkReadable({ program, request, object, event }: Running, part: Part, meter: InvocationMeter): void {
     const built = meter.loading + meter.used.steps
     if (built <= INPUT.steps / 4) return
@@ -245,7 +246,7 @@ export class Machine {
       this.#images.restore(program.image)
       disarm(this.#instance)
       this.#instance.setWord(this.#interpreter.collectAt, 0x7fffffff)
-      // What shrinks gets more, so that there is always a way back.
+      // A shrinking state gets a larger budget, so that an object can always be made smaller.
       meters.steps.value = Math.min(
         0x7fffffff,
         Math.floor(allowed * (after.length < before.length ? 0.95 : 0.75))
@@ -282,7 +283,7 @@ export class Machine {
     return { decision: 'wait', frame, stateChanged: false, localChanged: false, repeatable: false }
   }
 
-  // What the host tells the handler if it asks.
+  // Sets the time and the coordinates that the handler can ask for.
   #arm({ type, time, coordinates }: MachineRequest, sent: Uint8Array): void {
     const { host } = this.#instance
     host.clock = type === 'merge' ? undefined : time
@@ -295,7 +296,7 @@ export class Machine {
 /** Events that exist to change the object. */
 const WRITING: ReadonlySet<string> = new Set(['update', 'timer'])
 
-/** What an invocation fails with whatever its limits are. */
+/** Errors that do not depend on the invocation's limits. */
 const OWN_ERRORS: ReadonlySet<InvocationError['code']> = new Set([
   'HANDLER_THREW',
   'VALUE_INVALID',
@@ -303,7 +304,7 @@ const OWN_ERRORS: ReadonlySet<InvocationError['code']> = new Set([
   'LOCAL_WITHHELD'
 ])
 
-// Callers as a rule give the same limits each time.
+// Memoised, because callers usually pass the same limits each time.
 const SHORTENED = new WeakMap<Limits, Limits>()
 
 function shortened(limits: Limits): Limits {
@@ -324,7 +325,7 @@ const NONE: ReadonlySet<number> = new Set()
 const NO_BYTES = new Uint8Array()
 const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
 
-/** The object's message with its state laid over the code's own data. @throws InvocationFailure when those data are too large */
+/** The object's message, with its state merged over the initial data in the code. @throws InvocationFailure if that data is too large */
 function overlay(program: Program, message: Uint8Array, { limits }: MachineRequest): Uint8Array {
   const reader = new ValueReader(openMessage(message))
   const state = { ...program.data, ...(reader.next(OBJECT[0]) as Record<string, Value> | undefined) }
@@ -342,7 +343,7 @@ function stateAlone(message: Uint8Array): Uint8Array {
   return encode(OBJECT, [new ValueReader(openMessage(message)).next('the state')])
 }
 
-/** What a handler would have left that does nothing: `local` as it came, no reply, no actions. */
+/** The output of a handler that does nothing: `local` unchanged, no reply, no actions. */
 function restAlone(event: Uint8Array): Uint8Array {
   const local = new ValueReader(openMessage(event)).next('local')
   return encode(['local', 'the reply', 'the actions'], [local, undefined, undefined])

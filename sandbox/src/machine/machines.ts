@@ -16,8 +16,8 @@ export class Machines {
   #large: Machine | undefined
 
   /**
-   * @param imageBytes how many bytes of images of code each machine keeps
-   * @throws what a machine fails with when it checks itself
+   * @param imageBytes the size of each machine's cache of code images
+   * @throws if a machine fails its self-check
    */
   constructor(module: WebAssembly.Module, imageBytes: number) {
     this.#module = module

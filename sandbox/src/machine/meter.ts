@@ -4,8 +4,8 @@
 //   the handler           instructions, steps, memory, stack; a large input adds to steps and memory (INPUT, in limits.ts)
 //   writing the outcome   is the sandbox's work again, with budgets in proportion to what the heap holds
 //
-// So what an invocation uses is its handler's alone, and is the same whether its state was built for it or lay in the
-// heap already, and whether its outcome had to be written or was recognised as what it was.
+// So the reported usage is the handler's alone. It is the same whether the state was decoded or came from a cached image, and whether the
+// outcome was serialised or found to be unchanged.
 import { steadyMs } from '@halley/clock'
 import { ATTEMPT, DEFAULT_LIMITS, extraFor, INPUT, type Limits } from '../limits.ts'
 import { type Budget, explain, figure, HANDLER_NAMES } from './exhaustion.ts'
@@ -14,33 +14,33 @@ import type { Instance } from './instance.ts'
 import type { Interpreter } from './interpreter.ts'
 import type { InvocationError, Usage, Used } from './outcome.ts'
 
-/** What a chain has used so far, and the bytes of heap and the steps that its input has taken. */
+/** A handler's usage so far, plus the heap bytes and steps that its input took. */
 export interface Spent extends Used {
   readonly input: number
   readonly loading: number
 }
 
 /** Budgets of the sandbox's own work for an invocation. */
-interface Chores {
-  /** Reading a message. Only names that collide in the interpreter's hash tables use up the steps. */
+interface Overheads {
+  /** Decoding a message. Only property names that collide in the interpreter's hash tables can exhaust these steps. */
   readonly input: Pick<Limits, 'instructions' | 'steps' | 'memoryBytes' | 'stackBytes'> & {
     readonly stepsPerByte: number
   }
   /**
-   * Writing state, `local`, reply and actions: fewer than 2 steps for each byte of heap they lie in. The bytecode
-   * instructions collect the parts; the serialiser itself executes none.
+   * Encoding state, `local`, reply and actions: fewer than 2 steps per byte of heap that they occupy. The bytecode instructions collect the
+   * parts; the serialiser itself executes none.
    */
   readonly outcome: Pick<Limits, 'instructions' | 'steps' | 'stackBytes'> & {
     readonly stepsPerHeapByte: number
   }
-  /** Telling what was thrown, what in an outcome is no value, and where: a few texts, a walk. */
+  /** Describing an exception, or locating an invalid part of an outcome: a few strings and one traversal. */
   readonly description: Pick<Limits, 'instructions' | 'steps' | 'memoryBytes' | 'stackBytes'>
 }
 
 /** The meters have 32 bits. */
 const MOST = 0x7fffffff
 
-const CHORES: Chores = {
+const OVERHEADS: Overheads = {
   input: {
     instructions: 1_000,
     steps: INPUT.steps,
@@ -52,12 +52,12 @@ const CHORES: Chores = {
   description: { instructions: 200_000, steps: 400_000, memoryBytes: 100_000, stackBytes: 131_072 }
 }
 
-/** Of an attempt: for the same work done on something small, or none. */
-export const ATTEMPT_CHORES: Chores = {
-  input: { ...CHORES.input, steps: ATTEMPT.limits.steps, stepsPerByte: 0, memoryBytes: INPUT.smallBytes },
-  outcome: { ...CHORES.outcome, steps: ATTEMPT.limits.steps, stepsPerHeapByte: 0 },
+/** The same budgets for an attempt: only enough for small values. */
+export const ATTEMPT_OVERHEADS: Overheads = {
+  input: { ...OVERHEADS.input, steps: ATTEMPT.limits.steps, stepsPerByte: 0, memoryBytes: INPUT.smallBytes },
+  outcome: { ...OVERHEADS.outcome, steps: ATTEMPT.limits.steps, stepsPerHeapByte: 0 },
   description: {
-    ...CHORES.description,
+    ...OVERHEADS.description,
     instructions: ATTEMPT.limits.instructions,
     steps: ATTEMPT.limits.steps
   }
@@ -74,26 +74,26 @@ export class InvocationMeter {
   #phase: Phase = 'before'
   // The allocator's bytes in the program's image.
   #base = 0
-  // The allocator's bytes before the input of this part, and those that the input of all parts has taken.
+  // The allocator's bytes before the current input was decoded, and the bytes taken by all input so far.
   #start = 0
   #input: number
-  // The steps that reading a message may take, and those that the messages before it took.
+  // The step budget for decoding the current message, and the steps that earlier messages took.
   #inputSteps = 0
   #loading: number
-  // By the parts of the chain that ran before this one.
+  // Usage before the handler was last suspended.
   readonly #before: Spent
-  readonly #chores: Chores
+  readonly #overheads: Overheads
   #used: Used
-  // Of the phases before this one, and this one's budget.
+  // The steps of earlier phases, and the current phase's budget.
   #steps = 0
   #armed = 0
 
-  /** @param before what the parts of the chain used that ran before; one chain has one budget */
+  /** @param before the usage before the handler was suspended; one budget covers all its resumptions */
   constructor(
     { instance, collectAt }: Interpreter,
     limits: Limits,
     before: Spent = NOTHING,
-    chores: Chores = CHORES
+    overheads: Overheads = OVERHEADS
   ) {
     this.#instance = instance
     this.#collectAt = collectAt
@@ -101,7 +101,7 @@ export class InvocationMeter {
     this.#loading = before.loading
     this.#limits = limits
     this.#before = before
-    this.#chores = chores
+    this.#overheads = overheads
     this.#used = before
   }
 
@@ -111,7 +111,7 @@ export class InvocationMeter {
    * @param base the allocator's bytes in the program's image
    */
   beginInput(base: number, message: Uint8Array): void {
-    const { instructions, steps, stepsPerByte, memoryBytes, stackBytes } = this.#chores.input
+    const { instructions, steps, stepsPerByte, memoryBytes, stackBytes } = this.#overheads.input
     this.#enter('input')
     this.#base = base
     this.#start = this.#before === NOTHING ? base : this.#instance.meters.memory.value
@@ -121,7 +121,7 @@ export class InvocationMeter {
     this.#arm(instructions, this.#inputSteps, base + memoryBytes, stackBytes)
   }
 
-  /** A state lies in the heap already. It counts as if it had been built, which took so many steps. */
+  /** Accounts for a state that came from a cached image, as if it had been decoded in `steps` steps. */
   reused(steps: number): void {
     this.#loading += steps
   }
@@ -131,12 +131,12 @@ export class InvocationMeter {
     return this.#loading + (this.#phase === 'input' ? this.#taken : 0)
   }
 
-  /** Native steps of all phases so far, those of the sandbox's own work among them. */
+  /** Native steps of all phases so far, including the sandbox's own work. */
   get steps(): number {
     return this.#steps + this.#taken
   }
 
-  /** Is it the handler that runs? Then a place in its code can be told. */
+  /** Whether the handler is running, in which case an error can name a source position. */
   get inHandler(): boolean {
     return this.#phase === 'handler'
   }
@@ -155,7 +155,7 @@ export class InvocationMeter {
     this.#instance.setWord(this.#collectAt, Math.max(this.#floor + half, held + (half >>> 1)))
   }
 
-  /** The allocator's bytes from which on memory is the handler's own. */
+  /** Allocated bytes above this level count as the handler's memory. */
   get #floor(): number {
     return this.#base + this.#input
   }
@@ -165,23 +165,23 @@ export class InvocationMeter {
     this.#enter('outcome')
     const held = this.#instance.meters.memory.value
     const live = Math.max(0, held - this.#base)
-    // Serialising holds the bytes of all parts several times while it copies them. One text may stand in many places.
+    // The serialiser holds several copies of the output while it works, and one string may be referenced from many places.
     const memory = held + 4 * live + 8 * this.#limits.stateBytes + 65_536
-    const { instructions, steps, stepsPerHeapByte, stackBytes } = this.#chores.outcome
+    const { instructions, steps, stepsPerHeapByte, stackBytes } = this.#overheads.outcome
     this.#arm(instructions, steps + stepsPerHeapByte * live, memory, stackBytes)
   }
 
-  /** The handler is over, or was stopped; what follows only describes how, and has a small budget of its own. */
+  /** The handler has finished or was stopped. Describing the failure has a small budget of its own. */
   beginDescription(): void {
     const { meters } = this.#instance
     if (this.#phase === 'handler') this.#note()
     this.#enter('described')
     meters.memoryRefused.value = 0
-    const { instructions, steps, memoryBytes, stackBytes } = this.#chores.description
+    const { instructions, steps, memoryBytes, stackBytes } = this.#overheads.description
     this.#arm(instructions, steps, meters.memory.value + memoryBytes, stackBytes)
   }
 
-  // Adds the steps of the phase that ends to the sums. Reading a meter is slow, so it is read once.
+  // Adds the steps of the current phase to the totals. Reading a meter is slow, so it is read once.
   #enter(phase: Phase): void {
     const taken = this.#taken
     this.#steps += taken
@@ -218,7 +218,7 @@ export class InvocationMeter {
     return { ...this.#used, input: this.#input, loading: this.#loading }
   }
 
-  /** What a load used, when nothing else runs, or it failed. */
+  /** Records the usage of a load that failed, or after which no handler runs. */
   loaded({ instructions, steps, memory }: Used): void {
     this.#used = { instructions, steps, memory }
   }

@@ -1,4 +1,4 @@
-// The requests and replies of the machine. Unlike those of the sandbox (contract.ts), they hold messages of bytes instead of values.
+// The requests and replies of the machine. Unlike those of the sandbox (contract.ts), they hold encoded messages instead of values.
 import type { Limits } from '../limits.ts'
 
 export type EventType =
@@ -12,7 +12,7 @@ export type EventType =
   | 'select'
   | 'upgrade'
 
-/** docs/errors.md is made from this table. */
+/** docs/errors.md is generated from this table. */
 export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
     means: 'a handler executed more bytecode instructions than it may; details: limit, used, allowed',
@@ -95,19 +95,19 @@ export type ErrorCode = keyof typeof SANDBOX_ERRORS
 
 /** Why an invocation failed. The record it worked on stays as it was. */
 export interface InvocationError {
-  /** LOCAL_WITHHELD is only for who withheld `local`; no client hears of it. */
+  /** LOCAL_WITHHELD only reaches the caller that set `withholdLocal`. Clients never see it. */
   readonly code: ErrorCode | 'LOCAL_WITHHELD'
   /** Says what happened, with figures, and what to do. */
   readonly message: string
   readonly handler?: string
   /** The `code` of the error that was thrown, if it has one: at most 64 capitals, digits and underscores. */
   readonly thrown?: string
-  /** Of the error that was thrown, at most 2,048 characters. */
+  /** The stack of the thrown error, at most 2,048 characters. */
   readonly stack?: string
-  /** Where in the object's source: 1 is the first line and column. */
+  /** The position in the object's source. Lines and columns start at 1. */
   readonly line?: number
   readonly column?: number
-  /** The limit that was exceeded, by its name in `Limits`, with what was used and allowed of it. */
+  /** The name in `Limits` of the exceeded limit. `used` and `allowed` are in its unit. */
   readonly limit?: keyof Limits
   readonly used?: number
   readonly allowed?: number
@@ -118,9 +118,9 @@ export interface Usage {
   readonly instructions: number
   /** Native steps that they took. */
   readonly steps: number
-  /** The most bytes of heap that it held at once, beyond the object's code and its input. */
+  /** The handler's peak heap use in bytes, excluding the object's code and its input. */
   readonly memory: number
-  /** Bytes of memory, and steps, that it was allowed on top of its limits because its input is large. Absent: none. */
+  /** Extra memory bytes and steps that the handler was allowed because its input is large. Absent if zero. */
   readonly extra?: number
   /** Native steps that reading a large input took. They count against no limit. Absent for a small input. */
   readonly loading?: number
@@ -128,25 +128,25 @@ export interface Usage {
   readonly microseconds: number
 }
 
-/** What of the usage is reproducible. */
+/** The deterministic part of the usage. */
 export type Used = Pick<Usage, 'instructions' | 'steps' | 'memory'>
 
 /** `accept`: store the outcome's state. `keep`: the old object stays, in the outcome's state. `refuse`: nothing changes. */
 export type Decision = 'accept' | 'keep' | 'refuse'
 
-/** `resume`: goes on with a suspended chain. `drop`: gives one up. */
+/** `resume` continues a suspended handler. `drop` discards one. */
 export type RequestType = EventType | 'resume' | 'drop'
 
 export interface MachineRequest {
   readonly code: string
-  /** The code's SHA-256; images are kept by it. */
+  /** The code's SHA-256, which is the key of its cached image. */
   readonly hash: string
   readonly type: RequestType
-  /** The number under which the handler is suspended when it waits, or of the chain that is to be resumed or dropped. */
+  /** The id under which the handler is stored if it is suspended, or the id of the handler to resume or drop. */
   readonly chain: number
   /**
-   * The messages of the object, the event and the coordinates (frame.ts). Only valid while the machine runs the request: it lies in
-   * memory that is used again, so what is kept has to be copied.
+   * The messages of the object, the event and the coordinates (frame.ts). Valid only while the machine runs the request: the buffer is
+   * reused, so copy anything that must outlive it.
    */
   readonly frame: Uint8Array
   /** Encodes the coordinates when the handler asks for them. Undefined: they are in the frame. */
@@ -161,13 +161,13 @@ export interface MachineRequest {
 export type MachineReply =
   | {
       readonly ok: true
-      /** `wait`: the handler waits for its host, and the frame is what it asks for. */
+      /** `wait`: the handler is suspended, and the frame holds its host calls. */
       readonly decision: Decision | 'wait'
-      /** The state's message, empty when unchanged, and the rest's (frame.ts); undefined when no handler ran and all is as it was. */
+      /** Two messages (frame.ts): the state, empty if unchanged, and the rest. Undefined if no handler ran and nothing changed. */
       readonly frame: Uint8Array | undefined
       readonly stateChanged: boolean
       readonly localChanged: boolean
-      /** Whether the handler read neither the clock nor coordinates, drew no random number and asked nothing of its host. */
+      /** Whether the handler read neither the clock nor coordinates, drew no random number and made no host call. */
       readonly repeatable: boolean
       readonly handlers: readonly string[]
       readonly usage: Usage
@@ -177,7 +177,7 @@ export type MachineReply =
 /** Ends an invocation from inside the machine. */
 export class InvocationFailure extends Error {
   readonly error: InvocationError
-  /** Of a load that failed: what it took. */
+  /** The usage of a failed load. */
   readonly used: Used | undefined
 
   constructor(error: InvocationError, used?: Used) {

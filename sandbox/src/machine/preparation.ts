@@ -22,7 +22,7 @@ export interface Ready {
   readonly self: Pointer
   readonly first: Pointer
   readonly second: Pointer
-  /** The state's words in the heap, if they are known to be what the image has there. */
+  /** The state's footprint (footprint.ts), if it is known to match the image. */
   readonly words: Int32Array | undefined
 }
 
@@ -38,8 +38,8 @@ export class Preparation {
   }
 
   /**
-   * @param object the object's message
-   * @param event the event's
+   * @param object the encoded object
+   * @param event the encoded event
    */
   prepare(
     program: Program,
@@ -79,8 +79,7 @@ export class Preparation {
     }
   }
 
-  // Keeps the heap as it is now, with the state in it and nothing else. Where the state lies is only relied on if reading
-  // it there gives what it was built from.
+  // Caches the current heap, which holds the state and no event yet. The footprint is trusted only if it reads back as the original value.
   #keep(program: Program, object: Uint8Array, self: Pointer, steps: number): void {
     const image = this.#images.capture(program.image)
     const found = footprint(this.#interpreter, self)
@@ -90,16 +89,16 @@ export class Preparation {
   }
 }
 
-/** Begins the random stream of Math.random. */
+/** Seeds Math.random. */
 function seedStream({ instance, randomAt }: Interpreter, { seed }: Pick<MachineRequest, 'seed'>): void {
   instance.view.setBigUint64(randomAt, streamState(seed), true)
   markWritten(instance.memory, randomAt, 8)
 }
 
 /**
- * Whether the run would have the same outcome at any time, with any seed, and with any coordinates. The host tells the handler the time and
- * coordinates, so it knows whether the handler asked. Each random number moves the stream's state on, which no program can set back; it
- * comes round only after 2⁶⁴ − 1 numbers.
+ * Whether the run would have the same outcome at any time, with any seed, and with any coordinates. The host supplies the time and
+ * coordinates, so it knows whether the handler read them. Each random number advances the generator's state, which no program can rewind
+ * and which repeats only after 2⁶⁴ − 1 numbers.
  */
 export function isRepeatable(
   { instance: { host, view }, randomAt }: Interpreter,
@@ -108,7 +107,7 @@ export function isRepeatable(
   return !host.clockRead && !host.coordinatesRead && view.getBigUint64(randomAt, true) === streamState(seed)
 }
 
-/** Which must not be zero. */
+/** The generator's state must not be zero. */
 function streamState(seed: bigint): bigint {
   return seed === 0n ? 1n : seed
 }

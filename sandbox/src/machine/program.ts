@@ -16,13 +16,13 @@ import { type InvocationError, InvocationFailure, type Used } from './outcome.ts
 import { describe, position, readTexts, settle } from './running.ts'
 
 export interface Program {
-  /** Tells programs of one machine apart. */
+  /** Unique among the programs of one machine. */
   readonly number: number
   readonly image: HeapImage
   readonly sourceBytes: number
   /** The default export's own data properties. */
   readonly data: PlainObject
-  /** The same in the heap and as bytes, if a variable of the module may still lead to a part of them. */
+  /** The initial data in the heap and serialised. Set if a module variable may still refer to a part of it. */
   readonly initial: { readonly at: Pointer; readonly bytes: Uint8Array } | undefined
   readonly handlers: readonly string[]
   readonly methods: ReadonlyMap<string, Pointer>
@@ -60,7 +60,7 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
 
 let next = 1
 
-// A guard costs instructions with each call, which a sort makes thousands of. So only code that may pass a locale gets one.
+// A guard costs instructions on each call, and a sort makes thousands of calls. So only code that may pass a locale gets one.
 function guardLocales(interpreter: Interpreter, code: string): void {
   const { bootstrap, undefinedValue, instance } = interpreter
   disarm(instance)
@@ -68,16 +68,16 @@ function guardLocales(interpreter: Interpreter, code: string): void {
   if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison, undefinedValue, [])
 }
 
-/** localeCompare with a second argument, or used otherwise than by calling it. */
+/** localeCompare with a second argument, or used other than in a direct call. */
 const COMPARES_IN_LOCALE = /localeCompare(?!\((?:[^(),]|\([^()]*\))*\))/
 
-/** The module has no name for its default export. */
+/** Matches a module whose default export is a literal, which no variable refers to. */
 const EXPORTS_A_LITERAL = /^export\s+default\s*\{/m
 
-/** Initial data of more bytes are not looked at again after an event. */
+/** Larger initial data is not checked for changes after an event. */
 const WATCHED_BYTES = 4_096
 
-/** Whether a handler has changed the module's initial data. The state is a copy of them, so that change is not stored. */
+/** Whether a handler has changed the module's initial data. The state is a copy of that data, so such a change is not stored. */
 export function changedInitial(interpreter: Interpreter, { initial }: Program): boolean {
   if (initial === undefined) return false
   const bytes = serialise(interpreter, initial.at)
@@ -92,7 +92,7 @@ function spent({ base }: Images, { meters }: Instance, { instructions, steps }: 
   }
 }
 
-/** Would it have loaded within these limits, for certain? */
+/** Whether the program would certainly have loaded within these limits. */
 export function surelyFits({ used }: Program, limits: Limits): boolean {
   return (
     used.instructions <= limits.loadInstructions &&
@@ -147,7 +147,7 @@ function invalid(message: string): InvocationFailure {
   return new InvocationFailure({ code: 'CODE_INVALID', message: `the code is invalid: ${message}` })
 }
 
-// Within the budget: data may be a sparse array of great length, which the interpreter walks.
+// Runs under the load budget, because the data may be a very long sparse array, which the interpreter iterates.
 function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   const { instance, context } = interpreter
   const head = instance.native.getIndex(context, adopted, 0)
@@ -156,7 +156,7 @@ function serialiseHead(interpreter: Interpreter, adopted: Pointer): Uint8Array {
   return bytes
 }
 
-// The data is the first of the head, as the state is of what a handler leaves.
+// The data is the head's first item, so `examine` can treat it as a state.
 function problemIn(interpreter: Interpreter, head: Pointer): string {
   const { bootstrap, undefinedValue } = interpreter
   const found = call(interpreter, bootstrap.examine, undefinedValue, [head, undefinedValue, undefinedValue])
@@ -176,7 +176,7 @@ function describeProgram(
   const { data, handlers } = readHead(head)
   const methods = new Map(handlers.map((name, index) => [name, native.getIndex(context, adopted, 2 + index)]))
   const exported = native.getIndex(context, adopted, 1)
-  // In `const cart = { … }`, handlers must find the state in `cart`, too. Other modules are spared the copying.
+  // In `const cart = { … }`, handlers must find the state in `cart`, too. Modules that export a literal skip this copying.
   if (!EXPORTS_A_LITERAL.test(code) && isOrdinary(interpreter, exported))
     call(interpreter, bootstrap.bind, undefinedValue, [exported])
   const isWatched =
@@ -193,7 +193,7 @@ function readHead(bytes: Uint8Array): { data: PlainObject; handlers: string[] } 
     const message = openMessage(bytes)
     const reader = new ValueReader(message)
     if (message.length === 1) throw invalid(String(reader.next('the problem', DEFAULT_LIMITS.sourceBytes)))
-    // Names and shared parts count each time. They may make the data as large as a state, or four times as large as its message.
+    // Repeated names and shared parts count each time. The expanded data may be as large as a state, or four times the size of its message.
     const maxBytes = Math.min(
       MAXIMAL_LIMITS.stateBytes,
       Math.max(4 * bytes.length, DEFAULT_LIMITS.stateBytes)

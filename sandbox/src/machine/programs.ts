@@ -1,5 +1,4 @@
-// Cache of loaded programs, and of the errors of codes that could not be loaded, because parsing an invalid code may take the whole budget
-// of loading.
+// LRU cache of loaded programs. Load errors are cached too, because parsing invalid code can use up the whole load budget.
 import { type Limits, SANDBOX_LIMITS } from '../limits.ts'
 import { sourceTooLarge } from './failures.ts'
 import type { Images } from './image.ts'
@@ -14,16 +13,16 @@ export class Programs {
   readonly #evicted: (program: Program) => void
   // By the code's hash, most recently used last.
   readonly #programs = new Map<string, Program>()
-  // What loading a code within these limits came to, by its hash and the limits; undefined: it fits.
+  // The result of loading, keyed by the code's hash and the limits. Undefined means success.
   readonly #attempts = new Map<string, InvocationFailure | undefined>()
-  // The one at the end: while one program is asked for again and again, nothing moves.
+  // The most recently used entry. Repeated lookups of it skip reordering the map.
   #newest: Program | undefined
   #bytes = 0
   #loads = 0
 
   /**
-   * @param most bytes of images to keep; the program in use stays even if it alone exceeds them
-   * @param evicted is told which program is no longer kept
+   * @param most the cache's size in bytes; the program in use stays even if it alone exceeds that
+   * @param evicted called with each evicted program
    */
   constructor(interpreter: Interpreter, images: Images, most: number, evicted: (program: Program) => void) {
     this.#interpreter = interpreter
@@ -37,12 +36,12 @@ export class Programs {
     return this.#bytes
   }
 
-  /** How often a code was loaded, or failed to be. */
+  /** The number of loads, including failed ones. */
   get loads(): number {
     return this.#loads
   }
 
-  /** The request's program; loaded if need be. @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading */
+  /** The request's program; loaded on a cache miss. @throws InvocationFailure CODE_INVALID, or an exceeded limit of loading */
   get({ hash, code, limits }: MachineRequest): Program {
     const known = this.#programs.get(hash)
     if (known === undefined) {
@@ -59,7 +58,7 @@ export class Programs {
     return known
   }
 
-  // Loads within these limits, whatever was loaded within others: so it makes no difference who came first.
+  // Loads under exactly these limits, even if the code was loaded under others before, so the result is independent of earlier requests.
   #attempt(hash: string, code: string, limits: Limits): Program {
     const attempt = `${hash} ${limits.loadInstructions} ${limits.loadSteps} ${limits.loadMemoryBytes} ${limits.stackBytes}`
     const failure = this.#attempts.get(attempt)

@@ -1,7 +1,7 @@
-// Collects what a handler has left: the state, `local`, the reply and the actions, as messages, and whether they have changed.
+// Collects a handler's output: the state, `local`, the reply and the actions, as messages, and whether they have changed.
 //
-// The heap serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting nor
-// serialising calls anything that the object could have replaced.
+// The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
+// nor serialising calls anything that the object could have replaced.
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { TAG } from '../values/format.ts'
 import { bodyStart, type Outline, outline } from '../values/outline.ts'
@@ -17,8 +17,8 @@ import { InvocationFailure, type MachineRequest } from './outcome.ts'
 import { readTexts } from './running.ts'
 
 /**
- * @param untouched is the state known to be as it was?
- * @throws InvocationFailure when something in it is not a value
+ * @param untouched whether the state is known to be unchanged
+ * @throws InvocationFailure when part of the output is not a value
  */
 export function results(
   interpreter: Interpreter,
@@ -35,7 +35,7 @@ export function results(
     rest: call(interpreter, bootstrap.collect, undefinedValue, [reply]),
     calls: undefinedValue
   })
-  // What replaces the object may be a value without code, and those are of any kind.
+  // An update may replace the object with a plain value, which can be of any type.
   const replaced = request.type === 'update' && decision === 'accept'
   const changed = same ? NOTHING : writer.state(object, replaced)
   const rest = writer.rest()
@@ -47,7 +47,7 @@ export function results(
   }
 }
 
-/** The message of what the handler asks of its host since it was last asked for it. @throws InvocationFailure */
+/** Encodes the host calls that the handler has made since this was last called. @throws InvocationFailure */
 export function requests(
   interpreter: Interpreter,
   meter: InvocationMeter,
@@ -83,7 +83,7 @@ class Writer {
     this.#parts = parts
   }
 
-  /** The state's message; empty when it is what it was. A put or an upgrade creates the state, from the code's own data if from nothing else. */
+  /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
   state(object: Uint8Array, ofAnyKind: boolean): Uint8Array {
     const bytes = this.#serialised(this.#parts.state)
     const created = MAKING.has(this.#request.type)
@@ -121,7 +121,7 @@ class Writer {
     return found
   }
 
-  // What in the outcome is not a value, found by the bootstrap's walk; '' when there is nothing.
+  // Describes the part of the outcome that is not a value, using the bootstrap's traversal. Returns '' if there is none.
   #examined(): string {
     const interpreter = this.#interpreter
     const { state, rest, calls } = this.#parts
@@ -140,7 +140,7 @@ class Writer {
   }
 }
 
-// What the reader of values, which knows paths, says about a message.
+// Decodes a message to get an error that names the path of the invalid part.
 function problemIn(bytes: Uint8Array, names: readonly string[]): string {
   try {
     const reader = new ValueReader(openMessage(bytes))
@@ -153,14 +153,14 @@ function problemIn(bytes: Uint8Array, names: readonly string[]): string {
 }
 
 /**
- * Is the first item of both messages the same, byte for byte and name for name? Both hold arrays of fewer than 128 items.
- * Names are numbered in the order in which items use them, so those of the first item stand first.
+ * Whether the first items of two messages are identical, in their bytes and property names. Both messages hold arrays of fewer than 128
+ * items. Names are numbered in order of first use, so the first item's names come first.
  */
 export function sameFirst(before: Uint8Array, after: Outline | Uint8Array): boolean {
   const bytes = after instanceof Uint8Array ? after : after.bytes
   const body = bodyStart(before)
   if (after instanceof Uint8Array) {
-    // All names of both are the first item's.
+    // In both messages, all names belong to the first item.
     return same(before, 0, body, bytes, 0) && same(bytes, body + HEAD, bytes.length, before, body + HEAD)
   }
   const { names, start, end } = after.items[0]!
@@ -187,7 +187,7 @@ function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
   const reader = new ValueReader(openMessage(before))
   const former = reader.next('the state')!
   try {
-    // Shared parts may expand without end. Properties that are undefined count while reading, but are no part of the value.
+    // Shared parts may expand exponentially. Properties that are undefined count while reading, but are no part of the value.
     return !sameValue(
       former,
       new ValueReader(openMessage(after)).next('the state', reader.spent + after.length)!
@@ -198,14 +198,14 @@ function stateChanged(before: Uint8Array, after: Uint8Array): boolean {
   }
 }
 
-// The version, and how many names there are.
+// The length of the header: the version and the number of names.
 function headLength(message: Uint8Array): number {
   let length = 2
   while (message[length - 1]! >= 0x80) length++
   return length
 }
 
-// Are the bytes of `a` from `start` to `end` those of `b` from `at` on?
+// Whether `a[start..end]` equals the bytes of `b` starting at `at`.
 function same(a: Uint8Array, start: number, end: number, b: Uint8Array, at: number): boolean {
   if (at + end - start > b.length) return false
   if (end - start > 256) return Buffer.compare(a.subarray(start, end), b.subarray(at, at + end - start)) === 0

@@ -1,4 +1,4 @@
-// Runs promises in the heap to their end, and turns thrown values into errors with texts.
+// Runs the interpreter's pending promise jobs, and converts thrown values into errors with a message and a source position.
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { MAX_TEXT } from './bootstrap.ts'
 import { AttemptEnded, ClockForbidden, HeapFull, InterpreterFault } from './instance.ts'
@@ -10,7 +10,7 @@ export type Settled =
   | { readonly state: 'returned' | 'thrown'; readonly value: Pointer }
   | { readonly state: 'pending' }
 
-/** Drains the job queue; if `result` is a promise, answers what it came to. */
+/** Drains the job queue. If `result` is a promise, returns how it settled. */
 export function settle(interpreter: Interpreter, result: Pointer): Settled {
   const { instance, context, runtime } = interpreter
   const { native } = instance
@@ -35,11 +35,11 @@ export interface Description {
   readonly name: string
   readonly message: string
   readonly stack: string
-  /** The `code` of an error that has one of the usual form, as those of refused calls have; '' otherwise. */
+  /** The error's `code` if it matches CODE, as the errors of failed host calls do. Otherwise ''. */
   readonly code: string
 }
 
-/** What was thrown, as texts that the heap itself made, within the budget that is armed. */
+/** Describes a thrown value. The strings are built inside the interpreter, under the current budget. */
 export function describe(interpreter: Interpreter, thrown: Pointer): Description {
   const { bootstrap } = interpreter
   const found = attempt(interpreter, bootstrap.describe, [thrown])
@@ -52,23 +52,23 @@ export function describe(interpreter: Interpreter, thrown: Pointer): Description
   }
 }
 
-/** What a thrown code may look like: a word that can stand in a message and a table, whatever the object made it of. */
+/** The object controls the code, so only a form that is safe in messages and tables is accepted. */
 const CODE = /^[A-Z][A-Z0-9_]{0,63}$/
 
 const UNREADABLE = 'something that could not be described'
 
 /**
- * The stack of whatever was running when a budget ran out. Its frames still lie on the C stack, so the interpreter can be
- * asked once more; its heap may be in the middle of anything, so every failure just means that there is no answer.
+ * The stack trace at the moment a budget ran out. The frames are still on the C stack, so the interpreter can be called once more. Its heap
+ * may be inconsistent, so any failure just means that there is no trace.
  *
- * @param atProgramCounter did it stop between two instructions? Then the meter knows where.
+ * @param atProgramCounter whether it stopped between two instructions, in which case the meter has the position
  */
 function whereabouts(interpreter: Interpreter, atProgramCounter: boolean): string {
   const { instance, runtime, bootstrap } = interpreter
   const { view, meters } = instance
   const frame = view.getUint32(runtime + CURRENT_FRAME, true)
   if (atProgramCounter && frame !== 0) {
-    // The interpreter keeps the place behind the instruction, and only writes it down when it calls something.
+    // The frame's program counter points past the current instruction, and the interpreter only updates it on a call.
     instance.setWord(frame + FRAME_PROGRAM_COUNTER, meters.programCounter.value + 1)
   }
   const [stack = ''] = attempt(interpreter, bootstrap.whereabouts, [])
@@ -79,24 +79,24 @@ function whereabouts(interpreter: Interpreter, atProgramCounter: boolean): strin
 const CURRENT_FRAME = 148
 const FRAME_PROGRAM_COUNTER = 28
 
-// Calls a function of the bootstrap that answers with texts. The heap is restored before anything else runs in it, so a
-// budget that runs out here, or an interpreter that stumbles over its own half-done work, does no harm.
+// Calls a bootstrap function that returns strings. The heap is restored before anything else runs, so it is harmless if the budget runs out
+// here, or if the interpreter crashes on its own inconsistent state.
 function attempt(interpreter: Interpreter, target: Pointer, operands: readonly Pointer[]): string[] {
   try {
     return readTexts(interpreter, call(interpreter, target, interpreter.undefinedValue, operands)) ?? []
   } catch (stopped) {
-    // An attempt has less for it, and must not tell less.
-    if (isStumble(stopped) && !interpreter.instance.host.attempted) return []
+    // An attempt has a smaller budget, and must not give a poorer description than a worker would. So it rethrows.
+    if (isCausedByProgram(stopped) && !interpreter.instance.host.attempted) return []
     throw stopped
   }
 }
 
-/** Whether it is what a program may bring the interpreter to, rather than a bug of ours. */
-export function isStumble(stopped: unknown): boolean {
-  return STUMBLES.some((kind) => stopped instanceof kind)
+/** Whether an object's code can cause this exception, as opposed to a bug in the sandbox. */
+export function isCausedByProgram(stopped: unknown): boolean {
+  return PROGRAM_FAULTS.some((kind) => stopped instanceof kind)
 }
 
-const STUMBLES = [
+const PROGRAM_FAULTS = [
   WebAssembly.RuntimeError,
   RangeError,
   InterpreterFault,
@@ -112,7 +112,7 @@ function ownLines(stack: string): string {
     .join('\n')
 }
 
-/** The items of an array of texts, as much of each as is kept. */
+/** Reads an array of strings, truncating each. */
 export function readTexts(interpreter: Interpreter, texts: Pointer): string[] | undefined {
   if (thrownBy(interpreter, texts) !== 0) return undefined
   const bytes = serialise(interpreter, texts)
@@ -133,7 +133,7 @@ export function position(stack: string): { line: number; column: number } | unde
   return Number.isInteger(place.line) && Number.isInteger(place.column) ? place : undefined
 }
 
-// What is said of a handler that failed, with the place in its source where that is known.
+// Errors of failed handlers, with the source position where it is known.
 
 /** A handler threw something. */
 export function threw(
@@ -157,7 +157,7 @@ export function threw(
   }
 }
 
-/** The error of a handler that a budget stopped, with the place where it was. The meters must still stand as they stopped. */
+/** Adds the source position to the error of a handler that exhausted a budget. The meters must be unchanged since the trap. */
 export function located(
   interpreter: Interpreter,
   meter: InvocationMeter,
@@ -171,7 +171,7 @@ export function located(
   if (place === undefined) return error
   return {
     ...error,
-    // Marks lie at calls and operators, not at each instruction.
+    // QuickJS records positions only at calls and operators, hence "near".
     message: `${error.message}, near ${MODULE_NAME}:${place.line}:${place.column}`,
     stack,
     ...place

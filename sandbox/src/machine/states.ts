@@ -4,8 +4,8 @@
 // A state gets an image when it is used for the second time; after the first use only a fingerprint is kept. So objects that run rarely use
 // no room. Images are bounded by their bytes, fingerprints by their number. An image is used only if all bytes of the state are equal.
 //
-// A small state is built faster than its image is put in the place of another one. So it is only looked for if the last invocation of the
-// same code had the same state. That is so for all objects whose code needs no state.
+// Decoding a small state is faster than switching images. So a small state is only looked up if the previous invocation of the same code
+// had the same state, which is always true of stateless objects.
 import { crc32 } from 'node:zlib'
 import type { HeapImage } from './image.ts'
 import type { Pointer } from './interpreter.ts'
@@ -20,11 +20,11 @@ export interface KeptState {
   readonly self: Pointer
   /** Native steps that building it took. */
   readonly steps: number
-  /** Its words in the heap; undefined when they are not known. */
+  /** Its footprint (footprint.ts), if known. */
   readonly words: Int32Array | undefined
 }
 
-/** Fingerprints of states that came once; at about 50 bytes each. */
+/** The most fingerprints of states seen once. Each takes about 50 bytes. */
 const FINGERPRINTS = 8192
 
 const NEW = { state: undefined, repeated: false }
@@ -35,14 +35,14 @@ export class States {
   readonly #kept = new Map<string, KeptState>()
   readonly #seen = new Set<string>()
   #last: KeptState | undefined
-  // Of each program, the small message that came last.
+  // The most recent small message of each program.
   readonly #small = new Map<Program, Uint8Array>()
   readonly #builtBytes: number
   #bytes = 0
 
   /**
-   * @param most bytes of images that are kept
-   * @param builtBytes messages that are shorter are small
+   * @param most the cache's size in bytes
+   * @param builtBytes shorter messages count as small
    */
   constructor(most: number, builtBytes: number) {
     this.#most = most
@@ -54,7 +54,7 @@ export class States {
     return this.#bytes
   }
 
-  /** The image of this program with this state, if it is kept; `repeated` tells whether it came before. */
+  /** The cached image of this program with this state, if any. `repeated` says whether the state was seen before. */
   find(program: Program, message: Uint8Array): { state: KeptState | undefined; repeated: boolean } {
     const last = this.#last
     if (last !== undefined && last.program === program && same(last.message, message)) {

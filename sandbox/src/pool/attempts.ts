@@ -1,4 +1,4 @@
-// Runs short invocations in the caller's own thread. Giving one to a worker costs several times what a short handler takes.
+// Runs short invocations in the caller's own thread. Dispatching one to a worker costs several times what a short handler takes.
 //
 // Nobody knows in advance whether an invocation is short. So it is attempted within small limits (ATTEMPT, in limits.ts). If it does not
 // end within them, nothing of it remains, and a worker runs it from the start.
@@ -6,7 +6,7 @@
 //   attempt ──► reply
 //      └──────► took too much, or waits for its host ──► undefined: a worker runs it. Its code is not attempted for 1 s, then 2 s, … 64 s
 //
-// Attempts may use 5 % of the thread's time, counted in steps by a bucket. While the bucket is empty, workers run everything.
+// Attempts may use 5 % of the thread's time, enforced by a token bucket of steps. While the bucket is empty, workers run everything.
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
@@ -36,12 +36,12 @@ export class Attempts {
   }
 
   /**
-   * @param now milliseconds from any moment on
-   * @throws what the machine fails with when it checks itself
+   * @param now a monotonic clock in milliseconds
+   * @throws if the machine fails its self-check
    */
   static async start(module: Promise<WebAssembly.Module>, now: () => number = steadyMs): Promise<Attempts> {
     const machine = new Machine(await module, ATTEMPT.imageBytes, ATTEMPT.imageBytes)
-    // The thread has other things to do.
+    // Yield to the event loop between the two slow steps.
     await setImmediate()
     selfCheck(machine)
     return new Attempts(machine, now)
@@ -59,7 +59,7 @@ export class Attempts {
     return this.#stepsLeft > 0 && now >= (this.#resting.get(hash)?.until ?? 0)
   }
 
-  /** Of an invocation whose code may be attempted: its reply, if it was short. A frame in it is only valid until the next one. */
+  /** Attempts an invocation, and returns its reply if it stayed within the limits. The reply's frame is valid only until the next call. */
   run(request: Running['request']): MachineReply | undefined {
     if (request.frame.length > ATTEMPT.frameBytes) return undefined
     const { reply, steps } = this.#machine.attempt(request)
@@ -77,5 +77,5 @@ export class Attempts {
   }
 }
 
-/** What the bucket holds: a second's worth. */
+/** The bucket's capacity: one second's worth. */
 const MOST_STEPS = 1_000 * ATTEMPT.stepsPerMs

@@ -1,11 +1,11 @@
-// A bounded queue that is fair between keys. Each key has a line of its own, and the lines take turns in rounds. So a key with many jobs
+// A bounded queue that is fair between keys. Each key has a line of its own, and the lines are served round-robin. So a key with many jobs
 // delays only itself.
 //
 //   round   lines that still have their turn in this round
 //   next    lines that had their turn; an empty one keeps its position until its next turn
 //
-// A new key joins the present round, so it comes before a flood that had its turn. A round takes a limited number of new keys, so an
-// endless stream of them does not keep other lines from their next turn.
+// A new key joins the current round, ahead of any flooding key that was already served. A round admits a limited number of new keys, so an
+// endless stream of them cannot starve the other lines.
 import { Fifo } from './fifo.ts'
 
 interface Line<T> {
@@ -32,9 +32,9 @@ export class FairQueue<T> {
   }
 
   /**
-   * Answers false, and does nothing, when the queue or the key's line is full.
+   * Returns false, and does nothing, if the queue or the key's line is full.
    *
-   * @param regardless takes the item all the same: for those whose number is bounded otherwise
+   * @param regardless ignores the bounds, for items whose number is limited elsewhere
    */
   push(key: string, item: T, regardless = false): boolean {
     if (this.#size >= this.#most && !regardless) return false
@@ -105,5 +105,5 @@ export class FairQueue<T> {
   }
 }
 
-/** New keys that a round takes in. */
+/** New keys admitted per round. */
 const NEWCOMERS = 256

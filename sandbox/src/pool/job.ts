@@ -1,8 +1,8 @@
-// A job: one invocation on its way to a machine. Also what the pool's parts and the workers tell each other besides jobs and replies.
+// Types shared by the pool and its workers: a job, which is one invocation queued for a machine, and the control messages.
 import type { ErrorCode, MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { RingEnds } from './ring.ts'
 
-/** Names one worker thread. Its successor, after a loss, has another name. */
+/** Identifies a worker thread. A replacement worker gets a new id. */
 export type WorkerId = symbol
 
 export interface Job {
@@ -19,10 +19,10 @@ export interface Job {
 export interface Workplace {
   /**
    * @param answer is called once; a frame in the reply is only valid during the call
-   * @param workerId the only worker that can run the job: the one that answered with it
+   * @param workerId the only worker that can run the job: the one that suspended the handler
    */
   run(request: MachineRequest, fairness: string, answer: Job['answer'], workerId?: WorkerId): void
-  /** What was not answered yet is answered CLOSED. */
+  /** Pending jobs fail with CLOSED. */
   close(): Promise<void>
 }
 
@@ -46,5 +46,5 @@ export interface Start {
   readonly module: WebAssembly.Module
 }
 
-/** `ready`: it checked itself and waits for jobs. `replies`: there are some in the ring. */
+/** `ready`: the worker passed its self-check and accepts jobs. `replies`: the ring has replies to read. */
 export type FromWorker = 'ready' | 'replies'

@@ -33,7 +33,7 @@ const JOB = {
 } as const
 
 interface JobParcel {
-  /** Numbers of codes and limits that are not named again. */
+  /** Numbers of codes and limits that the worker can discard. */
   readonly forgotten: readonly number[]
   readonly code: { readonly number: number; readonly hash: string; readonly source: string } | undefined
   readonly limits: { readonly number: number; readonly limits: Limits } | undefined
@@ -45,22 +45,22 @@ interface JobParcel {
 export interface SentCode {
   readonly number: number
   readonly characters: number
-  /** What an invocation of it takes: a moving average, half of it the last one's. */
+  /** The estimated duration of an invocation: an exponential moving average with weight 1/2. */
   microseconds: number
-  /** Names of its handlers, once the worker has told them. */
+  /** Names of its handlers, once the worker has reported them. */
   handlers: readonly string[]
 }
 
-/** What is assumed of a code that has not run yet. */
+/** The estimate for code that has not run yet. */
 const UNKNOWN_MICROSECONDS = 500
 
-/** Characters of source that a worker keeps, so that an evicted image can be made again without asking. */
+/** Characters of source that a worker keeps, so that an evicted image can be rebuilt without resending the source. */
 const SOURCE_CHARACTERS = 16_777_216
 
-/** Characters that an entry counts for beside its source. */
+/** The overhead of an entry, in characters. */
 const ENTRY_CHARACTERS = 1024
 
-/** Sets of limits that a worker keeps. Callers that make limits anew for each call would fill its memory. */
+/** Sets of limits that a worker keeps. Without a cap, callers that create new limits for each call would fill its memory. */
 const KEPT_LIMITS = 64
 
 export class JobSender {
@@ -87,7 +87,7 @@ export class JobSender {
     return this.#codes.has(hash)
   }
 
-  /** @param round how often the worker has handed back what waited */
+  /** @param round how many times the worker has returned its backlog */
   send(request: MachineRequest, round: number): SentCode {
     const { frame, seed, time, type, limits } = request
     const known = this.#codes.get(request.hash)
@@ -144,7 +144,7 @@ export class JobSender {
 export interface KeptCode {
   readonly hash: string
   readonly source: string
-  /** Have the names of its handlers been told? */
+  /** Whether its handler names have been sent to the caller's thread. */
   told: boolean
 }
 
@@ -153,7 +153,7 @@ export interface ReceivedJob {
   /** Microseconds that it is expected to take. */
   readonly expected: number
   readonly round: number
-  /** Its frame is only valid until the job is done with. */
+  /** Its frame is valid only until `done`. */
   readonly request: MachineRequest
 }
 
@@ -170,7 +170,7 @@ export class JobReceiver {
     return this.#ring.ready
   }
 
-  /** Are there more behind the one that is being read? */
+  /** Whether more jobs are queued after the current one. */
   get waiting(): boolean {
     return this.#ring.waiting
   }

@@ -7,7 +7,7 @@ export class LruCache<K, V> {
   readonly #forgotten: ((value: V) => void) | undefined
   #size = 0
 
-  /** @param forgotten is told of each value that the cap pushed out */
+  /** @param forgotten called with each evicted value */
   constructor(most: number, sizeOf: (value: V) => number, forgotten?: (value: V) => void) {
     this.#most = most
     this.#sizeOf = sizeOf
@@ -27,7 +27,7 @@ export class LruCache<K, V> {
     return value
   }
 
-  // The entry at the end: while one key is asked for again and again, nothing moves.
+  // The most recently used key. Repeated lookups of it skip reordering the map.
   #newest: K | undefined
 
   /** The entry itself stays even if it alone exceeds the cap. */

@@ -20,7 +20,7 @@ export class OwnThread implements Workplace {
     this.#deep = deep
   }
 
-  /** @throws what the machine fails with when it checks itself */
+  /** @throws if the machine fails its self-check */
   static async start(module: Promise<WebAssembly.Module>): Promise<OwnThread> {
     return new OwnThread(new Machines(await module, SANDBOX_LIMITS.imageBytes), new Pool(module, 1))
   }

@@ -8,7 +8,7 @@ import { FairQueue } from './fair-queue.ts'
 import { failed, type Job, type WorkerId, type Workplace } from './job.ts'
 import { Slot } from './slot.ts'
 
-/** A worker that has this much more to do than another, in microseconds, loses its claim on its own code. */
+/** A job leaves the worker that has its code's image if that worker has this many more microseconds of work than another. */
 const AFFINITY = 500
 
 export class Pool implements Workplace {
@@ -29,7 +29,7 @@ export class Pool implements Workplace {
     this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, owner))
   }
 
-  /** A pool whose workers are ready. @throws what a worker fails with when it starts */
+  /** A pool whose workers are ready. @throws if a worker fails to start */
   static async start(module: Promise<WebAssembly.Module>, workers: number): Promise<Pool> {
     const pool = new Pool(module, workers)
     pool.#startWorkers()
@@ -42,7 +42,7 @@ export class Pool implements Workplace {
     }
   }
 
-  /** @param workerId there are never so many jobs that have one that the queue's bounds need hold for them */
+  /** @param workerId pins the job to a worker. Pinned jobs are few, so they are exempt from the queue's bounds. */
   run(request: MachineRequest, fairness: string, answer: Job['answer'], workerId?: WorkerId): void {
     if (this.#slots.length === 0 && !this.#closed) this.#startWorkers()
     const job = { request, fairness, answer, workerId }
@@ -90,7 +90,7 @@ export class Pool implements Workplace {
         job.answer(failed('SANDBOX_FAULT', `no worker could be started${this.#failure}`))
   }
 
-  // Gives a job to the worker that alone can run it. While that one has no room, all wait: it never takes long.
+  // Dispatches a pinned job. If its worker has no room, the whole queue waits, which is always brief.
   #giveTo(workerId: WorkerId, job: Job): boolean {
     const slot = this.#slots.find((candidate) => candidate.workerId === workerId)
     if (slot === undefined || slot.dead)

@@ -15,16 +15,16 @@ const REPLY = {
   loading: 9
 } as const
 
-/** A reply's verdict: a decision's place in DECISIONS, or one of these. */
+/** A reply's verdict: a decision's index in DECISIONS, or one of these. */
 const FAILED = -1
 const NOT_RUN = -2
 
 const DECISIONS: readonly (Decision | 'wait')[] = ['accept', 'keep', 'refuse', 'wait']
 
-/** Bits of a reply's changes, and one that tells that it would be the same again. */
+/** Flags of a reply: what changed, and whether the run is repeatable. */
 const CHANGED = { state: 1, local: 2, repeatable: 4 } as const
 
-/** No frame: nothing ran and all is as it was. */
+/** No frame: no handler ran and nothing changed. */
 const NO_FRAME = -1
 
 interface ReplyParcel {
@@ -41,7 +41,7 @@ export class ReplySender {
     this.#ring = new RingWriter(ends)
   }
 
-  /** @param tellHandlers has the caller's side not been told yet which handlers this code has? */
+  /** @param tellHandlers whether to include the code's handler names, which the caller's thread does not have yet */
   send(reply: MachineReply, tellHandlers: boolean): void {
     const { at, numbers } = this.#ring
     const { instructions, steps, memory, microseconds, extra = 0, loading = 0 } = reply.usage
@@ -59,13 +59,13 @@ export class ReplySender {
     this.#ring.publish()
   }
 
-  /** Hands a job back. */
+  /** Returns a job without running it. */
   notRun(): void {
     this.#head(NOT_RUN, 0, NO_FRAME, false)
     this.#ring.publish()
   }
 
-  /** Does the caller's side have to be told that there are replies? */
+  /** Whether the caller's thread must be notified of new replies. */
   calls(): boolean {
     return this.#ring.calls()
   }
@@ -108,7 +108,7 @@ export class ReplyReceiver {
     return this.#ring.ready
   }
 
-  /** What is sent from now on is told again. */
+  /** Re-arms the notification, so that the next reply triggers another. */
   heard(): void {
     this.#ring.heard()
   }
@@ -116,7 +116,7 @@ export class ReplyReceiver {
   /**
    * Reads the next reply, which must be there; undefined for a job that was handed back. Its frame is only valid until `done`.
    *
-   * @param code the job's; the names of its handlers are noted there when they are told
+   * @param code the job's code; its handler names are stored there when the reply includes them
    */
   read(code: { handlers: readonly string[] }): MachineReply | undefined {
     const ring = this.#ring

@@ -1,13 +1,12 @@
-// A ring of records in shared memory, from one thread to one other. A message between threads costs as much as an
-// invocation; a record costs a few stores.
+// A single-producer, single-consumer ring buffer in shared memory. postMessage costs as much as an invocation; a record costs a few stores.
 //
 //   control | record 0 | record 1 | …          record: up to 16 numbers, then bytes
 //
-// The writer fills the record behind the last and counts it as written, which makes it visible. Nobody checks for room: at
-// most RECORDS jobs are under way, and the reply to a job was read before the job counts as done.
+// The writer fills the next record and increments the count, which publishes it. There is no check for space: at most RECORDS jobs are in
+// flight, and a job only counts as done once its reply has been read.
 //
-// What does not fit into a record, or is no bytes, goes as a parcel through a message port beside the ring. A record says
-// whether a parcel belongs to it; the parcel was posted first, so the reader finds it at once.
+// Data that is too large for a record, or is not bytes, is sent as a "parcel" through a message port. A record says whether it has a
+// parcel. The parcel is posted first, so the reader finds it immediately.
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads'
 import { SANDBOX_LIMITS } from '../limits.ts'
 
@@ -27,7 +26,7 @@ const CONTROL_BYTES = 64
 /** Bytes that fit into a record beside its numbers. */
 export const INLINE_BYTES = RECORD_BYTES - HEAD_BYTES
 
-/** Words of the control block: records written so far, and whether the reader sleeps or has been called. */
+/** Words of the control block: records written so far, and whether the reader is asleep or has been notified. */
 const WRITTEN = 0
 const SIGNAL = 1
 
@@ -81,7 +80,7 @@ export class RingWriter<Parcel> extends Ring {
     if (Atomics.load(this.control, SIGNAL) !== 0) Atomics.notify(this.control, WRITTEN)
   }
 
-  /** Is this the first call since the reader came to read? Then it has to be told that there is something. */
+  /** Whether the reader needs a notification: true for the first call since the reader last called `heard`. */
   calls(): boolean {
     return Atomics.exchange(this.control, SIGNAL, 1) === 0
   }
@@ -93,7 +92,7 @@ export class RingReader<Parcel> extends Ring {
     return Atomics.load(this.control, WRITTEN) !== this.count
   }
 
-  /** Are there more records behind the current one? */
+  /** Are there more records after the current one? */
   get waiting(): boolean {
     return Atomics.load(this.control, WRITTEN) !== ((this.count + 1) | 0)
   }
@@ -111,12 +110,12 @@ export class RingReader<Parcel> extends Ring {
   /** Blocks the thread until there is a record to read. */
   sleep(): void {
     Atomics.store(this.control, SIGNAL, 1)
-    // A wake that was meant for a record read meanwhile may come late.
+    // A wake-up for a record that was already read may arrive late.
     while (!this.ready) Atomics.wait(this.control, WRITTEN, this.count)
     Atomics.store(this.control, SIGNAL, 0)
   }
 
-  /** The reader comes to read; what is written from now on calls it again. */
+  /** The reader is about to read. Records written from now on trigger a new notification. */
   heard(): void {
     Atomics.store(this.control, SIGNAL, 0)
   }

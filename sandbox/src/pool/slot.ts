@@ -1,4 +1,4 @@
-// A slot of the pool: one worker thread, and its successor if it is lost. The slot keeps each job until it is answered.
+// Supervises one worker thread, and replaces it if it crashes or hangs. The slot keeps each job until it is answered.
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineReply } from '../machine/outcome.ts'
@@ -10,14 +10,14 @@ import { ringMemory } from './ring.ts'
 import { Watch } from './watch.ts'
 
 export interface SlotOwner {
-  /** There may be room for more jobs, and these have to run again, in order. */
+  /** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
   readonly again: (jobs: readonly Job[]) => void
 }
 
 interface Given {
   readonly job: Job
   readonly code: SentCode
-  /** What it was expected to take when it was given. */
+  /** The job's estimated duration when it was dispatched. */
   readonly microseconds: number
 }
 
@@ -31,7 +31,7 @@ export class Slot {
   readonly #watch = new Watch(
     () => {
       this.#receive()
-      return { progress: this.#read, patience: this.#patience }
+      return { progress: this.#read, timeoutMs: this.#timeoutMs }
     },
     () => this.#stuck()
   )
@@ -40,7 +40,7 @@ export class Slot {
   #ahead = 0
   /** Replies that were read. */
   #read = 0
-  /** How often the worker has handed back what waited, and how many of those replies are still to come. */
+  /** How many times the worker has returned its backlog, and how many replies for returned jobs are still to come. */
   #round = 0
   #withdrawn = 0
   #state: State = 'starting'
@@ -76,7 +76,7 @@ export class Slot {
     )
   }
 
-  /** Microseconds of work that the worker has, as far as recent invocations of its codes tell. */
+  /** The worker's backlog in microseconds, estimated from recent invocations. */
   get ahead(): number {
     return this.#ahead
   }
@@ -117,7 +117,7 @@ export class Slot {
     const worker = new Worker(new URL('./worker.ts', import.meta.url), {
       workerData,
       transferList: [jobPortThere, replyPortThere],
-      // The process's own options would be taken over, and some (an inline script's) make no sense for a worker.
+      // A worker inherits the process's options by default, and some, such as an inline script, make no sense for it.
       execArgv: process.execArgv.filter((option) => option.startsWith('--experimental-strip-types')),
       resourceLimits: { stackSizeMb: SANDBOX_LIMITS.stackMegabytes }
     })
@@ -161,7 +161,7 @@ export class Slot {
       const { job, code } = this.#given.first!
       const reply = replies.read(code)
       if (reply === undefined) {
-        // The worker hands back whatever else it was given, too: nothing that came later may run before.
+        // The worker returns its whole backlog, so that no later job overtakes this one.
         this.#round++
         again = this.#takeAll()
         this.#withdrawn = again.length - 1
@@ -187,7 +187,7 @@ export class Slot {
   }
 
   /** Milliseconds that the running job may take. */
-  get #patience(): number | undefined {
+  get #timeoutMs(): number | undefined {
     const request = this.#given.first?.job.request
     return (
       request && request.limits.wallClockMs * (1 + Math.floor(request.frame.length / INPUT.wallClockBytes))
@@ -195,9 +195,9 @@ export class Slot {
   }
 
   #stuck(): void {
-    const patience = this.#patience
+    const timeoutMs = this.#timeoutMs
     this.#replace(
-      failed('WALL_CLOCK_EXCEEDED', `the worker did not answer within ${patience} ms and was replaced`)
+      failed('WALL_CLOCK_EXCEEDED', `the worker did not answer within ${timeoutMs} ms and was replaced`)
     )
   }
 

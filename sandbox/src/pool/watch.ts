@@ -1,14 +1,14 @@
-// Checks from time to time whether a worker makes progress. It counts its looks instead of reading a clock. So time in which the process
-// was suspended, or the caller's thread was busy, does not count against the worker.
+// A watchdog that polls a worker's progress. It counts polls instead of reading a clock, so time in which the process was suspended, or the
+// caller's thread was busy, does not count against the worker.
 
-/** Milliseconds between looks, at most. */
+/** The longest interval between polls, in milliseconds. */
 const INTERVAL = 100
 
 export interface Seen {
-  /** Differs from the last look's when the worker got on. */
+  /** Changes whenever the worker makes progress. */
   readonly progress: number
-  /** Milliseconds that the job which is running may take; undefined when none is. */
-  readonly patience: number | undefined
+  /** The running job's timeout in milliseconds. Undefined if the worker is idle. */
+  readonly timeoutMs: number | undefined
 }
 
 export class Watch {
@@ -18,15 +18,15 @@ export class Watch {
   #progress: number | undefined
   #waited = 0
 
-  /** @param stuck is called when there was no progress for as long as the running job may take */
+  /** @param stuck called when there was no progress for the running job's timeout */
   constructor(look: () => Seen, stuck: () => void) {
     this.#look = look
     this.#stuck = stuck
   }
 
-  /** Something runs, and may take so many milliseconds. The watch goes on until it sees that nothing runs. */
-  begin(patience: number): void {
-    if (this.#timer === undefined) this.#again(patience)
+  /** Starts polling for a job with this timeout in milliseconds. Polling continues until the worker is idle. */
+  begin(timeoutMs: number): void {
+    if (this.#timer === undefined) this.#again(timeoutMs)
   }
 
   end(): void {
@@ -35,17 +35,17 @@ export class Watch {
     this.#progress = undefined
   }
 
-  #again(patience: number): void {
-    const interval = Math.min(INTERVAL, patience / 4)
+  #again(timeoutMs: number): void {
+    const interval = Math.min(INTERVAL, timeoutMs / 4)
     this.#timer = setTimeout(() => this.#tick(interval), interval).unref()
   }
 
   #tick(interval: number): void {
-    const { progress, patience } = this.#look()
+    const { progress, timeoutMs } = this.#look()
     this.#waited = progress === this.#progress ? this.#waited + interval : 0
     this.#progress = progress
-    if (patience === undefined) this.end()
-    else if (this.#waited < patience) this.#again(patience)
+    if (timeoutMs === undefined) this.end()
+    else if (this.#waited < timeoutMs) this.#again(timeoutMs)
     else {
       this.end()
       this.#stuck()

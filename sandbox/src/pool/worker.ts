@@ -7,10 +7,10 @@ import { JobReceiver, type ReceivedJob } from './jobs.ts'
 import { ReplySender } from './replies.ts'
 
 /**
- * Microseconds that replies may wait before the caller's thread is told of them: so long that telling costs little beside
- * the work, so short that the caller's thread works while this one does.
+ * Microseconds for which replies are batched before the caller's thread is notified. Long enough to amortise the notification, and short
+ * enough that both threads work in parallel.
  */
-const UNTOLD_MICROSECONDS = 300
+const BATCH_MICROSECONDS = 300
 
 const { imageBytes, jobs: jobEnds, replies: replyEnds } = workerData as WorkerData
 const port = parentPort!
@@ -34,7 +34,7 @@ function work(machines: Machines): never {
       jobs.sleep()
     }
     const job = jobs.read()
-    if (untold > 0 && untold + job.expected > UNTOLD_MICROSECONDS) {
+    if (untold > 0 && untold + job.expected > BATCH_MICROSECONDS) {
       tell()
       untold = 0
     }
@@ -44,15 +44,15 @@ function work(machines: Machines): never {
     } else {
       const microseconds = run(machines, job)
       untold += microseconds + 1
-      // It was much dearer than expected, so what was given in the belief that it is cheap may be so too. It goes back to
-      // the queue, where other keys have their turn: all of it, so that what waits keeps its order.
+      // The job took far longer than estimated, so the backlog may be underestimated too. Return it to the fair queue, where other keys get
+      // their share. All of it is returned, to preserve the order.
       if (microseconds - job.expected > SANDBOX_LIMITS.aheadMicroseconds && jobs.waiting) round++
     }
     jobs.done()
   }
 }
 
-// Answers how long it took.
+// Runs a job, and returns its duration in microseconds.
 function run(machines: Machines, { code, request }: ReceivedJob): number {
   const reply = machines.run(request)
   replies.send(reply, reply.ok && !code.told)

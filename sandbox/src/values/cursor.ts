@@ -1,4 +1,4 @@
-// Reads the bytes of a message one after the other, and never beyond their end.
+// A bounds-checked sequential reader of a message's bytes.
 import { ValueError } from './value.ts'
 
 /** @throws ValueError from every method that would read beyond the end */

@@ -1,7 +1,7 @@
 // Decodes messages (format.ts) into values.
 //
-// The interpreter has serialised them natively, so their form is right, but an object may have put anything in them: a Date, a cycle,
-// shared parts that expand without end. Such parts are refused with their path before anything large is built.
+// The interpreter has serialised them natively, so they are well-formed, but an object may have put anything in them: a Date, a cycle,
+// shared parts that expand exponentially. Such parts are refused with their path before anything large is built.
 import { Cursor } from './cursor.ts'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { BIGINT_BYTES, SizeError, setOwn, VALUE_DEPTH, type Value, ValueError } from './value.ts'
@@ -20,7 +20,7 @@ export function openMessage(bytes: Uint8Array): Message {
   const cursor = new Cursor(bytes, 0)
   if (cursor.byte() !== VERSION) throw new ValueError('the message', 'has another version')
   const count = cursor.unsigned()
-  // Each takes a byte at least.
+  // Each name takes at least one byte.
   if (count > bytes.length) throw new ValueError('the message', 'ends early')
   const names: string[] = []
   while (names.length < count) names.push(wellFormed(cursor.text()))
@@ -29,7 +29,7 @@ export function openMessage(bytes: Uint8Array): Message {
   return { bytes: cursor.bytes, names, body: cursor.at, length }
 }
 
-// Outside, such a name would become another one as soon as it is written as UTF-8.
+// A lone surrogate would change the name as soon as it is written as UTF-8.
 function wellFormed(name: string): string {
   if (name.isWellFormed()) return name
   throw new ValueError(
@@ -38,7 +38,7 @@ function wellFormed(name: string): string {
   )
 }
 
-/** Reads a message's items one after the other. References may point into items read before. */
+/** Reads a message's items one at a time. References may point into items read before. */
 export class ValueReader {
   readonly #cursor: Cursor
   readonly #names: readonly string[]
@@ -50,7 +50,7 @@ export class ValueReader {
   #most = 0
   #limit = 0
   #allowed: (() => number) | undefined
-  // The way to what is being read: put together only for an error, because values are many and errors are not.
+  // The path to the current value. It is joined into a string only for an error, since errors are rare.
   readonly #path: (string | number)[] = []
 
   constructor(message: Message) {
@@ -73,8 +73,8 @@ export class ValueReader {
   /**
    * @param path what the item is called in errors
    * @param maxBytes reading stops when its size (size.ts) is certain to be larger; shared parts count each time
-   * @param allowed is asked for the true limit when `maxBytes` are reached. Reading then continues up to twice that limit, so that the
-   * caller can tell the exact size of an item that is a little too large
+   * @param allowed returns the real limit, and is called when `maxBytes` is reached. Reading then continues up to twice that limit, so that
+   * the caller can tell the exact size of an item that is a little too large
    * @returns undefined for an undefined item
    * @throws ValueError, and SizeError
    */
@@ -88,7 +88,7 @@ export class ValueReader {
     return this.#value(0)
   }
 
-  /** The next item, which must be a text: made well-formed, because objects may write any. @throws ValueError */
+  /** The next item, which must be a string. Lone surrogates are replaced. @throws ValueError */
   text(): string {
     if (this.#cursor.byte() !== TAG.text) throw new ValueError('a text', 'is something else')
     return this.#cursor.text().toWellFormed()
@@ -215,8 +215,8 @@ export class ValueReader {
 
   #bufferLength = 0
 
-  // A typed array's buffer is an object of its own and may be shared with an earlier typed array. Returns where to go on
-  // reading when the buffer stands elsewhere.
+  // A typed array's buffer is an object of its own and may be shared with an earlier typed array. Returns the offset at which to continue
+  // if the buffer is stored elsewhere.
   #enterBuffer(): number | undefined {
     const cursor = this.#cursor
     const at = cursor.at
@@ -237,9 +237,9 @@ export class ValueReader {
     return back
   }
 
-  // A part that was written before: it is read again from its first place, so that no two parts of a value are one
-  // object, and its size counts again. A part that is still open contains itself. Reading again meets the same objects
-  // in the same order, so their numbers start again at the part's own.
+  // Decodes a back reference by reading the original bytes again. So no two parts of a value are the same object, and the size counts each
+  // time. A reference to a part that is still open is a cycle. Rereading meets the same objects in the same order, so numbering restarts at
+  // the part's own index.
   #shared(index: number, depth: number): Value | undefined {
     const start = this.#starts[index]
     if (start === undefined || this.#open[index]) throw this.#error('contains itself, which no value may')

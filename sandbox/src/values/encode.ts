@@ -1,4 +1,4 @@
-// Encodes values as messages (format.ts). What is not a value, nested too deeply or too large is refused with its path.
+// Encodes values as messages (format.ts). Anything that is not a value, is nested too deeply or is too large is refused with its path.
 import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { room, Sink } from './sink.ts'
@@ -24,13 +24,15 @@ export function encodeParts(parts: readonly Part[]): { readonly bytes: Uint8Arra
   return { bytes: encode([parts], false) }
 }
 
-/** Encodes several such arrays, each behind its length, as they begin a frame (machine/frame.ts). @throws ValueError, SizeError */
+/**
+ * Encodes several such arrays, each prefixed with its length, as at the start of a frame (machine/frame.ts). @throws ValueError, SizeError
+ */
 export function encodeMessages(messages: readonly (readonly Part[])[]): Uint8Array<ArrayBuffer> {
   return encode(messages, true)
 }
 
 function encode(messages: readonly (readonly Part[])[], isFramed: boolean): Uint8Array<ArrayBuffer> {
-  // Only an item of an array that is an accessor can get here: see `writeMessage`.
+  // Only a getter on an array element can re-enter the encoder: see `writeMessage`.
   if (encoding) throw new ValueError('a value', 'was encoded in the middle of another')
   encoding = true
   try {
@@ -52,8 +54,8 @@ function encode(messages: readonly (readonly Part[])[], isFramed: boolean): Uint
   }
 }
 
-// Accessors of objects are refused before they could run. Those of arrays cannot be told from items without asking for
-// the descriptor of each, so they run, and whatever they do must leave a well-formed message or an error.
+// Accessors on objects are refused before they can run. Detecting them on arrays would take a descriptor lookup per element, so those do
+// run. Whatever they do, the result must be a well-formed message or an error.
 function writeMessage(parts: readonly Part[]): void {
   body.length = 0
   names.length = 0
@@ -161,7 +163,7 @@ function bitLength(value: bigint): number {
 function writeObject(value: object, path: string, depth: number): void {
   if (depth > VALUE_DEPTH + (current.wrapping ?? 0))
     throw new ValueError(path, `is nested more than ${VALUE_DEPTH} levels deep`)
-  // Its traps would run in the middle of the encoder, and need not answer the same twice.
+  // A proxy's traps would run in the middle of encoding, and could return different results each time.
   if (types.isProxy(value)) throw new ValueError(path, 'is a Proxy, which is not a value')
   if (value instanceof Uint8Array) writeBytes(value)
   else if (Array.isArray(value)) writeArray(value, path, depth)
@@ -192,7 +194,7 @@ function writeBytes(value: Uint8Array): void {
   body.length += length
 }
 
-// The true one: a property of the array's own may have the same name.
+// The built-in getter, because an own property could shadow `byteLength`.
 const byteLengthOf = Object.getOwnPropertyDescriptor(
   Object.getPrototypeOf(Uint8Array.prototype),
   'byteLength'

@@ -1,5 +1,5 @@
-// The bytes in which values cross: QuickJS's own serialisation, which it reads and writes natively, without running any
-// of the object's code and without spending bytecode instructions.
+// The format in which values enter and leave the interpreter. It is QuickJS's own serialisation, which it reads and writes natively,
+// without running any of the object's code and without spending bytecode instructions.
 //
 //   message  := VERSION count:leb (text of each property name)*  value
 //   value    := tag …        names are referred to by (index + 1) << 1, integer names by (number << 1) | 1

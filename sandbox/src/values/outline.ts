@@ -1,9 +1,10 @@
-// The shape of a message without building its values: where each item lies. On the way everything is refused that the
-// interpreter can write and that is not a value. Its serialiser knows twelve kinds besides the values' own: dates, boxed primitives,
-// buffers and the other typed arrays can stand in an outcome; bytecode, modules, templates and shared buffers are never written; what else
-// there is (functions, symbols, proxies, accessors, maps, errors…) it refuses itself. A tag that is not in the list below is refused, so
-// nothing is ever skipped by guess. The walk is linear in the bytes. It does not follow references to parts that were written before: a
-// reader that writes them out counts what they take (decode.ts).
+// Validates a message and finds the offsets of its items, without building any values.
+//
+// The interpreter can serialise more than our values, and the walk refuses all of that. Of the twelve other kinds, dates, boxed primitives,
+// buffers and other typed arrays can occur in an outcome; bytecode, modules, templates and shared buffers are never written. The serialiser
+// itself refuses functions, symbols, proxies, accessors, maps, errors and so on. Unknown tags are refused, never skipped.
+//
+// The walk is linear in the bytes. It does not follow back references: the decoder, which expands them, counts their size (decode.ts).
 import { FIXED_LENGTH, TAG, UINT8_ARRAY } from './format.ts'
 import { BIGINT_BYTES, VALUE_DEPTH } from './value.ts'
 
@@ -22,7 +23,7 @@ export interface Outline {
   readonly items: readonly Item[]
 }
 
-/** Of a message that holds an array; undefined when something in it is not a value. */
+/** Outlines a message that holds an array. Returns undefined if any part is not a value. */
 export function outline(bytes: Uint8Array): Outline | undefined {
   const walk = new Walk(bytes)
   walk.at = 1
@@ -78,7 +79,7 @@ class Walk {
     this.at += head % 2 === 1 ? head - 1 : head / 2
   }
 
-  /** Walks over one value; false when it is none. */
+  /** Skips one value. Returns false if it is invalid. */
   value(): boolean {
     const left = this.#left
     const keyed = this.#keyed
@@ -105,7 +106,7 @@ class Walk {
     if (reference % 2 === 0 && reference / 2 > this.names) this.names = reference / 2
   }
 
-  // Walks over a value up to what it contains; false when it is none.
+  // Skips a primitive, or the header of a container. Returns false if it is invalid.
   #token(item: boolean): boolean {
     switch (this.bytes[this.at++]) {
       case TAG.null:

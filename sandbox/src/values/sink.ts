@@ -1,6 +1,6 @@
 // Buffers for encoding messages.
 
-/** Growable bytes that are kept between calls. */
+/** A growable buffer that is reused between calls. */
 export class Sink {
   bytes = Buffer.allocUnsafeSlow(4096)
   length = 0
@@ -70,8 +70,8 @@ function isWide(text: string): boolean {
 }
 
 /**
- * Bytes, all of which the caller has to write. Short ones share a larger buffer, because a buffer of its own would cost each message about
- * 0.9 µs, and as much again when it is collected.
+ * Allocates uninitialised bytes, which the caller must fill. Small allocations share a pool, because a separate buffer would cost each
+ * message about 0.9 µs, and as much again to collect.
  */
 export function room(length: number): Uint8Array<ArrayBuffer> {
   if (length > POOL_BYTES / 8) return new Uint8Array(length)

@@ -1,6 +1,6 @@
 // The size of a value, as limits count it: its bytes in CBOR (RFC 8949), which is how nodes store and send it.
 //
-// The messages that cross into the heap (format.ts) are no measure. They write a repeated name once, and a small number in two bytes.
+// The length of the interpreter's own format (format.ts) is not used: it writes a repeated name once, and a small number in two bytes.
 import { isArray, type Value } from './value.ts'
 
 export function encodedSize(value: Value): number {

@@ -1,4 +1,4 @@
-// What may cross the border between an object and the rest of the world: JSON's values, byte arrays and big integers.
+// The values that can enter and leave the sandbox: JSON values, byte arrays and big integers.
 import { types } from 'node:util'
 
 export type Value =
@@ -19,7 +19,7 @@ export const VALUE_DEPTH = 64
 /** Bytes of a big integer. Turning one into decimal text takes time that grows with the square of its length. */
 export const BIGINT_BYTES = 1024
 
-/** A value that cannot cross, and where in it the trouble is. */
+/** An invalid value, with the path to the offending part. */
 export class ValueError extends Error {
   readonly path: string
 
@@ -30,7 +30,7 @@ export class ValueError extends Error {
   }
 }
 
-/** A value is larger than it may be. Unless it is exact, `used` is what it took when reading or writing it was given up. */
+/** A value exceeds its size limit. Unless `isExact` is set, `used` is the size at which encoding or decoding stopped. */
 export class SizeError extends Error {
   readonly used: number
   readonly allowed: number
@@ -48,7 +48,7 @@ export function isPlainObject(value: unknown): value is PlainObject {
   return typeof value === 'object' && value !== null && !types.isProxy(value) && hasPlainPrototype(value)
 }
 
-/** The same of an object that is no Proxy. */
+/** Like `isPlainObject`, for an object that is known not to be a Proxy. */
 export function hasPlainPrototype(value: object): boolean {
   const prototype = Object.getPrototypeOf(value)
   return prototype === null || prototype === Object.prototype || isForeignObjectPrototype(prototype)
@@ -59,7 +59,7 @@ function isForeignObjectPrototype(prototype: object): boolean {
   return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'hasOwnProperty')
 }
 
-/** `object[key] = value` that also holds for the key `__proto__`. */
+/** `object[key] = value` that also works for the key `__proto__`. */
 export function setOwn(object: Record<string, Value>, key: string, value: Value): void {
   if (key === '__proto__') {
     Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true })

@@ -1,11 +1,14 @@
-// The functions that the rewriter adds to the binary: an allocator that counts what it hands out, and the stack's guard.
+// The functions that the rewriter adds to the binary: a counting allocator, and the stack guard.
 //
-// QuickJS takes its allocator as four function pointers, so the machine can put these in their place. A chunk's true size
-// stands in the four bytes before it (dlmalloc's header: size, and three flag bits), which makes the count exact for a
-// million tiny objects as well as for one large buffer. The interpreter's own count (the second word of its allocator state,
-// parameter 0) is kept true as well, because its garbage collector decides by it. A request beyond the limit traps: the
-// program cannot catch it, and no rarely walked out-of-memory path in the interpreter runs. They have no probes:
-// they do not loop, and call only each other and the binary's own allocator, which calls nothing back.
+// QuickJS takes its allocator as four function pointers, so the machine can substitute these. A chunk's real size is in the four bytes
+// before it (dlmalloc's header: the size and three flag bits). So the count is exact for a million tiny objects as well as for one large
+// buffer. The interpreter's own count (the second word of its allocator state, parameter 0) is updated too, because it triggers garbage
+// collection.
+//
+// An allocation beyond the limit traps. The program cannot catch that, and none of the interpreter's rarely tested out-of-memory paths
+// runs.
+//
+// These functions need no probes: they do not loop, and call only each other and the binary's own allocator, which never calls back.
 import { u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
 import { EMPTY, I32, OP } from './instructions.ts'
@@ -43,7 +46,7 @@ export const APPENDED = [
 export function appendedFunctions(places: AppendedPlaces): AppendedFunction[] {
   return [
     { name: 'deepen', parameters: 1, results: 0, locals: 0, code: deepen(places) },
-    // Every call of malloc and realloc in the binary goes to these two, which only note how far up the heap reaches.
+    // Every call of malloc and realloc in the binary goes to these two, which only track the heap's high-water mark.
     { name: 'malloc', parameters: 1, results: 1, locals: 2, code: malloc(places) },
     { name: 'realloc', parameters: 2, results: 1, locals: 2, code: realloc(places) },
     { name: 'allocator.malloc', parameters: 2, results: 1, locals: 2, code: countedMalloc(places) },
@@ -176,8 +179,8 @@ function setTotal(places: AppendedPlaces, value: number[]): number[] {
 // A chunk is at most this much larger than the request: header, rounding, and a remainder too small for a chunk.
 const OVERHEAD = 24
 
-// Traps when the bytes that a local asks for and their chunk's overhead, after giving back the chunk of which another holds
-// the size, exceed the limit. The sum is made in 64 bits, because a program may ask for anything up to 4 GiB.
+// Traps if an allocation would exceed the limit. `bytes` is the local with the requested size; `returned` is the local with the size of the
+// chunk that realloc frees. The sum has 64 bits, because a program may request up to 4 GiB.
 function refuseBeyondLimit(places: AppendedPlaces, bytes: number, returned?: number): number[] {
   const used = returned === undefined ? total(places) : [...total(places), ...get(returned), OP.i32Sub]
   return [

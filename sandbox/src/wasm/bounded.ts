@@ -1,16 +1,17 @@
-// Which functions are so small, with everything they call, that a call of them is like one more instruction.
+// Finds the "bounded" WebAssembly functions: those that are short and loop-free, including everything that they call.
+//
+// The rewriter inserts probes, which charge native steps, so that no code can run for long without being charged (coverage.ts). A bounded
+// function always returns quickly, so it needs no probe, and a call to it is treated like an ordinary instruction.
 import type { Code, FunctionCode } from './code.ts'
 import { isBulk, OP } from './instructions.ts'
 
 /**
- * The most instructions that a bounded function has, its callees' included, each counted as often as it is called. They
- * take well under a microsecond, and a step pays for the few such calls that stand between it and the next.
+ * The most instructions in a bounded function, counting a callee's once per call site. This many take well under a microsecond. Only a few
+ * such calls fit between two probes, so the probes' steps cover their cost.
  */
 const BOUNDED_INSTRUCTIONS = 500
 
-/**
- * Functions in an order in which callees come before their callers, except where calls go round in a circle.
- */
+/** Sorts the functions so that callees come before their callers, except within recursive cycles. */
 export function calleesFirst(code: Code): FunctionCode[] {
   const order: FunctionCode[] = []
   const seen = new Set<number>()
@@ -27,11 +28,11 @@ export function calleesFirst(code: Code): FunctionCode[] {
 }
 
 /**
- * How many instructions a function has, with everything it calls; undefined unless it is bounded: no loop, no bulk
- * operation, no indirect call, direct calls only of bounded functions, and no more than BOUNDED_INSTRUCTIONS.
+ * How many instructions a function has, with everything it calls; undefined unless it is bounded: no loop, no bulk operation, no indirect
+ * call, direct calls only of bounded functions, and no more than BOUNDED_INSTRUCTIONS.
  *
- * @param sizes of the bounded functions found so far. A function is never in it while it is examined, so functions that
- * call each other in a circle are not bounded.
+ * @param sizes the sizes of the bounded functions found so far. The function being examined is not yet among them, so recursive functions
+ * are never bounded.
  */
 export function boundedSize(
   code: Code,

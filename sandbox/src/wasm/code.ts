@@ -23,7 +23,7 @@ export interface FunctionCode {
   /** Where its declarations of locals start, and where its body ends, in the binary. */
   readonly start: number
   readonly end: number
-  /** Its first instruction, and the one behind its last. */
+  /** The index of its first instruction, and one past its last. */
   readonly first: number
   readonly last: number
 }

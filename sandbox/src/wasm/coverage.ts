@@ -1,17 +1,16 @@
-// One walk through a function that finds where it needs probes for native steps.
+// Finds, in one pass over a function, where it needs probes: inserted code that charges native steps.
 //
-// A function's body, and each loop in it, is a scope. A scope is *covered* at some point when every way there from the
-// scope's start (for a loop: from its header, in the current pass) has gone through a probe. Two rules make the meter a bound:
+// The function's body and each loop in it are scopes. A scope is *covered* at a point if every path to that point from the scope's start
+// (for a loop: from its header, in the current iteration) passes a probe. Two rules make the step count an upper bound on the work:
 //
-//   1. A call that may go on for long is made only where the function's own scope is covered, or where the called function
-//      certainly goes through a probe itself: recursion is counted.
-//   2. A branch goes back to a loop's header only where that loop's scope is covered: repetition is counted.
+//   1. A call that may run for long is made only where the function's own scope is covered, or if the callee is certain to
+//      pass a probe itself. So recursion is counted.
+//   2. A branch goes back to a loop's header only where that loop's scope is covered. So iteration is counted.
 //
-// The walk needs one number. A probe covers all scopes around it at once, and a scope that is entered later lies inside all
-// that were entered earlier, so the covered scopes are always the outermost few: `covered` counts them. Where ways meet,
-// the least counts. Loops need no second look, because what is covered at a header by the way in stays covered on every way
-// back. Behind code that never goes on, everything counts as covered: no way leads there. The dispatch site and bulk
-// operations have probes of their own, which are always there.
+// The analysis needs only one number. A probe covers all enclosing scopes, so the covered scopes are always the outermost ones, and
+// `covered` counts them. Where paths merge, the minimum applies. Loops need no second pass, because whatever is covered on entry stays
+// covered on every back edge. Unreachable code counts as fully covered. The dispatch site and bulk operations always have probes of their
+// own.
 //
 //     func                            covered 0 of 1 scope
 //       loop                                  0 of 2
@@ -37,18 +36,18 @@ export interface ProbeSite {
 export interface Coverage {
   /** In the order of the code. */
   readonly sites: readonly ProbeSite[]
-  /** Does every activation go through a probe before it returns, and before it makes a call that may go on for long? */
+  /** Whether every call of the function passes a probe before it returns, and before it makes a call that may run for long. */
   readonly certain: boolean
 }
 
-/** What is known of a function when a call of it is met: `bounded`, `certain` as above, or nothing. */
+/** What is known about a callee: `bounded` (bounded.ts), `certain` as above, or nothing. */
 export type Callee = 'bounded' | 'certain' | 'unknown'
 
-/** An entry, or a pass with calls, also pays for bounded functions that are called on the way. */
+/** A function entry, or a loop iteration with calls, also pays for the bounded functions that it calls. */
 const STEPS = { entry: 2, pass: 1, passWithCalls: 2 } as const
 
 /**
- * @param callee tells what is known; it must have been found without use of this function
+ * @param callee classifies a callee; the answer must not depend on the function being analysed
  * @param dispatch the instruction that fetches bytecode: it has a probe of its own
  */
 export function coverage(
@@ -65,13 +64,13 @@ export function coverage(
 
 interface Label {
   readonly kind: 'block' | 'loop' | 'if'
-  /** How many scopes there are inside of it. */
+  /** The number of scopes that are open inside this block. */
   readonly depth: number
-  /** Of an `if`: what was covered before it, and so on the way past it. */
+  /** For an `if`: the coverage before it, which also applies to the path that skips it. */
   readonly before: number
-  /** The least that is covered on any way that leaves for its end. */
+  /** The minimum coverage of all paths that branch to its end. */
   joined: number
-  /** Of a loop: did a call stand in it so far? */
+  /** For a loop: whether it contains a call so far. */
   calls: boolean
 }
 
@@ -127,7 +126,7 @@ function walk(
         open('if')
         break
       case OP.else: {
-        // From here on like a block that the first arm leaves at its end.
+        // Treat the rest as a block whose end the first arm branches to.
         const { before } = target(0)
         leave(0)
         labels.push({ ...labels.pop()!, kind: 'block' })

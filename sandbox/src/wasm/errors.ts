@@ -1,7 +1,7 @@
-// Why an interpreter binary was refused. Metering is a property of the binary, so a binary that is not the one we know
-// must never run: an update of the dependency has to fail loudly here, not switch the meter off.
+// Errors for an interpreter binary that the sandbox refuses. Metering depends on the exact binary, so an unknown one must never run: a
+// dependency update has to fail loudly here, not silently disable the meter.
 
-/** docs/errors.md is made from this table. */
+/** docs/errors.md is generated from this table. */
 export const REWRITE_ERRORS = {
   MALFORMED: {
     means: 'the interpreter’s binary is not WebAssembly that the sandbox can read',

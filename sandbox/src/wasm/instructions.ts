@@ -1,5 +1,5 @@
-// The WebAssembly instructions we can step over. An instruction that is not in this list is refused rather than guessed,
-// because a wrong guess about its length would make everything after it nonsense.
+// The WebAssembly instructions that the rewriter can decode. Any other is refused, because a wrong guess at its length would corrupt the
+// decoding of everything after it.
 import type { Reader } from './bytes.ts'
 import { RewriteError } from './errors.ts'
 
@@ -74,7 +74,7 @@ export function newInstruction(): Instruction {
   return { start: 0, opcode: 0, operand: 0 }
 }
 
-/** Reads one instruction into `into`; afterwards the reader is behind its immediates. */
+/** Reads one instruction into `into`; afterwards the reader is past its immediates. */
 export function readInstruction(reader: Reader, into: Instruction): Instruction {
   const start = reader.at
   const opcode = reader.byte()
@@ -159,13 +159,13 @@ function refuse(what: string, at: number): never {
   throw new RewriteError('MALFORMED', `${what} at byte ${at} is not one that the rewriter knows`)
 }
 
-/** What instructions do to the stack of operands, by opcode: how many they take, and whether they give one. */
+/** The stack effect of each opcode: how many operands it pops, and whether it pushes a result. */
 export interface Operands {
   readonly takes: Uint8Array
   readonly gives: Uint8Array
 }
 
-/** `takes` of calls, and of what may go on elsewhere than at the next instruction. */
+/** The value of `takes` for calls and other control flow. */
 export const ELSEWHERE = 255
 
 export const OPERANDS: Operands = (() => {
@@ -182,7 +182,7 @@ export const OPERANDS: Operands = (() => {
   set(1, 0, 0x1a, OP.localSet, OP.globalSet)
   set(3, 1, 0x1b)
   set(2, 0, ...range(OP.i32Store, 0x3e))
-  // Comparisons and arithmetic, and what of them has one operand: loads, tests for zero, counts of bits, roots, conversions.
+  // Comparisons and arithmetic are binary, except the unary ones below: loads, zero tests, bit counts, roots and conversions.
   set(2, 1, ...range(0x46, 0xa6))
   set(
     1,

@@ -1,4 +1,4 @@
-// Writes the functions' bodies with their probes. What lies between two probes is copied in one piece.
+// Writes each function's body with its probes (metering code) inserted. The code between two probes is copied unchanged.
 import { Reader, u32, Writer } from './bytes.ts'
 import { type Code, endOf, type FunctionCode } from './code.ts'
 import type { ProbeSite } from './coverage.ts'
@@ -32,14 +32,14 @@ export interface ProbeCounts {
   loops: number
   bulk: number
   stack: number
-  /** Of stores. */
+  /** Dirty marks for stores. */
   marks: number
 }
 
 /**
- * A function's body as it will be, without its size.
+ * The instrumented body of a function, without its size prefix.
  *
- * @throws RewriteError UNRECOGNISED when it grows the memory by itself
+ * @throws RewriteError UNRECOGNISED if the function grows the memory
  */
 export function instrument(instrumentation: Instrumentation, body: FunctionCode): Uint8Array {
   const { code, places, dispatch, redirected, probes } = instrumentation
@@ -113,7 +113,7 @@ export function instrument(instrumentation: Instrumentation, body: FunctionCode)
   return writer.bytes
 }
 
-// Copies the declarations of a function's locals and adds an i32 and those of stores behind them; returns the index of the first.
+// Copies a function's local declarations, and appends a scratch i32 and STORE_LOCALS. Returns the index of the first new local.
 function declareScratch(reader: Reader, writer: Writer, parameters: number): number {
   const groups = reader.u32()
   const start = reader.at

@@ -1,4 +1,4 @@
-// The interpreter as its package ships it, checked and rewritten. The result can be given to worker threads.
+// Loads the QuickJS binary, checks its hash and adds the metering. The compiled module can be passed to worker threads.
 import { createHash } from 'node:crypto'
 import { setFlagsFromString } from 'node:v8'
 import { readInterpreter } from './engine.ts'
@@ -8,7 +8,7 @@ import { type Rewritten, rewrite } from './rewrite.ts'
 import { inSlices, type Sliced } from './slices.ts'
 
 /**
- * One module serves all sandboxes of the process: it holds no state, and what the engine has compiled of it is compiled.
+ * One module serves all sandboxes of the process: it holds no state, and V8's optimised code is shared.
  *
  * @throws RewriteError UNRECOGNISED when the installed interpreter is not the pinned build
  */
@@ -17,17 +17,17 @@ export function meteredInterpreter(): Promise<WebAssembly.Module> {
   return shared
 }
 
-// One that was refused is refused again.
+// A rejection is cached too.
 let shared: Promise<WebAssembly.Module> | undefined
 
 /**
- * V8 optimises a function of a module when it has executed about so many bytes of code. Its default is 13 million, which most functions of
- * the interpreter reach after 100,000 short handlers. Until then these take twice as long.
+ * V8 optimises a function of a module when it has executed about this many bytes of code. Its default is 13 million, which most functions
+ * of the interpreter reach after 100,000 short handlers. Until then these take twice as long.
  */
 const OPTIMISED_BYTES = 1_000_000
 
 async function rewritten(): Promise<WebAssembly.Module> {
-  // Modules take over the flag when they are compiled.
+  // The flag applies to modules that are compiled after it is set.
   setFlagsFromString(`--wasm-tiering-budget=${OPTIMISED_BYTES}`)
   const { module } = await inSlices(rewritePinned(await readInterpreter(), LAYOUT))
   return module

@@ -1,15 +1,15 @@
-// Marks tell which parts of the linear memory were written, so that restoring a heap copies only these.
+// Dirty marks record which parts of the linear memory were written, so that restoring a heap copies only those.
 //
-// Memory is divided into blocks of 256 bytes. Each block has a mark: a byte in a table, which lies in the linear memory too. The rewriter
-// inserts code that marks what the interpreter stores. What the host writes, it marks itself (`markWritten`).
+// Memory is divided into blocks of 256 bytes. Each block has a mark: a byte in a table, which is in the linear memory too. The rewriter
+// inserts code that marks what the interpreter stores. The host marks its own writes (`markWritten`).
 //
 //     local.get 3   i32.const 1   i32.store 0          plain stores: both addresses start at local 3
 //     local.get 3   i32.const 2   i32.store 4
 //     mark (local 3)                                   one mark for both, before the next branch or call
 //
-// So a mark may be missing after a trap, and then everything is restored (machine/image.ts). The same holds if the table was written to.
-// No code of the interpreter does that, but a flaw in it might let a program do it. Marks come behind their stores, so the last store into
-// the table leaves a mark that belongs to the table itself.
+// So a mark may be missing after a trap, and then everything is restored (machine/image.ts). The same holds if the table was written to. No
+// code of the interpreter does that, but a bug in it might let a program do it. Marks come after their stores, so the last store into the
+// table leaves a mark that belongs to the table itself.
 import { s32, u32 } from './bytes.ts'
 import type { Code, FunctionCode } from './code.ts'
 import { ELSEWHERE, EMPTY, F32, F64, I32, I64, isBulk, MEMORY_FILL, OP, OPERANDS } from './instructions.ts'
@@ -21,12 +21,12 @@ const SHIFT = 8
 export const MARKS = {
   /** From an address to its block. */
   shift: SHIFT,
-  /** The table lies in the lower part of the C stack's 5 MiB. At most 1 MiB of them, at the upper end, may be used. */
+  /** The table is in the lower part of the C stack's 5 MiB. The stack itself uses at most the top 1 MiB. */
   table: 0x10_0000,
   /** A mark for each block of 16 MiB. A larger memory has a longer table. */
   tableBytes: 0x100_0000 >> SHIFT,
   blockBytes: 1 << SHIFT,
-  /** A mark also covers these bytes behind its block. So one mark covers so many bytes from its address on. */
+  /** A mark also covers this many bytes past its block, so one mark suffices for this many bytes from any address. */
   beyond: 64
 } as const
 
@@ -55,7 +55,7 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
   const frame = frameOf(code, body)
   const before: (Marked & { at: number })[] = []
   const alone = new Set<number>()
-  // From which local each operand on the stack was read. What lies below them is unknown.
+  // For each operand on the stack, the local that it was read from. Deeper operands are unknown.
   const operands: number[] = []
   // Stores that are not marked yet, by the local with their address: their least and greatest offset.
   const open = new Map<number, { readonly least: number; readonly most: number }>()

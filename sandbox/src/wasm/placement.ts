@@ -1,7 +1,7 @@
-// Which functions and loops spend native steps, and where.
+// Decides where in the binary to insert probes, which charge native steps.
 //
-// Functions are looked at callees first, so that what is known of a call rests only on functions that were finished before:
-// a probe is left out because of probes that are there, never because of one that is left out in turn.
+// Callees are analysed before their callers. So a probe is only ever omitted because of probes that are already placed, and two functions
+// cannot each rely on the other's.
 import { boundedSize, calleesFirst } from './bounded.ts'
 import type { Code } from './code.ts'
 import { type Callee, coverage, type ProbeSite } from './coverage.ts'

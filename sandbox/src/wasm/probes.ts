@@ -1,4 +1,4 @@
-// The code sequences that the rewriter inserts, as bytes. Each leaves the operand stack as it found it.
+// The probes: the metering code that the rewriter inserts, as WebAssembly bytes. Each leaves the operand stack unchanged.
 import { s32, u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
 import { EMPTY, OP } from './instructions.ts'
@@ -12,7 +12,7 @@ export interface Places {
 
 const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 
-/** Spends one bytecode instruction; notes where the program was when there is none left. */
+/** Charges one bytecode instruction. If none is left, saves the program counter and traps. */
 export function countInstruction(places: Places, scratch: number, programCounter: number): number[] {
   return [
     ...spend(u32(places.meter('instructions')), scratch, [OP.i32Const, 1]),
@@ -27,7 +27,7 @@ export function countSteps(places: Places, scratch: number, steps: number): numb
   return [...spend(u32(places.meter('steps')), scratch, [OP.i32Const, ...s32(steps)]), ...TRAP_IF]
 }
 
-/** In the place of a `br_if label`: the same, and what `count` spends when it branches. */
+/** Replaces `br_if label` with an equivalent that runs `count` when the branch is taken. */
 export function branchCounted(count: readonly number[], label: number): number[] {
   return [OP.if, EMPTY, ...count, OP.br, ...u32(label + 1), OP.end]
 }

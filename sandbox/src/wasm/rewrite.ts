@@ -7,8 +7,8 @@
 //   malloc, realloc calls     note how far up the heap reaches                  appended.ts
 //   stores                    mark what was written                             marks.ts
 //
-// Everything else is copied byte for byte. New globals, functions and exports go behind the existing ones, so no index
-// changes. The result is validated by the engine before it is returned. docs/sandbox.md tells why this is a bound.
+// Everything else is copied byte for byte. New globals, functions and exports go after the existing ones, so no index changes. The result
+// is validated by the engine before it is returned. docs/sandbox.md explains why this bounds the running time.
 import { APPENDED, type AppendedFunction, appendedFunctions } from './appended.ts'
 import { name, Reader, s32, u32, Writer } from './bytes.ts'
 import { decode } from './code.ts'
@@ -130,7 +130,7 @@ function* rewriteSection(plan: Plan, id: number): Sliced<Uint8Array | undefined>
   }
 }
 
-// A vector section with `entries` behind the existing ones.
+// A vector section with `entries` appended.
 function extended(module: BinaryModule, id: number, entries: readonly number[][]): Uint8Array {
   const section = module.sections.find((candidate) => candidate.id === id)!
   const reader = new Reader(module.bytes, section.start, section.end)

@@ -1,9 +1,10 @@
-// Work that would hold its thread for too long, done in slices: it says where it may be interrupted, and whoever has it done decides.
+// Cooperative time slicing for long computations. The work is a generator that yields where it can be interrupted, and its caller decides
+// whether to pause there.
 
 import { setImmediate } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 
-/** Work that yields wherever it may be interrupted, and returns what comes of it. */
+/** Work that yields wherever it may be interrupted, and returns its result. */
 export type Sliced<T> = Generator<void, T, void>
 
 /** Milliseconds of a slice: as long as a few of a node's other tasks. */
@@ -17,7 +18,7 @@ export function atOnce<T>(work: Sliced<T>): T {
   }
 }
 
-/** Does the work, and lets everything else in between. */
+/** Does the work, and yields to the event loop after each slice. */
 export async function inSlices<T>(work: Sliced<T>): Promise<T> {
   for (;;) {
     const end = steadyMs() + SLICE_MS

@@ -1,8 +1,8 @@
-// Which writes to the C stack pointer can make the stack deeper than it was.
+// Finds the writes to the C stack pointer that can deepen the stack. Only those need a stack guard.
 //
-// A function that needs a frame starts with `stackPointer = frame = stackPointer - size`, and most end with
-// `stackPointer = frame + size`. When nothing else is ever written to `frame`, the second gives back exactly what the
-// pointer was when the function was entered, a depth that was noted then. Every other write is taken for a deeper one.
+// A function that needs a frame starts with `stackPointer = frame = stackPointer - size`, and most end with `stackPointer = frame + size`.
+// If nothing else writes to `frame`, the second restores the pointer's value at entry, which was already checked. Every other write is
+// assumed to deepen the stack.
 import type { Code, FunctionCode } from './code.ts'
 import { OP } from './instructions.ts'
 
@@ -20,7 +20,7 @@ export function deepeningWrites(code: Code, body: FunctionCode): number[] {
 
 /** A function's part of the C stack. */
 interface Frame {
-  /** Holds where it starts, from the instruction `entered` on. */
+  /** The local that holds the frame's address, from instruction `entered` onwards. */
   readonly local: number
   readonly size: number
   readonly entered: number
@@ -29,7 +29,7 @@ interface Frame {
 const ENTER: readonly number[] = [OP.globalGet, OP.i32Const, OP.i32Sub, OP.localTee, OP.globalSet]
 const RESTORE: readonly number[] = [OP.localGet, OP.i32Const, OP.i32Add]
 
-/** The frame that is made before the function's first branch or block, so on every way through it. */
+/** The frame that is set up before the function's first branch or block, and therefore on every path. */
 export function frameOf(code: Code, body: FunctionCode): Frame | undefined {
   let entered = body.first
   while (entered < body.last && !matches(code, entered, ENTER)) {
