@@ -100,7 +100,7 @@ export class Network implements AsyncDisposable {
     this.#signal('SIGSTOP')
   }
 
-  /** Lets the processes go on. They first catch up on what was due meanwhile. */
+  /** Lets the processes continue. They first catch up on what was due meanwhile. */
   async resume(): Promise<void> {
     this.#wake()
     await settle(this, 1)
@@ -146,7 +146,7 @@ const LOOK_MS = 1_000
 const AT_REST = 0.03
 /** A new node looks itself up again after 1 and 4 seconds, so one quiet look is not enough. */
 const QUIET_LOOKS = 3
-/** After so many looks, or LOOKS_A_NODE for each node of a large network, the nodes are measured as they are. */
+/** After this many looks, or LOOKS_A_NODE for each node of a large network, the nodes are measured as they are. */
 const LEAST_LOOKS = 30
 const LOOKS_A_NODE = 2
 

@@ -18,7 +18,7 @@ export function familyOf(ip: string): Family {
   return ip.includes(':') ? 6 : 4
 }
 
-/** Writes a valid address, in 4 or 16 bytes. Returns the offset behind it. */
+/** Writes a valid address, in 4 or 16 bytes. Returns the offset after it. */
 function writeIp(ip: string, into: Uint8Array, at: number): number {
   if (ip.includes(':')) {
     into.set(ipv6Bytes(ip), at)
@@ -36,7 +36,7 @@ function writeIp(ip: string, into: Uint8Array, at: number): number {
   return at
 }
 
-/** Writes a compact peer. Returns the offset behind it. */
+/** Writes a compact peer. Returns the offset after it. */
 export function writeCompact({ ip, port }: Endpoint, into: Uint8Array, at: number): number {
   at = writeIp(ip, into, at)
   into[at] = port >> 8
@@ -98,7 +98,10 @@ export function isLocal(ip: string): boolean {
   return bytes[15] === 1 && bytes.subarray(0, 15).every((byte) => byte === 0)
 }
 
-/** Who is charged for a request from this address. A public IPv6 /64 counts as one address, because one machine usually has all of it. */
+/**
+ * The identity that is charged for a request from this address. A public IPv6 /64 counts as one address, because one machine usually has
+ * all of it.
+ */
 export function holderOf(ip: string): Holder {
   return `address ${familyOf(ip) === 4 || isLocal(ip) ? ip : ipv6Bytes(ip).toString('hex', 0, 8)}`
 }

@@ -1,13 +1,13 @@
-// Encodes and decodes bencode (BEP 3), in which each value has exactly one form. `decode` refuses any other form, and limits the nesting, so
-// that hostile bytes cannot exhaust the stack. The exception is the order of keys in dictionaries, because some clients do not sort them:
-// `decode` accepts any order, `isSorted` checks it, and `encode` sorts.
+// Encodes and decodes bencode (BEP 3), in which each value has exactly one form. `decode` refuses any other form, and limits the nesting,
+// so that hostile bytes cannot exhaust the stack. The exception is the order of keys in dictionaries, because some clients do not sort
+// them: `decode` accepts any order, `isSorted` checks it, and `encode` sorts.
 //
 //   decode(Buffer.from('d1:ai-3e1:bl2:hieee'))   Map { 'a' → -3, 'b' → [<68 69>] }
 //
 // Decoded strings are views into the input, not copies. Keys are decoded as Latin-1, with one character per byte.
 //
-// The package `bencode` 4.0.1 does not do for strangers' bytes: it keeps its state in the function, recurses as deep as a packet says, puts
-// `__proto__` into plain objects, and takes `i1.5e`, strings that end beyond the packet, and bytes behind the value.
+// The package `bencode` 4.0.1 is not safe for untrusted input: it keeps its state in the function, recurses as deep as a packet says, puts
+// `__proto__` into plain objects, and accepts `i1.5e`, strings that end beyond the packet, and trailing bytes.
 import { BittorrentError } from './errors.ts'
 
 /** An integer is a bigint if it is too large for a safe number. */
@@ -40,8 +40,8 @@ export function decode(bytes: Uint8Array): Bencoded {
 }
 
 /**
- * Also accepts leading zeros, repeated keys, and bytes behind the value. It serves to find the transaction of an invalid query, so that its
- * sender gets an error.
+ * Also accepts leading zeros, repeated keys, and trailing bytes. It serves to find the transaction of an invalid query, so that its sender
+ * gets an error.
  * @throws BittorrentError BENCODE_INVALID, BENCODE_TOO_DEEP
  */
 export function decodeLoosely(bytes: Uint8Array): Bencoded {

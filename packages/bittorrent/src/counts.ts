@@ -73,7 +73,7 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
 export interface Figure {
   readonly name: string
   readonly help: string
-  /** A counter grows from 0 on. */
+  /** A counter starts at 0 and only grows. */
   readonly kind: 'counter' | 'gauge'
   read(): number
 }

@@ -1,3 +1,4 @@
+// @halley/bittorrent: a Mainline DHT node and BitTorrent trackers that keep their swarms in Halley.
 export { BittorrentError, type BittorrentErrorCode } from './errors.ts'
 export { HalleyItems } from './items/halley-items.ts'
 export { type Mainline, type MainlineOptions, startMainline } from './mainline/start.ts'

@@ -35,7 +35,8 @@ export class RateLimit {
 
   /**
    * Counts a request.
-   * @param isServed false if it will be refused anyway. Then it costs only its address, which may be forged
+   * @param isServed false if it will be refused anyway. It is then charged only to its address, which may be forged, and not to the common
+   * bucket
    * @returns undefined if it is allowed, otherwise whose limit is reached
    */
   take(ip: string, now: number, isServed = true): 'address' | 'all' | undefined {

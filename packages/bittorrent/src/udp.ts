@@ -47,7 +47,7 @@ export async function listenUdp(
     )
   })
   socket.removeAllListeners('error')
-  // The kernel reports here that an earlier packet could not be delivered, which is no error of the socket.
+  // The kernel reports here that an earlier packet could not be delivered, which is not an error of the socket.
   socket.on('error', ignore)
   socket.on('message', (packet, from) => {
     try {

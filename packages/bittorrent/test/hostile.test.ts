@@ -6,14 +6,14 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import type { HalleyNode } from 'halley'
 import { BittorrentCounts } from '../src/counts.ts'
-import { CHALLENGES, ITEMS_UNDERWAY } from '../src/mainline/limits.ts'
+import { CHALLENGES, ITEMS_IN_FLIGHT } from '../src/mainline/limits.ts'
 import { startMainline } from '../src/mainline/start.ts'
 import { RateLimit } from '../src/rates.ts'
 import { SwarmKeeper } from '../src/swarm/keeper.ts'
 import { READS_MOST } from '../src/swarm/limits.ts'
 import { TrackerCore } from '../src/tracker/core.ts'
 import { httpTracker } from '../src/tracker/http-tracker.ts'
-import { UNDERWAY_MOST } from '../src/tracker/limits.ts'
+import { IN_FLIGHT_MOST } from '../src/tracker/limits.ts'
 import { Proxies } from '../src/tracker/proxies.ts'
 import { startTracker } from '../src/tracker/start.ts'
 import { listenUdp } from '../src/udp.ts'
@@ -62,7 +62,7 @@ test('one address cannot take all connections of the HTTP tracker', manyAddresse
 test('one address cannot take all requests in flight of the trackers', async () => {
   const { swarms } = recorded()
   const core = new TrackerCore({ ...swarms, scrape: never }, Boolean, () => 0)
-  for (let count = 0; count < UNDERWAY_MOST; count++) core.scrape('10.0.0.1', [HASH]).catch(() => {})
+  for (let count = 0; count < IN_FLIGHT_MOST; count++) core.scrape('10.0.0.1', [HASH]).catch(() => {})
   await assert.rejects(core.announce({ ip: '10.0.0.1', port: 1 }, { infoHash: HASH }), { code: 'SWARM_BUSY' })
   assert.deepEqual((await core.announce({ ip: '10.0.0.2', port: 1 }, { infoHash: HASH })).peers, [])
 })
@@ -80,7 +80,7 @@ test('one address cannot take all reads of swarms by asking for unknown ones', a
 test('one address cannot take all gets of items in flight', async (t) => {
   const wired = new Wired()
   const get = t.mock.method(wired.items, 'get', never)
-  for (let count = 0; count < ITEMS_UNDERWAY; count++) await wired.ask('get', { target: HASH }, '10.0.0.1')
+  for (let count = 0; count < ITEMS_IN_FLIGHT; count++) await wired.ask('get', { target: HASH }, '10.0.0.1')
   const before = get.mock.callCount()
   await wired.ask('get', { target: HASH }, '10.0.0.2')
   assert.equal(get.mock.callCount(), before + 1)

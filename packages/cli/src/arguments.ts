@@ -18,7 +18,7 @@ export function keyArgument(text: string): string {
   return checked(() => parseKey(text))
 }
 
-/** The keys behind other arguments, one at a time. */
+/** Collects the keys of a variadic argument. */
 export function keysArgument(text: string, before: readonly string[] = []): string[] {
   return [...before, keyArgument(text)]
 }
@@ -35,7 +35,7 @@ export function tokenArgument(text: string): string {
   throw new InvalidArgumentError('It is empty.')
 }
 
-/** Ends the command if the context does not belong to the key. This is no argument parser, because it needs both arguments. */
+/** Ends the command if the context does not belong to the key. This is not an argument parser, because it needs both arguments. */
 export function checkContext(
   command: Command,
   key: string,
@@ -148,7 +148,7 @@ export function originsArgument(text: string, before: readonly string[] | undefi
   return collected(text, before).map((typed) => {
     if (typed === '*') return typed
     const url = URL.parse(typed)
-    // With a path, or with `*` as a part of the name, it would be the origin of no page.
+    // With a path, or with `*` inside the name, it could never match a page's origin.
     if (/^https?:\/\/[^/?#*]+\/?$/i.test(typed) && url !== null) return url.origin
     throw new InvalidArgumentError(
       'Write the beginning of the address of the pages, such as https://app.example or http://localhost:5173.'

@@ -33,7 +33,7 @@ export interface Question {
   readonly silenceMs?: number
   /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
   readonly heartbeatMs?: number
-  /** Others follow at once, so connections are used again. */
+  /** Keeps the connection alive, because more requests follow. */
   readonly isOneOfMany?: boolean
 }
 
@@ -45,7 +45,7 @@ export interface Reply {
   readonly body: Readonly<Record<string, unknown>>
 }
 
-/** The longest silence of a connection: longer than a node takes for any request. A slow transfer may take any time. */
+/** The idle timeout of a connection: longer than a node takes for any request. A slow but active transfer never times out. */
 const ANSWER_MS = 30_000
 /** More than the largest answer: as many concurrent versions as allowed, each of the largest size, as JSON. */
 const ANSWER_BYTES = 64 * 1024 * 1024
@@ -66,7 +66,7 @@ export async function ask(target: Target, question: Question): Promise<Reply> {
   return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
 }
 
-/** Gets an answer of any length. @param type its media type @throws CliError as `ask`; also while the bytes are read */
+/** Streams a response of any length. @param type its media type @throws CliError as `ask`, also while the bytes are read */
 export async function* download(
   target: Target,
   type: string,
@@ -100,10 +100,10 @@ export function isTimeout({ cause }: CliError): boolean {
   return (cause as NodeJS.ErrnoException | undefined)?.code === TIMED_OUT
 }
 
-/** The system's code, which a silent connection gets as well. */
+/** The system's error code, which is also used for an idle timeout. */
 const TIMED_OUT = 'ETIMEDOUT'
 
-/** A connection has ended or fallen silent, so a request on it may have arrived. */
+/** Errors of a connection that ended or timed out, so that a request on it may have arrived. */
 const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT])
 
 /** The path of an object. */
@@ -139,7 +139,7 @@ export function conditionQuery({
 async function exchange({ node, token }: Target, question: Question): Promise<IncomingMessage> {
   const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = question
   const { hostname, port, protocol, pathname } = new URL(node)
-  // Most nodes are asked without TLS, and commands start faster without its code.
+  // Most nodes are reached without TLS, and commands start faster without loading it.
   const isSecure = protocol === 'https:'
   const send = isSecure ? (await import('node:https')).request : request
   const text = body === undefined ? undefined : JSON.stringify(body)

@@ -1,4 +1,4 @@
-// The error of a command that failed (exit code 1). Wrong usage is an error of commander (exit code 2).
+// The error of a command that failed (exit code 1). Usage errors come from commander (exit code 2).
 
 /**
  * Codes that only the command line has. Those of nodes and of the library pass through unchanged. docs/errors.md is generated from this

@@ -26,7 +26,7 @@ export async function readSecret(file: string): Promise<string> {
 }
 
 /**
- * The first token of a file. The file may be that of a node, where a right stands before each token, and have comments.
+ * The first token of a file. The file may have comments, and may be a node's token file, in which a permission precedes each token.
  * @throws CliError FILE_UNREADABLE, FILE_INVALID
  */
 export async function readToken(file: string): Promise<string> {

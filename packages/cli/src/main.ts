@@ -4,11 +4,12 @@ import { readFileSync } from 'node:fs'
 import { run } from './program.ts'
 import { processTerminal } from './terminal.ts'
 
-// A pipe whose reader has ended, as in `halley peers | head -1`, is no failure, and does not stop a node. Nor is a terminal that was closed.
+// A pipe whose reader has ended, as in `halley peers | head -1`, is not a failure, and does not stop a node. Nor is a terminal that was
+// closed.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE' && error.code !== 'EIO') throw error
 })
-// A node goes on without a log, for example while the disk is full. There is nobody who could be told.
+// A node keeps running without its log, for example while the disk is full. There is nowhere to report that error.
 process.stderr.on('error', () => {})
 
 // Node replaces bytes that are not UTF-8 by U+FFFD, which would store another key or value than was typed. Only Linux shows the bytes.

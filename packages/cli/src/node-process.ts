@@ -25,12 +25,12 @@ export interface NodeProcess extends CreateNodeOptions {
   readonly json: boolean
   /** The form of the log. */
   readonly logForm: LogForm
-  /** How long the node still answers when it is asked to stop, in milliseconds. */
+  /** How long the node keeps serving after a stop request, in milliseconds. */
   readonly drainMs?: number
   readonly bittorrent?: BittorrentOptions
 }
 
-/** How long a node goes on answering after it has left the ring, in milliseconds, so that `halley leave` sees the result. */
+/** How long a node keeps answering after it has left the ring, in milliseconds, so that `halley leave` sees the result. */
 const LEFT_MS = 2_000
 const LEFT = 'this node has left the ring, and other nodes hold all its copies: stopping'
 
@@ -160,7 +160,7 @@ function started(node: HalleyNode, { url }: Gateway, options: NodeProcess): Omit
   return { level: 'info', event: 'started', message, details: { node: node.id, configuration } }
 }
 
-/** A fault of the program with its stack, in one line. */
+/** An internal error with its stack, on one line. */
 function faultText(fault: unknown): string {
   const text = fault instanceof Error ? (fault.stack ?? fault.message) : String(fault)
   return `a fault of the program: ${text.replace(/\s*\n\s*/g, ' ')}`

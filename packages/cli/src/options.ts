@@ -36,7 +36,7 @@ export function nodesOf(node: Nodes): readonly string[] {
   return node.length === 0 ? [DEFAULT_NODE] : [node].flat()
 }
 
-/** Adds `--token`. An empty one, as from a variable that is not set, is none. */
+/** Adds `--token`. An empty one, as from a variable that is not set, counts as absent. */
 function withToken(command: Command): Command {
   const token = new Option(
     '--token <token>',

@@ -1,4 +1,4 @@
-// Formats figures, lists and foreign text for people.
+// Formats numbers, lists and untrusted text for the terminal.
 import type { Usage } from '@halley/model'
 
 /** Rows of a label and a text, in two columns. Rows without text are omitted. */
@@ -61,8 +61,8 @@ export function quoted(text: string): string {
 }
 
 /**
- * Text from other people, made safe for the terminal. Control characters, marks that change the direction of writing and the like are shown
- * as `\u{1b}`; tabs and line ends stay.
+ * Untrusted text, made safe for the terminal. Control characters, marks that change the direction of writing and the like are shown as
+ * `\u{1b}`; tabs and line ends stay.
  */
 export function printable(text: string): string {
   return text.replace(/[^\P{C}\n\t]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`)

@@ -1,5 +1,5 @@
-// Retries for long commands, which outlast a busy node, a restart, and a proxy that has lost its node for a moment. Other commands send
-// each request once.
+// Retries for long commands, so that they survive a busy node, a restart, and a proxy that has lost its node for a moment. Other commands
+// send each request once.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { ask, isMisaddressed, type Question, type Reply, type Target } from './ask.ts'
@@ -26,26 +26,26 @@ export function isTransient(error: unknown): error is CliError {
 }
 
 /** A request is retried for this long after its first failure. */
-const PATIENCE_MS = 30_000
+const RETRY_PERIOD_MS = 30_000
 const FIRST_PAUSE_MS = 100
 const LONGEST_PAUSE_MS = 2_000
 
 export class Retries {
   readonly #target: Target
   readonly #terminal: Pick<Terminal, 'err'>
-  readonly #patienceMs: number
+  readonly #retryPeriodMs: number
   #hasAnswered = false
-  #toldAt = Number.NEGATIVE_INFINITY
+  #warnedAt = Number.NEGATIVE_INFINITY
 
   constructor(
     target: Target & { readonly json?: boolean },
     terminal: Pick<Terminal, 'err'>,
-    patienceMs = PATIENCE_MS
+    retryPeriodMs = RETRY_PERIOD_MS
   ) {
     this.#target = target
     // With --json, programs read the standard error as JSON.
     this.#terminal = target.json ? { err: () => {} } : terminal
-    this.#patienceMs = patienceMs
+    this.#retryPeriodMs = retryPeriodMs
   }
 
   /** Sends an idempotent request. @throws CliError as `ask` */
@@ -61,7 +61,7 @@ export class Retries {
     )
   }
 
-  /** Repeats the attempt until it succeeds, fails for good, or the patience is used up. */
+  /** Repeats the attempt until it succeeds, fails permanently, or the retry period ends. */
   async run<T>(attempt: () => Promise<T>, isSafe: (error: CliError) => boolean = () => true): Promise<T> {
     let deadline: number | undefined
     for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
@@ -72,7 +72,7 @@ export class Retries {
       } catch (error) {
         this.#hasAnswered ||= !isMisaddressed(error)
         if (!this.#hasAnswered || !isTransient(error) || !isSafe(error)) throw error
-        deadline ??= steadyMs() + this.#patienceMs
+        deadline ??= steadyMs() + this.#retryPeriodMs
         if (steadyMs() >= deadline) throw error
         if (pause === LONGEST_PAUSE_MS) this.#tell(error)
         await setTimeout(pause)
@@ -82,8 +82,8 @@ export class Retries {
 
   /** Says why the command is slow: once, however many requests are in flight. */
   #tell({ message }: CliError): void {
-    if (steadyMs() - this.#toldAt < this.#patienceMs) return
-    this.#toldAt = steadyMs()
+    if (steadyMs() - this.#warnedAt < this.#retryPeriodMs) return
+    this.#warnedAt = steadyMs()
     this.#terminal.err(`halley: ${printableLine(message)}; trying again`)
   }
 }

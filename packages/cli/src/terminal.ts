@@ -8,20 +8,20 @@ export interface Terminal {
   out(text: string): void
   /** Prints an error or a warning, in one line. */
   err(text: string): void
-  /** Shows how far a command is, in a line that the next call replaces, and an empty text removes. Absent: nobody looks. */
+  /** Shows progress in a line that the next call replaces. An empty text removes it. Absent if there is no terminal. */
   status?(text: string): void
   /** Whether `out` is a terminal that may be coloured. */
   readonly colour: boolean
   /** What the user types, or a script sends. Absent: nothing. */
   readonly input?: Readable
-  /** Asks the user a question that is answered with yes or no. Absent: nobody sits at a terminal. */
+  /** Asks the user a question that is answered with yes or no. Absent: the session is not interactive. */
   confirm?(question: string): Promise<boolean>
 }
 
 export function processTerminal(): Terminal {
-  const isAttended = process.stdin.isTTY === true && process.stderr.isTTY === true
+  const isInteractive = process.stdin.isTTY === true && process.stderr.isTTY === true
   return {
-    ...(isAttended ? { confirm } : {}),
+    ...(isInteractive ? { confirm } : {}),
     ...(process.stderr.isTTY === true ? { status } : {}),
     input: process.stdin,
     out: (text) => process.stdout.write(`${text}\n`),
@@ -31,13 +31,13 @@ export function processTerminal(): Terminal {
 }
 
 function status(text: string): void {
-  // The rest of a longer text before it is erased. A text that is wider than the terminal would leave lines behind.
+  // Erases the rest of the previous text. The text is truncated, because a wrapped line could not be erased.
   process.stderr.write(`\r${text.slice(0, (process.stderr.columns || 80) - 1)}\x1b[K`)
 }
 
 /**
- * Resolves when a slow reader behind a pipe has taken what was printed, so that a long output does not pile up in memory. False: the reader
- * has ended, as in `halley keys --all | head`.
+ * Backpressure: resolves when a slow reader has consumed the output, so that it does not pile up in memory. Resolves to false if the reader
+ * has exited, as in `halley keys --all | head`.
  */
 export async function isRead(): Promise<boolean> {
   const { stdout } = process

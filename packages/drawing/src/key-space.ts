@@ -44,7 +44,7 @@ const NAMED_NODES = 24
 /** Names are at least so far apart, as a share of the circle. */
 const NAME_GAP = 0.04
 
-/** Large enough for a drawing on a telephone. */
+/** Large enough for a drawing on a phone. */
 const FONT = 15
 
 /** The page can set these colours; a report needs nothing. */

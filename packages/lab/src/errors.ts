@@ -1,4 +1,4 @@
-// The errors of the lab. A bad experiment file is none of these: it is wrong usage.
+// The lab's errors. An invalid experiment file is not among them: it is a usage error.
 
 /** docs/errors.md is generated from this table. */
 export const LAB_ERRORS = {

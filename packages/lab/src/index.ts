@@ -1,4 +1,4 @@
-// The lab: experiments with simulated and real networks, from one file, with results as papers need them.
+// The lab: runs experiments on simulated and real networks from one file, and writes the tables and plots that a paper needs.
 export type { Walker } from './crawl/crawl.ts'
 export { crawlNetwork, walkKadDht } from './crawl/study.ts'
 export { LabError } from './errors.ts'

@@ -1,6 +1,6 @@
-// Which object a request is for. Popular objects come first: by Zipf's law, the i-th is asked for in proportion to 1 / i^exponent.
+// Zipf-distributed object popularity: the i-th object is requested in proportion to 1 / i^exponent.
 
-/** Returns a function that finds the object for a number drawn evenly from 0 to 1. With an exponent of 0, all are alike. */
+/** Returns a function that maps a uniform number from 0 to 1 to an object. An exponent of 0 gives a uniform distribution. */
 export function createPopularity(objects: number, exponent: number): (draw: number) => number {
   if (exponent === 0) return (draw) => Math.floor(draw * objects)
   const sums = new Float64Array(objects)

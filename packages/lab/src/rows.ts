@@ -3,7 +3,7 @@ import type { Settings } from './experiment/settings.ts'
 
 /** One lookup, or one request for an object. Times are milliseconds since the start of the run. */
 export interface LookupRow {
-  /** Its number in the run, from 0 in the order in which they began. Several can be under way, so rows come in the order of their ends. */
+  /** Its number in the run, from 0 in order of start. Lookups overlap, and rows are written in order of completion. */
   readonly lookup: number
   readonly at: number
   readonly kind: 'lookup' | 'get' | 'put'
@@ -13,13 +13,13 @@ export interface LookupRow {
   readonly key: string
   readonly ok: boolean
   readonly ms: number
-  /** How many nodes the answer lies away: 0 if the asking node is among the closest. */
+  /** The hops to the answer. 0 if the requester is among the closest nodes. */
   readonly hops: number
-  /** NaN, and `null` in files: a real node does not tell. The same with `timeouts`, and `served` of a node. */
+  /** NaN (`null` in files) if a real node does not report it. The same applies to `timeouts` and to a node's `served`. */
   readonly requests: number
   /** Requests that got no answer. */
   readonly timeouts: number
-  /** How many times as long as the straight way to the node that answered, as far as that is known. */
+  /** The latency divided by that of the direct path to the node that answered, if known. */
   readonly stretch?: number
   /** How many of the `wanted` truly closest living nodes, or of the holders, were found. */
   readonly found: number
@@ -28,13 +28,13 @@ export interface LookupRow {
   readonly holders?: number
   /** Why it failed. */
   readonly error?: string
-  /** Of a get: how many acknowledged puts its answer lacks, and how many concurrent versions it has. */
+  /** For a get: how many acknowledged puts its answer lacks, and how many concurrent versions it has. */
   readonly missed?: number
   readonly versions?: number
-  /** Of a get that a program answered: the numbers in the answer, and the round trips to the nodes that it names. */
+  /** For a get that a program answered: the numbers in the answer, and the round trips to the nodes that it names. */
   readonly numbers?: readonly number[]
   readonly named?: readonly number[]
-  /** Of a crawl: where the node was looked for. */
+  /** For a crawl: the addresses that were dialled. */
   readonly addresses?: readonly string[]
 }
 
@@ -44,7 +44,7 @@ export interface NodeRow {
   readonly id: string
   /** How long it was online while it was measured. */
   readonly ms?: number
-  /** How long an observer saw it, without a break, each time. */
+  /** The session lengths that an observer measured. */
   readonly seen?: readonly number[]
   /** Requests that it answered. */
   readonly served: number
@@ -59,18 +59,18 @@ export interface NodeRow {
   readonly known?: number
   /** Objects that it holds. Absent: there are none. */
   readonly stored?: number
-  /** The keys that it answers for, as a multiple of the mean. Absent: it has left, or answers for none. */
+  /** Its share of the key space, as a multiple of the mean. Absent if it has left, or is responsible for no keys. */
   readonly keys?: number
-  /** By which share of the truth it misjudges its round trips. Absent: it has no network coordinates. */
+  /** The relative error of its round-trip estimates. Absent if it has no network coordinates. */
   readonly misjudged?: number
-  /** What the programs of objects used on this node. Absent: there are none. */
+  /** Instructions that handlers executed on this node. Absent if the objects have no program. */
   readonly instructions?: number
-  /** Of a crawl: where the node is, and what it says of its program. */
+  /** For a crawl: the node's addresses and agent string. */
   readonly addresses?: readonly string[]
   readonly agent?: string
 }
 
-/** One request of one lookup, for the story of a lookup: asked only of the runs that `why` repeats. */
+/** One request of a lookup. Recorded only while a run is being traced. */
 export interface StepRow {
   /** When the answer came, or when the asking node gave up. */
   readonly at: number
@@ -85,7 +85,7 @@ export interface StepRow {
   readonly nearer: number
 }
 
-/** A node that a lookup should have found, for its story. */
+/** A node that a lookup should have found, for `why`. */
 export interface WantedRow {
   readonly lookup: number
   readonly node: number
@@ -99,15 +99,15 @@ export interface WantedRow {
 export interface Recorder {
   lookup(row: LookupRow): void
   node(row: NodeRow): void
-  /** Is there only as long as somebody listens: at the beginning of a run, and when `why` repeats one. */
+  /** Set only while steps are traced: at the start of a run, and when `why` repeats one. */
   readonly step?: (row: StepRow) => void
-  /** Is there only when `why` repeats a run. It is told the `wanted` nodes of each lookup, the nearest first, before its LookupRow. */
+  /** Set only when `why` repeats a run. Receives the `wanted` nodes of each lookup, nearest first, before its LookupRow. */
   readonly wanted?: (row: WantedRow) => void
   /** The share of the run that is done, from 0 to 1. */
   progress(share: number): void
 }
 
-/** Carries out one run. For the simulated ones, the same settings and seed give the same rows in the same order. */
+/** Executes one run. For simulated runs, the same settings and seed give the same rows in the same order. */
 export type Runner = (
   settings: Settings,
   seed: number,

@@ -1,5 +1,5 @@
-// What happens in a run, and when: who comes and leaves, and who asks for what. Whole simulated nodes and real ones carry out the same
-// script, so a file and a seed mean the same for both. The model of the overlay draws its own events, because it has millions.
+// The schedule of a run: joins, leaves and requests. Whole simulated nodes and real nodes follow the same script, so a file and a seed mean
+// the same for both. The overlay model generates its own events, because it has millions.
 import { createPrng, type Prng } from '@halley/model'
 import { MOST_BYTES, MOST_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './overlay/churn.ts'
@@ -9,18 +9,18 @@ import { createPopularity } from './popularity.ts'
 /** Times are milliseconds since the start of the run. */
 export type Act = { readonly at: number } & (
   | { readonly type: 'come'; readonly node: number }
-  /** `isLost`: the node does not come back, and what it had is gone. */
+  /** `isLost`: the node does not come back, and its data is lost. */
   | { readonly type: 'leave'; readonly node: number; readonly isLost: boolean }
   | ({ readonly type: 'ask'; readonly from: number; readonly isMeasured: boolean } & Wish)
   | { readonly type: 'phase'; readonly phase: Phase }
 )
 
 export type Wish =
-  /** `draw` stands for the key, `node` for the node whose id is the key. */
+  /** `draw` determines the key. If `node` is set, the key is that node's id. */
   | { readonly kind: 'lookup'; readonly draw: number; readonly node?: number }
   | { readonly kind: 'get' | 'put'; readonly object: number }
 
-/** Kinds of events, with what their argument is. */
+/** Event kinds, with the meaning of their argument. */
 const PHASE = 0 // the phase
 const COME = 1 // the node
 const LEAVE = 2 // the node
@@ -79,7 +79,7 @@ export class Script {
     return this.#isHidden[node] === true
   }
 
-  /** All that happens, in order. */
+  /** All events, in order. */
   *acts(): Generator<Act> {
     const queue = this.#queue
     while (queue.next() && queue.now < this.lasts) {
@@ -131,7 +131,7 @@ export class Script {
     if (leavesAt < this.lasts) this.#queue.add(leavesAt, LEAVE, node)
   }
 
-  /** @param isForGood whether nobody comes in its place */
+  /** @param isForGood whether it leaves without a replacement */
   #leave(node: number, isForGood: boolean): Act {
     const { now: at } = this.#queue
     this.#online.splice(this.#online.indexOf(node), 1)
@@ -149,7 +149,7 @@ export class Script {
     return { at, type: 'leave', node, isLost: !isSame }
   }
 
-  /** Plans the next session of a trace. */
+  /** Schedules the next session of a trace. */
   #comeAgain(node: number): void {
     const from = this.#trace?.[node]?.[0]?.from
     if (from !== undefined) this.#queue.add(from, COME, node)
@@ -166,7 +166,7 @@ export class Script {
     if (JSON.stringify(phase.churn) !== JSON.stringify(before.churn)) {
       this.#session = createSessions(phase.churn, this.#settings.nodes)
       this.#absence = createDraw(phase.churn.absences)
-      // Those who are online stay for a new session from this moment on.
+      // Online nodes start a new session now.
       for (const node of this.#online.splice(0)) this.#enter(node)
     }
     const failing = Math.round(phase.failures * this.#online.length)
@@ -194,7 +194,7 @@ export class Script {
     const { workload, measured: isMeasured } = this.#phase
     this.#worked++
     this.#planWork(number)
-    // Draws the same numbers whoever is online, so that variants meet the same keys.
+    // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, draw, how] = [work.next(), work.next(), work.next()]
     const from = this.#online[Math.floor(who * this.#online.length)]
     if (from === undefined) return

@@ -1,22 +1,23 @@
-// What the users of a run know of its objects, whichever nodes they ask: whole simulated ones, or real ones.
+// Tracks what the clients of a run have seen of each object, to supply contexts for puts and to detect stale reads. Used with both whole
+// simulated nodes and real ones.
 import { descends, EMPTY_VECTOR, join, type Value, type VersionVector } from '@halley/model'
 
-/** Of the puts of an object, so many are remembered. A get that misses more is rare. */
+/** The number of recent puts remembered per object. A get rarely misses more. */
 const KEPT = 1_000
 
 interface Known {
-  /** All that users have been told of the object. */
+  /** The join of all contexts that clients have received for the object. */
   context: VersionVector
-  /** What each acknowledged put had made, the latest last. */
+  /** The context of each acknowledged put, oldest first. */
   readonly puts: VersionVector[]
-  /** Puts before these. */
+  /** The number of older puts that are no longer kept. */
   dropped: number
 }
 
 export class Users {
   readonly #objects = new Map<string, Known>()
 
-  /** What a put needs to replace all that was there, as if its user had read the object. Undefined: nothing is known. */
+  /** The context with which a put supersedes all known versions, as if its client had read the object. Undefined if none is known. */
   contextOf(key: string): VersionVector | undefined {
     return this.#objects.get(key)?.context
   }
@@ -27,8 +28,8 @@ export class Users {
     return dropped + puts.length
   }
 
-  /** The context that came with an answer. */
-  told(kind: 'get' | 'put', key: string, context: VersionVector): void {
+  /** Records the context of a response. */
+  observe(kind: 'get' | 'put', key: string, context: VersionVector): void {
     const known = this.#known(key)
     known.context = join(known.context, context)
     if (kind === 'get') return
@@ -51,7 +52,7 @@ export class Users {
   }
 }
 
-/** What is written as JSON is passed on as such, and everything else as text. */
+/** Parses a payload as JSON if possible, and otherwise passes it as text. */
 export function payloadOf(payload: string): Value {
   try {
     return JSON.parse(payload)
@@ -60,7 +61,7 @@ export function payloadOf(payload: string): Value {
   }
 }
 
-/** Of a long answer, so many values are looked at. */
+/** The most values of a reply that are examined. */
 const MOST = 1_000
 
 /** The numbers in what a program answered, and the nodes that it names. */

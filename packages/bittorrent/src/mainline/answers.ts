@@ -8,7 +8,7 @@ import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { Filters } from './filters.ts'
 import type { ItemAnswers } from './item-answers.ts'
 import { bytesOf, isInteger, type Query } from './krpc.ts'
-import { ANNOUNCEMENTS, ANNOUNCEMENTS_UNDERWAY, SAMPLE_LEAST_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
+import { ANNOUNCEMENTS, ANNOUNCEMENTS_IN_FLIGHT, SAMPLE_LEAST_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
 import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
 import {
@@ -40,7 +40,7 @@ export class Answers {
   readonly #options: AnswersOptions
   readonly #announcements: RateLimit
   readonly #filters: Filters
-  readonly #underway = new Shares(ANNOUNCEMENTS_UNDERWAY)
+  readonly #underway = new Shares(ANNOUNCEMENTS_IN_FLIGHT)
   /** The present sample of info-hashes (BEP 51), and when it ends. */
   #sample = sampleOf([])
   #sampledUntil = Number.NEGATIVE_INFINITY
@@ -116,7 +116,7 @@ export class Answers {
     if (typeof port !== 'number' || port < 1 || port > 65_535)
       return { error: 'protocol', text: 'port is not 1 to 65535' }
     const hasToken = tokens.holds(args.get('token'), from.ip, now)
-    // This comes before the verdict on the token, so that guesses of tokens are limited, too.
+    // The rate limit comes before the token check, so that it also limits token guessing.
     const reached = this.#announcements.take(from.ip, now, hasToken)
     if (reached === 'address') return { error: 'generic', text: 'too many announcements' }
     if (reached === 'all') return BUSY

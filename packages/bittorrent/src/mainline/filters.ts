@@ -1,5 +1,5 @@
-// Makes the filters with which clients estimate the size of a swarm (BEP 33). They are cached, because making them is expensive and anybody
-// may ask for them.
+// Builds the Bloom filters with which clients estimate the size of a swarm (BEP 33). They are cached, because building them is expensive
+// and anybody may ask for them.
 import { createHash } from 'node:crypto'
 import { LruMap } from '@halley/model'
 import { type Family, ipBytes } from '../addresses.ts'

@@ -6,7 +6,7 @@ import { encode, isSorted } from '../bencode.ts'
 import { type Item, type Items, isSigned, targetOf } from '../items/item.ts'
 import { RateLimit } from '../rates.ts'
 import { bytesOf, isBytes, isInteger, type Query } from './krpc.ts'
-import { GETS, ITEM_BYTES, ITEMS_UNDERWAY, PUTS, SALT_BYTES } from './limits.ts'
+import { GETS, ITEM_BYTES, ITEMS_IN_FLIGHT, PUTS, SALT_BYTES } from './limits.ts'
 import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
 import { type Answer, type Asker, BAD_TOKEN, BUSY, NO_TARGET, type Refused, unavailable } from './reply.ts'
@@ -23,7 +23,7 @@ export class ItemAnswers {
   readonly #options: ItemAnswersOptions
   readonly #puts: RateLimit
   readonly #gets: RateLimit
-  readonly #underway = new Shares(ITEMS_UNDERWAY)
+  readonly #underway = new Shares(ITEMS_IN_FLIGHT)
 
   constructor(options: ItemAnswersOptions) {
     this.#options = options

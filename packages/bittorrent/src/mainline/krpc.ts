@@ -26,7 +26,7 @@ export interface Query {
   /** Id of the node that sent the query. */
   readonly id: Uint8Array
   readonly args: Dictionary
-  /** Whether the sender answers no queries, so that it does not belong into routing tables (BEP 43). */
+  /** Whether the sender answers no queries, so that it does not belong in routing tables (BEP 43). */
   readonly readOnly: boolean
 }
 

@@ -19,7 +19,7 @@ export const QUIET_MS = 15 * 60_000
 export const FAILURES_MOST = 2
 /** Time to wait for the answer to one of our queries. */
 export const QUERY_MS = 2_000
-/** Our queries under way: about 200 bytes each. */
+/** Our queries in flight: about 200 bytes each. */
 export const QUERIES_MOST = 2_048
 /** Nodes that one search asks in all. */
 export const SEARCH_NODES = 64
@@ -30,7 +30,7 @@ export const SEARCH_AT_ONCE = 3
 
 /** Lifetime of the secret for tokens (BEP 5). Tokens of the secret before are accepted, too. */
 export const TOKEN_SECRET_MS = 5 * 60_000
-/** How long an answer that is larger than its query waits until the client proves its address: a round trip between continents. */
+/** How long an answer larger than its query waits for the client to prove its address: a round trip between continents. */
 export const PROOF_MS = 300
 /** Answers that wait for a proof, for all addresses together. */
 export const WAITING_MOST = 2_048
@@ -60,10 +60,10 @@ export const ANNOUNCEMENTS = { address: 20, all: 20_000, burst: 10 } as const
 export const PUTS = { address: 5, all: 2_000, burst: 10 } as const
 /** Gets of items. Each reads a quorum. */
 export const GETS = { address: 50, all: 5_000, burst: 10 } as const
-/** Announcements under way: as many as one gateway accepts in two seconds. */
-export const ANNOUNCEMENTS_UNDERWAY = 20_000
-/** Gets and puts of items under way, of which one address may have 1,000. */
-export const ITEMS_UNDERWAY = 1_250
+/** Announcements in progress: as many as one gateway accepts in two seconds. */
+export const ANNOUNCEMENTS_IN_FLIGHT = 20_000
+/** Gets and puts of items in progress, of which one address may have 1,000. */
+export const ITEMS_IN_FLIGHT = 1_250
 
 // ── contents of answers ──
 

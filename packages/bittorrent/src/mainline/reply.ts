@@ -41,7 +41,7 @@ export const NO_TARGET: Refused = { error: 'protocol', text: 'target is not 20 b
 export const BAD_TOKEN: Refused = { error: 'protocol', text: 'bad token' }
 export const BUSY: Refused = { error: 'server', text: 'busy' }
 
-/** The answer if the network of Halley failed: too few homes of the key were reachable, or a limit was reached. */
+/** The answer if the Halley request failed: too few homes of the key were reachable, or a limit was reached. */
 export function unavailable(): Refused {
   return { error: 'server', text: 'unavailable' }
 }

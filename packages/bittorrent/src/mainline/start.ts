@@ -196,7 +196,7 @@ class Gateway {
     })
   }
 
-  /** These timers work with what other nodes have said, and have no caller that would catch an error. */
+  /** These timers process untrusted data from other nodes, and have no caller that would catch an error. */
   #every(ms: number, work: () => void): NodeJS.Timeout {
     return setInterval(() => {
       try {

@@ -1,4 +1,4 @@
-// Asks nodes of the Mainline DHT for their routing tables, without being one of them (BEP 43): for the crawler of packages/lab.
+// Queries Mainline DHT nodes for their routing tables, as a read-only node (BEP 43). Used by the crawler in packages/lab.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
@@ -24,9 +24,9 @@ export interface WalkedNode {
 }
 
 export interface WalkedVisit {
-  /** Milliseconds until its first answer. Undefined: it did not answer. */
+  /** Milliseconds until the node's first reply. Undefined if it never replied. */
   readonly ms?: number
-  /** The letters and numbers by which it names its program. */
+  /** The client name and version that the node reports. */
   readonly agent?: string
   readonly contacts: readonly WalkedNode[]
   readonly requests: number
@@ -40,9 +40,9 @@ export interface MainlineWalker extends AsyncDisposable {
 }
 
 const PATIENCE_MS = 2_000
-/** Of a node's buckets, so many are asked for. An answer has 8 nodes. */
+/** The number of a node's buckets to query. An answer has 8 nodes. */
 const BUCKETS = 24
-/** Answers in a row without a new node after which the rest of the buckets is empty. */
+/** After this many consecutive answers without a new node, the remaining buckets are assumed to be empty. */
 const EMPTY = 2
 /** How the crawler names itself in each packet: HL, and its version. */
 const VERSION = Buffer.from([0x48, 0x4c, 0, 2])
@@ -63,7 +63,7 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
     throw new BittorrentError('ADDRESS_INVALID', `cannot find ${host}: ${error.message}`, { address })
   })
   const first = { ip: canonicalIp(found.address), port }
-  // Others may name addresses in the network where the crawler runs. It asks these only if it was sent there.
+  // Nodes may return addresses in the crawler's local network. Those are only queried if the crawl started there.
   const scope = scopeOf(first.ip)
   const own = randomBytes(ID_BYTES)
   const waiting = new Map<string, (answer: Answer | undefined) => void>()
@@ -125,7 +125,7 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
         empty = contacts.size === before ? empty + 1 : 0
       }
       contacts.delete(id)
-      // Not all programs know that whoever only asks is no node.
+      // Some clients ignore the read-only flag, and list the crawler as a node.
       contacts.delete(own.toString('hex'))
       return { ...visit, contacts: [...contacts.values()] }
     },
@@ -138,7 +138,7 @@ function scopeOf(ip: string): 'loopback' | 'private' | 'public' {
   return ip.startsWith('127.') ? 'loopback' : 'private'
 }
 
-/** A position that shares exactly so many bits with this one. */
+/** A position that shares exactly `bits` leading bits with this one. */
 function inBucket(position: Uint8Array, bits: number): Buffer {
   const other = Buffer.from(position)
   other[bits >> 3] = (other[bits >> 3] as number) ^ (0x80 >> (bits & 7))
@@ -166,7 +166,7 @@ function fieldsOf(packet: Buffer) {
     const message = decode(packet)
     return message instanceof Map ? message : undefined
   } catch {
-    // Strangers may send anything.
+    // A malformed packet is ignored.
     return undefined
   }
 }

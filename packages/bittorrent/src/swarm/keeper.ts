@@ -243,7 +243,7 @@ export class SwarmKeeper implements Swarms {
     return swarm
   }
 
-  /** Drops the least recently used swarms from the cache. Announcements under way are not affected. */
+  /** Drops the least recently used swarms from the cache. Announcements in progress are not affected. */
   #makeRoom(): void {
     for (const [name, swarm] of this.#swarms) {
       if (this.#swarms.size <= SWARMS_MOST && this.#cached <= CACHED_PEERS) return

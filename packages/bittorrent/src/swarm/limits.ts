@@ -1,17 +1,17 @@
 // All limits of the store of swarms, each with its derivation.
 
 /**
- * Milliseconds between two puts to the same object, by its level (swarm.ts), so that announcements gather in between. An object on a deeper
- * level gets only a part of the announcements, so they gather for longer. The first one after a pause does not wait.
+ * Milliseconds between two puts to the same object, by its level (swarm.ts), so that announcements are batched. An object on a deeper level
+ * gets only a part of the announcements, so it waits longer. The first one after a pause does not wait.
  */
 export const GATHER_MS = [100, 400, 1_000, 1_000, 1_000] as const
 /** Announcements in one put. 250 of them use two thirds of an object's instructions if it already has 900 peers. */
 export const BATCH_PEERS = 250
-/** Puts under way. Even an overloaded node accepts sixteen requests, and commits them together. */
+/** Puts in progress. Even an overloaded node accepts sixteen requests, and commits them together. */
 export const PUTS_AT_ONCE = 16
 /** Backoff of a put that the node refuses as BUSY, in milliseconds. After the last try its announcements fail. */
 export const BUSY_WAITS_MS = [100, 200, 400, 800, 1_600]
-/** Announcements that wait or are under way, for all swarms: about 200 bytes each, and five seconds of what a gateway accepts. */
+/** Pending announcements, for all swarms: about 200 bytes each, and five seconds of what a gateway accepts. */
 export const PENDING_MOST = 50_000
 
 /** Time after which an object drops a peer that does not announce itself. */
@@ -19,9 +19,9 @@ export const SILENT_MS = 45 * 60_000
 /** Completed downloads that are remembered for that time, so that each is counted once: about 200 bytes each. */
 export const COMPLETIONS_MOST = 50_000
 
-/** A view older than this still answers, but the object is read again in the background. */
+/** A view older than this is still served, but the object is read again in the background. */
 export const VIEW_MS = 1_000
-/** A view older than this no longer answers. The client waits for a new one. */
+/** A view older than this is no longer served. The client waits for a new one. */
 export const VIEW_STALE_MS = 5_000
 /** Time before an object that failed is read again, so that many clients of the same swarm do not overload it. */
 export const FAILED_MS = 200
@@ -34,7 +34,7 @@ export const OFFERED_PEERS = 1_000
 /** Largest age of the counts of a split swarm when a client asks for them. */
 export const COUNTS_MS = 30_000
 
-/** Reads of objects under way, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with SWARM_BUSY. */
+/** Reads of objects in progress, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with SWARM_BUSY. */
 export const READS_MOST = 640
 /** Swarms in the cache, counted separately for IPv4 and IPv6. The least recently used are dropped. */
 export const SWARMS_MOST = 50_000

@@ -13,7 +13,7 @@ export class ObjectReads {
   readonly #node: Pick<HalleyNode, 'get'>
   readonly #now: () => number
   readonly #update: (object: SwarmObject, view: View, askedAt: number) => void
-  readonly #underWay = new Shares(READS_MOST)
+  readonly #inFlight = new Shares(READS_MOST)
 
   constructor(
     node: Pick<HalleyNode, 'get'>,
@@ -47,7 +47,7 @@ export class ObjectReads {
   async refreshAll(swarm: Swarm, rootMs: number, othersMs: number, ip?: string): Promise<void> {
     const isOld = ({ viewedAt }: SwarmObject, ms: number) => this.#now() - viewedAt > ms
     if (isOld(swarm.root, rootMs)) await this.read(swarm.root, ip)
-    // Reading an object may reveal more branches, so this goes on until there are no old views.
+    // Reading an object may reveal more branches, so this continues until there are no old views.
     for (;;) {
       const old = [...swarm.objects()].filter((object) => object !== swarm.root && isOld(object, othersMs))
       if (old.length === 0) return
@@ -68,7 +68,7 @@ export class ObjectReads {
   }
 
   async #read(object: SwarmObject, ip?: string): Promise<void> {
-    const release = this.#underWay.tryTake(ip === undefined ? [] : [holderOf(ip)])
+    const release = this.#inFlight.tryTake(ip === undefined ? [] : [holderOf(ip)])
     if (release === undefined)
       throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
         allowed: READS_MOST

@@ -1,7 +1,7 @@
 // Collects announcements into batches, and writes each batch with one put. So a popular swarm costs at most ten puts per second, however
 // many peers announce themselves.
 //
-// A batch collects while the last put to its object is under way, and for at least a tenth of a second (up to a second if the swarm is
+// A batch collects while the last put to its object is in progress, and for at least a tenth of a second (up to a second if the swarm is
 // split). Each announcement resolves when the put of its batch is durable.
 //
 //   add ─► batch ─(enough time, or 250 announcements)─► queue ─(at most 16 at once)─► put ─► the announcements resolve
@@ -51,7 +51,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
   /** Objects whose first batch is ready to be put. */
   readonly #queue: To[] = []
   #putting = 0
-  /** Number of announcements that wait or are under way. */
+  /** The number of pending announcements. */
   #pending = 0
   #settled: PromiseWithResolvers<void> | undefined
 
@@ -61,7 +61,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
     this.#now = now
   }
 
-  /** Resolves when no announcement waits or is under way. */
+  /** Resolves when no announcement is pending. */
   async settle(): Promise<void> {
     if (this.#pending === 0) return
     this.#settled ??= Promise.withResolvers()

@@ -7,7 +7,7 @@ import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
-import { ASKS, PEER_IDS_MOST, PEERS_DEFAULT, PEERS_MOST, UNDERWAY_MOST } from './limits.ts'
+import { ASKS, IN_FLIGHT_MOST, PEER_IDS_MOST, PEERS_DEFAULT, PEERS_MOST } from './limits.ts'
 
 /** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
 export interface CountedSwarms extends Swarms {
@@ -42,7 +42,7 @@ export class TrackerCore {
   /** Ids of the peers that announced themselves here, by swarm and address. Clients that want the format of BEP 3 need them. */
   readonly #peerIds = new LruMap<string, Uint8Array>(PEER_IDS_MOST)
   readonly counts: BittorrentCounts
-  readonly #underWay = new Shares(UNDERWAY_MOST)
+  readonly #inFlight = new Shares(IN_FLIGHT_MOST)
 
   /**
    * @param takesLocal whether a peer at this private address is accepted (private-peers.ts)
@@ -143,7 +143,7 @@ export class TrackerCore {
   #enter(ip: string): () => void {
     const reached = this.#asks.take(ip, this.#now())
     if (reached === 'address') throw refused('too many requests from your address')
-    const leave = reached === undefined ? this.#underWay.tryTake([holderOf(ip)]) : undefined
+    const leave = reached === undefined ? this.#inFlight.tryTake([holderOf(ip)]) : undefined
     if (leave === undefined) throw new BittorrentError('SWARM_BUSY', 'too many requests; try again later')
     return leave
   }

@@ -15,7 +15,7 @@ export interface HttpAnnouncement extends Asked {
 const HASH_BYTES = 20
 const EVENTS = ['started', 'stopped', 'completed'] as const
 
-/** @param query the part behind the question mark @throws BittorrentError TRACKER_REFUSED */
+/** @param query the part after the question mark @throws BittorrentError TRACKER_REFUSED */
 export function parseAnnounce(query: string): HttpAnnouncement {
   const said = parametersOf(query)
   // The URL of the tracker may have parameters itself, and the client appends its own. So the last one of a name is the client's.

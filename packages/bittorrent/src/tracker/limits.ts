@@ -7,7 +7,7 @@ export const LEAST_SECONDS = 60
 
 /** Peers in an answer if the client does not ask for a number (BEP 3). */
 export const PEERS_DEFAULT = 50
-/** Largest number of peers in an answer, by family: as many as fit into a UDP packet behind 20 bytes of header (BEP 15). */
+/** Largest number of peers in an answer, by family: as many as fit into a UDP packet after 20 bytes of header (BEP 15). */
 export const PEERS_MOST = { 4: 200, 6: 78 } as const
 
 /** Largest number of swarms in a scrape: as many as fit into a UDP packet (BEP 15). The HTTP tracker has the same limit. */
@@ -15,8 +15,8 @@ export const SCRAPES_MOST = 74
 
 /** Announcements and scraped swarms per second: from one address, and from all; 10 seconds' worth may come at once. */
 export const ASKS = { address: 50, all: 50_000, burst: 10 } as const
-/** Requests under way: as many as one gateway accepts in two seconds. */
-export const UNDERWAY_MOST = 20_000
+/** Requests in progress: as many as one gateway accepts in two seconds. */
+export const IN_FLIGHT_MOST = 20_000
 
 /** Peer ids that are remembered: about 200 bytes each. */
 export const PEER_IDS_MOST = 50_000

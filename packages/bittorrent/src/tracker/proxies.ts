@@ -28,7 +28,7 @@ export class Proxies {
    * The address of the client that sent a request.
    * @param ip remote address of the connection
    * @param forwarded the header, or an empty string
-   * @throws BittorrentError TRACKER_REFUSED if a trusted proxy wrote something else than an address
+   * @throws BittorrentError TRACKER_REFUSED if a trusted proxy wrote something other than an address
    */
   clientOf(ip: string, forwarded: string): string {
     const hops = forwarded.split(',').filter((hop) => hop.trim() !== '')

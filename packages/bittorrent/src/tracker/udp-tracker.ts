@@ -32,7 +32,7 @@ export class UdpTracker {
     return this.#core.counts
   }
 
-  /** @returns the answer, or a promise of it; undefined if the packet is no valid request */
+  /** @returns the answer, or a promise of it; undefined if the packet is not a valid request */
   receive(packet: Buffer, from: Endpoint, now: number): Buffer | Promise<Buffer> | undefined {
     const answer = this.#answer(packet, from, now)
     if (answer === undefined) this.counts.add('trackerDropped')
@@ -61,7 +61,7 @@ export class UdpTracker {
     return answer.catch((error: unknown) => failed(transaction, this.#core.reasonOf(error)))
   }
 
-  // Two parts of the packet are ignored: the options behind the port (BEP 41), and the address that the client gives for itself, because it
+  // Two parts of the packet are ignored: the options after the port (BEP 41), and the address that the client gives for itself, because it
   // has only proven the address that it sends from.
   async #announce(packet: Buffer, { ip }: Endpoint, age: number, transaction: Uint8Array): Promise<Buffer> {
     const event = EVENTS[packet.readUInt32BE(80)]

@@ -91,7 +91,7 @@ class Backup {
     if (!isKept) {
       if (existsSync(path)) throw new CliError('NAME_TAKEN', `${path} exists already`, { path })
       await mark(this.#folder)
-      // A copy is of one moment, so a broken transfer begins again.
+      // A copy is a point-in-time snapshot, so a broken transfer restarts from the beginning.
       await retries.run(() =>
         copyTo(path, download(target, 'application/octet-stream', { path: '/v1/copy' }))
       )

@@ -1,4 +1,4 @@
-// halley compact: has a running node give the disk space of deleted objects back.
+// halley compact: makes a running node release the disk space of deleted objects.
 import type { Command } from 'commander'
 import type { Compacted } from 'halley'
 import { ask } from '../ask.ts'
@@ -7,14 +7,14 @@ import { grouped } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 /** A node copies its whole database, and answers when that is done. */
-const PATIENT_MS = 24 * 3_600_000
+const TIMEOUT_MS = 24 * 3_600_000
 
 export function addCompact(program: Command, terminal: Terminal): void {
   const command = program
     .command('compact')
     .description('Give the disk space of deleted objects back, while the node goes on serving.')
     .action(async ({ json, ...target }: NodeOptions) => {
-      const question = { method: 'POST', path: '/v1/compact', extraMs: PATIENT_MS } as const
+      const question = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
       const { body } = await ask(target, question)
       terminal.out(json ? JSON.stringify(body) : show(body as unknown as Compacted))
     })

@@ -1,6 +1,6 @@
 // halley dev FILE: runs an object in a simulated network, gives it the new code each time the file is saved, and offers a prompt to use it.
 //
-// Answers go to the standard output, and all else to standard error. So scripts can use the prompt, too.
+// Answers go to the standard output, and everything else to standard error. So scripts can use the prompt, too.
 
 import { basename } from 'node:path'
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
@@ -17,7 +17,7 @@ import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { check, showWarning } from '../trial/warnings.ts'
 
-/** The time of the network goes on in such steps, in milliseconds. */
+/** The step in which virtual time advances, in milliseconds. */
 const TICK_MS = 100
 
 const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
@@ -90,25 +90,25 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
 }
 
 interface Typed {
-  /** What stands before the next line. */
+  /** The prompt for the next line. */
   prompt(): string
-  /** Carries out a line, and returns what to print. */
+  /** Executes a line, and returns what to print. */
   type(line: string): Promise<string>
 }
 
-/** Reads what is typed. What is told meanwhile appears above the line that is being typed. */
+/** Reads commands. Output that arrives in the meantime appears above the line being typed. */
 class Prompt {
   readonly #terminal: Terminal
   readonly #words: readonly string[]
-  /** Whether somebody sits at a terminal. Otherwise a script sends the lines. */
-  readonly #isAttended: boolean
+  /** Whether the session is interactive. Otherwise a script sends the lines. */
+  readonly #isInteractive: boolean
   /** Present while somebody types a line. */
   #typing: Interface | undefined
 
   constructor(terminal: Terminal, words: readonly string[]) {
     this.#terminal = terminal
     this.#words = words
-    this.#isAttended = terminal.input === process.stdin && process.stdin.isTTY && process.stdout.isTTY
+    this.#isInteractive = terminal.input === process.stdin && process.stdin.isTTY && process.stdout.isTTY
   }
 
   tell(text: string): void {
@@ -123,14 +123,14 @@ class Prompt {
   /** Resolves at the end of the input, at `exit` and at Ctrl-C. @throws CliError COMMANDS_FAILED if commands of a script failed */
   async read(typed: Typed): Promise<void> {
     const input = this.#terminal.input ?? Readable.from([])
-    if (!this.#isAttended) return this.#carryOut(scriptLines(input), typed)
+    if (!this.#isInteractive) return this.#execute(scriptLines(input), typed)
     const completer = (line: string) => [this.#words.filter((word) => word.startsWith(line)), line]
     const lines = createInterface({ input, output: process.stdout, completer })
     const interrupted = new Promise<void>((resolve) => lines.once('SIGINT', resolve))
-    await Promise.race([this.#carryOut(lines, typed, lines), interrupted]).finally(() => lines.close())
+    await Promise.race([this.#execute(lines, typed, lines), interrupted]).finally(() => lines.close())
   }
 
-  async #carryOut(lines: AsyncIterable<string>, { prompt, type }: Typed, editor?: Interface): Promise<void> {
+  async #execute(lines: AsyncIterable<string>, { prompt, type }: Typed, editor?: Interface): Promise<void> {
     let failed = 0
     const next = (): void => {
       this.#typing = editor
@@ -151,7 +151,7 @@ class Prompt {
       next()
     }
     this.#typing = undefined
-    if (failed > 0 && !this.#isAttended)
+    if (failed > 0 && !this.#isInteractive)
       throw new CliError('COMMANDS_FAILED', `${plural(failed, 'command')} failed`, { failed })
   }
 }

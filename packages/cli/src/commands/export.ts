@@ -1,4 +1,4 @@
-// halley export FILE: writes all objects of the network to a file, one in a line.
+// halley export FILE: writes all objects of the network to a file, one per line.
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { type Checkpoint, Collector, type Found } from '../exports/collect.ts'

@@ -76,7 +76,7 @@ function showSiblings({ body }: Reply, advice: readonly string[]): string {
   ].join('\n')
 }
 
-/** How to make one version of several. Putting a value over them would remove their code, if they have any. */
+/** Advice on how to merge siblings. Putting a value over them would remove their code, if they have any. */
 async function uniting(options: NodeOptions, key: string, context = ''): Promise<string[]> {
   const { body } = await ask(options, { method: 'GET', path: objectPath(key, '/inspect') })
   const versions = (body.versions as { kind: string; codeHash?: string }[]).filter(

@@ -1,5 +1,5 @@
-// halley import FILE [KEYS]: brings back all objects of an export, or those with the given keys. A regular file is read twice, so that
-// nothing is written if it has a fault. A pipe is imported as it arrives, and a fault ends the import there.
+// halley import FILE [KEYS]: restores all objects of an export, or those with the given keys. A regular file is read twice, so that nothing
+// is written if it has an error. A pipe is imported as it arrives, and an error ends the import there.
 import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
 import { readExport } from '../exports/read.ts'
@@ -30,6 +30,6 @@ export function addImport(program: Command, terminal: Terminal): void {
 
 async function checkFile(file: string, keys: readonly string[]): Promise<void> {
   for await (const _ of readExport(file, keys, () => {})) {
-    // Reading it finds every fault.
+    // This first pass only validates the file.
   }
 }

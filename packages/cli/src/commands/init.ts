@@ -1,5 +1,5 @@
-// halley init NAME: makes a project to begin with, which has an object, its types, and a test in a simulated network. The files are copies
-// of `packages/cli/template` under the new name.
+// halley init NAME: creates a starter project with an object, its types, and a test in a simulated network. The files are copies of
+// `packages/cli/template` under the new name.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'

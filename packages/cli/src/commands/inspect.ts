@@ -92,7 +92,7 @@ function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spe
       used: stateBytes,
       allowed: mostOf(codeHash, limits)
     })),
-    // One version is no step towards that limit.
+    // A single version does not count towards that limit.
     {
       limit: 'concurrent versions',
       used: versions.length > 1 ? versions.length : 0,

@@ -1,4 +1,4 @@
-// halley lab crawl: walks through a running network, from an address that the user names.
+// halley lab crawl: crawls a running network, starting from an address that the user gives.
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import type * as Lab from '@halley/lab'
@@ -23,7 +23,7 @@ interface CrawlCommand {
 
 const RATE = 10
 const LIMIT = 100_000
-/** Programs that are printed. The results have all. */
+/** The number of agent strings printed. The results list all of them. */
 const AGENTS = 10
 
 export function addCrawl(lab: Command, terminal: Terminal): void {
@@ -64,7 +64,7 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
   const lab = await import('@halley/lab')
   const stop = stopRequest()
   const enough = new AbortController()
-  // What was found until then is written.
+  // On Ctrl-C, the partial results are still written.
   void stop.requested.then(() => enough.abort())
   try {
     await using walker = await walkerFor(lab, options)

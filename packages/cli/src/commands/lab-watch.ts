@@ -1,5 +1,5 @@
-// halley lab watch: puts an object into a running Halley network that records how long its nodes stay (examples/lifetimes), and collects
-// what it saw. The sessions are written in the form that experiments take as their churn.
+// halley lab watch: measures churn in a running Halley network. It puts an object that records how long nodes stay (examples/lifetimes),
+// and collects its observations. The sessions are written as a churn trace that experiments can use.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { parseDuration, showDuration } from '@halley/model'
@@ -20,15 +20,15 @@ interface WatchCommand extends NodeOptions {
 }
 
 const MONITOR = fileURLToPath(new URL('../../../../examples/lifetimes/lifetimes.aso.js', import.meta.url))
-/** The object collects what its replicas saw after so many looks. */
+/** The object collects its replicas' observations after this many probes. */
 const LOOKS = 6
 
-/** When a node was seen first and last without a break, in milliseconds since 1970. */
+/** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
 type Period = readonly [first: number, last: number]
 
 export interface Session {
   readonly node: string
-  /** Milliseconds since the first look. */
+  /** Milliseconds since the first probe. */
   readonly from: number
   readonly to: number
 }
@@ -95,13 +95,13 @@ function isCollected(value: unknown): value is Record<string, readonly Period[]>
 async function put(retries: Retries, key: string, everyMs: number): Promise<void> {
   const value = { everyMs, collectMs: LOOKS * everyMs }
   const body = { code: await readText(MONITOR), value }
-  // It may be there already, if an answer was lost.
+  // The object may already exist, if a response was lost.
   await retries
     .ask({ method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body })
     .catch(allowing('PRECONDITION_FAILED'))
 }
 
-/** Makes `undefined` of an error with this code. */
+/** Turns an error with this code into `undefined`. */
 function allowing(code: string): (error: unknown) => undefined {
   return (error) => {
     if (!(error instanceof CliError && error.code === code)) throw error
@@ -109,7 +109,7 @@ function allowing(code: string): (error: unknown) => undefined {
   }
 }
 
-/** Joins what several objects saw of the same nodes. A node counts as there until the look at which it was missing. */
+/** Merges the observations of several objects. A node counts as online until the first probe that missed it. */
 export function sessionsOf(
   seen: readonly Readonly<Record<string, readonly Period[]>>[],
   everyMs: number
@@ -167,7 +167,7 @@ function show(
         : [`Nothing is collected yet. Objects collect every ${collects}, unless they were made otherwise.`]
     ).join('\n')
   const lasted = Math.max(...sessions.map(({ to }) => to))
-  // Later ones had no chance to become long.
+  // Sessions that began later would be truncated by the end of the observation.
   const counted = sessions.filter(({ from }) => from <= lasted / 2).map(({ from, to }) => to - from)
   const median = counted.sort((a, b) => a - b)[counted.length >> 1] ?? 0
   const rows = [

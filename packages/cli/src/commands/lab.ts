@@ -128,7 +128,7 @@ function addWhy(lab: Command, terminal: Terminal): void {
     )
     .action(async (folder: string, number: number | undefined, { json }: JsonOption) => {
       const lab = await import('@halley/lab')
-      // Ctrl-C ends the process: nothing is written that could be half done.
+      // Ctrl-C simply ends the process, since this command writes nothing.
       const story = await lab
         .storyOf(folder, number, (share) => terminal.status?.(bar(share)))
         .finally(() => terminal.status?.(''))
@@ -170,7 +170,7 @@ async function runLab(
     )
 }
 
-/** A file, or else an experiment that comes along. */
+/** The path of a file, or else of the bundled experiment with this name. */
 async function findFile(command: Command, lab: typeof Lab, typed: string): Promise<string> {
   if (
     await stat(typed).then(
@@ -188,7 +188,7 @@ async function findFile(command: Command, lab: typeof Lab, typed: string): Promi
   )
 }
 
-/** A wrong file is wrong usage. Each of its faults has a line of its own. */
+/** An invalid file is a usage error. Each of its problems is printed on its own line. */
 function parse(
   lab: typeof Lab,
   text: string,
@@ -244,7 +244,7 @@ function showStudy(
   const metrics = lab.columnsOf(study)
   const cell = (metric: string, found: Lab.Estimate | undefined) =>
     found === undefined ? '–' : lab.shown(metric, found.mean, found.within)
-  // Many variants have a row each, few of them a column.
+  // With many variants, each gets a row. With few, each gets a column.
   const rows = metrics.map((metric) => [
     metric,
     ...variants.map((variant) => cell(metric, lab.estimateOf(variant, metric)))

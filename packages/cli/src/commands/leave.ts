@@ -1,6 +1,8 @@
-// halley leave --self: takes the node that is asked out of the ring for good. It moves its copies to their new homes, and then stops.
-// halley leave ID: removes another member, which will never come back.
-// halley leave: the same as --self, after a warning. In a script, it may be `halley leave $ID` with an empty variable.
+// halley leave: removes a node from the ring permanently.
+//
+//   halley leave --self   the addressed node hands its copies to their new homes, and then stops
+//   halley leave ID       removes another member, which will never come back
+//   halley leave          like --self, but after a warning: a script may have run `halley leave $ID` with an empty variable
 import { setTimeout } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { RingView } from 'halley'
@@ -15,7 +17,7 @@ interface LeaveCommand extends NodeOptions {
   readonly self?: boolean
 }
 
-/** Without a terminal, a node that is not named leaves so many milliseconds after the warning. */
+/** Without a terminal, a bare `halley leave` proceeds this many milliseconds after the warning. */
 const WARNING_MS = 10_000
 
 /** How often the node is asked for its progress, in milliseconds. */
@@ -41,7 +43,7 @@ export function addLeave(program: Command, terminal: Terminal): void {
   example(withNode(command), 'halley leave --self --node http://127.0.0.1:7070', 'halley leave 12D3KooW…')
 }
 
-/** @param warningMs how long the warning can be heeded if there is no terminal */
+/** @param warningMs the time to abort after the warning, if there is no terminal */
 export async function leave(
   member: string | undefined,
   { json, self, ...target }: LeaveCommand,
@@ -57,7 +59,7 @@ export async function leave(
   else terminal.out(`${id} has left the ring`)
 }
 
-/** Whether the node shall leave although the command names no member. At a terminal the user is asked. */
+/** Confirms that the node should leave although the command names no member. At a terminal, the user is asked. */
 async function isMeant(target: Target, terminal: Terminal, warningMs: number): Promise<boolean> {
   const { members, leaving } = (await ask(target, { method: 'GET', path: '/v1/ring' }))
     .body as unknown as RingView
@@ -76,7 +78,7 @@ async function isMeant(target: Target, terminal: Terminal, warningMs: number): P
   return true
 }
 
-/** Prints the progress until the node has left. The node goes on answering for two seconds after that. */
+/** Prints the progress until the node has left. The node keeps answering for two seconds after that. */
 async function untilGone(id: string, target: Target, json: boolean, terminal: Terminal): Promise<void> {
   for (let printed = ''; ; await setTimeout(POLL_MS)) {
     const { leaving, copiesLeft } = await ringOf(id, target)

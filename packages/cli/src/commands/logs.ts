@@ -79,7 +79,10 @@ class NodeLog {
     return lines
   }
 
-  /** The same, but no lines if the node does not answer, since it may be back later. `complain` is called once for each such failure. */
+  /**
+   * Like `read`, but returns no lines if the node does not answer, since it may be back later. `complain` is called once for each such
+   * failure.
+   */
   async readIfUp(complain: (error: CliError) => void): Promise<NodeLine[]> {
     try {
       const lines = await this.read()

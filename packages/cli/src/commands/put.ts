@@ -130,7 +130,7 @@ export function showWritten(
   ].join('\n')
 }
 
-/** What the client may not have expected, with a command that loses nothing. */
+/** Notices about results that the user may not expect, each with a safe command to run next. */
 function noticesOf(key: string, { codeKept, concurrent }: Reply['body'], file: string | undefined): string[] {
   const deploy = `  halley deploy ${quoted(key)} ${quoted(file ?? 'FILE')}`
   if (codeKept)

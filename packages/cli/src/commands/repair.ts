@@ -1,5 +1,5 @@
 // halley repair KEY: reads all homes of the key, and sends each the versions that it lacks.
-// halley repair --all: has a node compare all its copies with those of the other homes.
+// halley repair --all: makes a node run anti-entropy, comparing all its copies with those of the other homes.
 import { setTimeout } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { HealthView } from 'halley'
@@ -14,7 +14,7 @@ interface RepairCommand extends NodeOptions {
   readonly wait?: boolean
 }
 
-/** Time between two looks at the progress. */
+/** The interval at which progress is polled. */
 const LOOK_MS = 2_000
 
 export function addRepair(program: Command, terminal: Terminal): void {

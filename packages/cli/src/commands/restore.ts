@@ -1,5 +1,5 @@
-// halley restore FOLDER [KEYS]: brings back the objects of a backup, or those with the given keys, to a running network. To have a node as
-// it was, start it on its copy instead.
+// halley restore FOLDER [KEYS]: restores the objects of a backup, or those with the given keys, to a running network. To restore a whole
+// node, start it on its copy instead.
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'

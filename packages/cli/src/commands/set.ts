@@ -1,4 +1,4 @@
-// halley set KEY VALUE: replaces a value, as often as one likes.
+// halley set KEY VALUE: stores a value, replacing whatever the key held before.
 
 import { ModelError, toJson, type Value } from '@halley/model'
 import type { Command } from 'commander'

@@ -1,4 +1,4 @@
-// halley status: shows the state of a node, and its counters that are not 0. Those that mean trouble come first.
+// halley status: shows the state of a node, and its counters that are not 0. Counters that indicate problems come first.
 import { showDuration } from '@halley/model'
 import type { Command } from 'commander'
 import { type BudgetsView, type Status as NodeStatus, type ProgramsView, TROUBLE } from 'halley'
@@ -110,7 +110,7 @@ function refusedClients({
   return `refused ${plural(refused, 'client')}, because ${grouped(allowed)} were connected (--http-connections)`
 }
 
-/** The forms are compared, too, because an unreleased program may read more of them than the release with the same version. */
+/** Protocol levels (`forms`) are compared too, because an unreleased build may support more than the release with the same version. */
 function showPrograms({ version, forms, others }: ProgramsView): (readonly [string, string])[] {
   if (others.every((other) => other.version === version && other.forms === forms))
     return [['version', version]]

@@ -24,7 +24,7 @@ interface WatchCommand {
 /** The pause before all nodes are asked again. */
 const RETRY_MS = 1_000
 const HEARTBEAT_MS = 1_000
-/** The wait for the first state. It doubles each time that it runs out, because all nodes may be slow. */
+/** The timeout for the first state. It doubles after each expiry, because all nodes may be slow. */
 const FIRST_STATE_MS = 3_000
 const LONGEST_FIRST_STATE_MS = 30_000
 

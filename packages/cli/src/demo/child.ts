@@ -35,7 +35,7 @@ export async function startChild(name: string, args: readonly string[]): Promise
     child.once('exit', () => resolve())
     child.once('error', () => resolve())
   })
-  // When a child dies, its end of the lifeline breaks. That is no error of its own, since `gone` reports it.
+  // When a child dies, its end of the lifeline breaks. That error is ignored, since `gone` reports it.
   child.stdin.on('error', () => {})
   const { id, addresses, http } = await started(name, child)
   return {

@@ -34,7 +34,7 @@ export async function tellStory(
 const CONNECT_MS = 5_000
 const POLL_MS = 100
 
-// Waits until every node finds every other one, which takes a moment after the start. The demo goes on after five seconds in any case,
+// Waits until every node finds every other one, which takes a moment after the start. The demo continues after five seconds in any case,
 // because Halley also works while some nodes do not know each other yet.
 async function untilConnected(nodes: readonly Child[]): Promise<void> {
   const end = steadyMs() + CONNECT_MS

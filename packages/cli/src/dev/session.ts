@@ -1,6 +1,6 @@
-// A simulated network with one object, and what the commands do there that people type at the prompt of `halley dev`.
+// The session behind the prompt of `halley dev`: a simulated network with one object, and the commands that operate on it.
 //
-// Commands, new code and the passing of time take turns, so that each sees what the one before has done.
+// Commands, code reloads and clock ticks run one at a time, so that each sees the effects of the previous one.
 import { wallMs } from '@halley/clock'
 import { type ObjectLimits, parseDuration, showDot, toJson, type Value } from '@halley/model'
 import { createTestNetwork, type TestNetwork, type TestNode, type TestVersion } from '@halley/testing'
@@ -28,10 +28,10 @@ const HELP = [
   ['exit', 'end the network, as Ctrl-C and Ctrl-D do']
 ] as const
 
-/** The words with which commands begin. */
+/** The command names, for completion. */
 export const WORDS: readonly string[] = HELP.map(([usage]) => usage.split(' ')[0] as string)
 
-/** While a long time passes, the log is told so many times. */
+/** A long wait is split into this many steps, and new log lines are printed after each. */
 const STEPS = 100
 
 export interface SessionOptions {
@@ -41,7 +41,7 @@ export interface SessionOptions {
   /** Whether the object may address other keys, as if an operator had signed its code. */
   readonly signed: boolean
   readonly limits: ObjectLimits
-  /** Prints what is no answer: what has happened, lines of the log, and new states. */
+  /** Prints everything other than answers: events, log lines and new states. */
   readonly tell: (text: string) => void
 }
 
@@ -53,13 +53,13 @@ export class Session {
   /** The name of the node that is asked. */
   #asked = 'n0'
   readonly #down = new Set<string>()
-  /** Of each node, the context of its last answer: a put supersedes what its client has seen. */
+  /** The context of each node's last answer, so that a put supersedes what its client has seen. */
   readonly #contexts = new Map<string, string>()
   #isWatching = false
   /** Names of the versions that were shown. */
   readonly #shown = new Set<string>()
-  /** Of each node, the number of the last line of the log that was told. */
-  readonly #told = new Map<string, number>()
+  /** The sequence number of the last printed log line, by node. */
+  readonly #printed = new Map<string, number>()
   #last: Promise<unknown> = Promise.resolve()
   #turns = 0
   #isOver = false
@@ -77,16 +77,16 @@ export class Session {
     return `${this.#asked}> `
   }
 
-  /** Carries out what was typed. @returns what to print; may be empty @throws an error with a code */
+  /** Executes a command. @returns what to print; may be empty @throws an error with a code */
   type(line: string): Promise<string> {
-    return this.#inTurn(async () => this.#carryOut(line))
+    return this.#inTurn(async () => this.#execute(line))
   }
 
   /** Puts new code on the object, which keeps its state. If the code cannot be used, the old one stays. @throws an error with a code */
   save(code: string): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#network === undefined) return this.#begin(code)
-      // The first node has made the object, so it need not ask the object's onUpdate.
+      // The first node owns the object, so its deploy bypasses the object's onUpdate.
       const [maker] = this.#network.nodes as [TestNode]
       const node = this.#down.has(maker.id) ? this.#node : maker
       this.#contexts.set(node.id, await this.#deploy(node, code))
@@ -94,7 +94,7 @@ export class Session {
     })
   }
 
-  /** Lets time pass, unless a command is under way. */
+  /** Advances virtual time, unless a command is running. */
   async pass(ms: number): Promise<void> {
     if (this.#turns === 0) await this.#inTurn(async () => this.#network?.advance(ms))
   }
@@ -124,12 +124,12 @@ export class Session {
     return turn
   }
 
-  /** Tells what was logged since the last time, and the new states if they are watched. */
+  /** Prints new log lines, and new states if they are being watched. */
   #tellNews(hasFailed: boolean): void {
     for (const line of this.#lines()) {
-      if (line.seq <= (this.#told.get(line.node) ?? 0)) continue
-      this.#told.set(line.node, line.seq)
-      // Whoever typed a command is told why it failed anyway.
+      if (line.seq <= (this.#printed.get(line.node) ?? 0)) continue
+      this.#printed.set(line.node, line.seq)
+      // The failed command reports its own error, so do not print that twice.
       if (!(hasFailed && line.failed)) this.#options.tell(showLogged(line, true))
     }
     if (!this.#isWatching) return
@@ -139,7 +139,7 @@ export class Session {
 
   // ── the commands ──
 
-  #carryOut(line: string): string | Promise<string> {
+  #execute(line: string): string | Promise<string> {
     const [, word = '', typed = ''] = /^\s*(\S*)\s*(.*?)\s*$/s.exec(line) ?? []
     switch (word.toLowerCase()) {
       case '':
@@ -282,7 +282,7 @@ export class Session {
     this.#asked = this.#named(name).id
     if (command === '') return ''
     try {
-      return await this.#carryOut(command)
+      return await this.#execute(command)
     } finally {
       this.#asked = before
     }
@@ -310,7 +310,7 @@ export class Session {
     throw invalid(`there is no node ${JSON.stringify(name)}, only ${nodes.map(({ id }) => id).join(', ')}`)
   }
 
-  /** Begins a new network with the object. */
+  /** Starts a new network with the object. */
   async #begin(code: string): Promise<void> {
     const network = await createTestNetwork({
       story: false,
@@ -321,7 +321,7 @@ export class Session {
     const [maker] = network.nodes as [TestNode]
     try {
       const context = await this.#deploy(maker, code)
-      for (const kept of [this.#contexts, this.#down, this.#shown, this.#told]) kept.clear()
+      for (const kept of [this.#contexts, this.#down, this.#shown, this.#printed]) kept.clear()
       this.#contexts.set(maker.id, context)
     } catch (error) {
       await network.close()

@@ -3,10 +3,13 @@
 //   5   "5"   {"add": 2}   {add: 2}   ['a', 5n]   hello there
 //
 // A literal is rewritten as JSON, and then checked like any JSON. It is never evaluated: that would round numbers, keep the last of two
-// equal names, and make 2024 of the date in {day: 2026-01-01}.
+// equal names, and turn the date in {day: 2026-01-01} into 2024.
 import { ModelError, parseJson, type Value } from '@halley/model'
 
-/** @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like a literal, and is none or would change */
+/**
+ * @returns undefined if nothing was typed @throws ModelError VALUE_INVALID if the text begins like a literal but is invalid or would lose
+ * information
+ */
 export function typedValue(text: string): Value | undefined {
   if (text === '') return undefined
   const trimmed = text.trim()
@@ -32,7 +35,7 @@ export function exactJson(text: string, what: string): Value {
   return value
 }
 
-/** Whether the number gives these digits back, in its shortest form or when as many are printed. */
+/** Whether these digits survive a round trip through a number, in its shortest form or at the same precision. */
 function isExact(written: string): boolean {
   const digitsOf = (number: string) => number.replace(/e.*|\./gi, '').replace(/^0+|0+$/g, '')
   const [digits, number] = [digitsOf(written), Number(written)]
@@ -46,7 +49,7 @@ function isExact(written: string): boolean {
 const TOKEN =
   /(["'`])(?:(?!\1)[^\\]|\\.)*\1|-?\d+n\b|\.?\d(?:[eE][-+]|[\w.])*|(?<![\p{ID_Continue}$])[\p{ID_Start}$_][\p{ID_Continue}$]*(?=\s*:)|(?<![[{,]\s*),(?=\s*[\]}])/gsu
 
-/** What is no literal stays as it is, and is then refused as JSON. */
+/** Anything that is not a literal is left unchanged, and is then refused as JSON. */
 function asJson(text: string): string {
   return text.replace(TOKEN, (token: string, quote: string | undefined, at: number) => {
     if (quote !== undefined) return stringAsJson(token)

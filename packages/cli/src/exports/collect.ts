@@ -37,7 +37,7 @@ interface Page extends Omit<Found, 'objects'> {
   readonly next?: string
 }
 
-/** By this much the clocks of nodes may differ. An object that is older than the export by more was there when the export began. */
+/** The allowed clock skew between nodes. An object that is older than the export by more than this existed when the export began. */
 const CLOCKS_APART_MS = 60_000
 
 /** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
@@ -62,7 +62,7 @@ export class Collector {
     for (const { w } of versions) this.#leastW = Math.min(this.#leastW, w ?? this.#leastW)
   }
 
-  /** Writes the export. `doubts` say why objects may be missing. */
+  /** Writes the export. `doubts` lists the reasons why objects may be missing. */
   async collect(output: Output, from?: Checkpoint): Promise<Found & { readonly doubts: readonly string[] }> {
     const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
     let checkpoint = from ?? { at: status.sentAt ?? wallMs(), next: '', silent: [], unread: [] }
@@ -97,7 +97,7 @@ export class Collector {
     for (const key of checkpoint.unread) await fetch(key)
     const unread = checkpoint.unread.filter((key) => !this.#keys.has(key))
 
-    // Each write is at W nodes, so the others have all that fewer silent nodes have.
+    // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#leastW, (status.body as unknown as Status).quorum.w)
     const doubts = [
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')}`]),
@@ -118,7 +118,7 @@ export class Collector {
   }
 }
 
-/** Holds 64 bits of a hash of each key, in many sets, because one takes no more than 16 million entries. */
+/** Holds a 64-bit hash of each key. It is sharded, because one Set holds at most 16 million entries. */
 class KeySet {
   readonly #sets: Set<number>[] = []
 

@@ -1,4 +1,5 @@
-// Reads the file of an export, which has an object in each line. The first and the last line tell a whole export from one that was cut off:
+// Reads the file of an export, which has an object in each line. The first and the last line distinguish a complete export from a truncated
+// one:
 //
 //   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}
 //   {"key":"colour","value":"blue"}
@@ -14,8 +15,8 @@ import { bytesOf, inputName } from '../streams.ts'
 
 /**
  * @param keys only these objects; none means all
- * @param warn is told why objects may be missing from a file that is valid
- * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line that is no object; KEY_ABSENT
+ * @param warn receives the reasons why objects may be missing from a file that is valid
+ * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line that is not an object; KEY_ABSENT
  */
 export async function* readExport(
   file: string,

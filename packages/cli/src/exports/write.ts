@@ -1,8 +1,8 @@
-// Where the lines of an export go (read.ts describes them).
+// Writes the lines of an export to a file or a stream. read.ts describes the format.
 //
-// A regular file is written as FILE.part, and gets its name only when it is whole. Until then it ends with a checkpoint, from which
-// `halley export --resume` continues. Each page is written over the checkpoint before it. An export that may lack objects never
-// replaces a file: it becomes FILE.incomplete.
+// A regular file is written as FILE.part, and gets its name only when it is complete. Until then it ends with a checkpoint, from which
+// `halley export --resume` continues. Each page is written over the checkpoint before it. An export that may lack objects never replaces a
+// file: it becomes FILE.incomplete.
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { CliError } from '../errors.ts'
@@ -85,7 +85,7 @@ function streamed(handle: FileHandle): Output {
   }
 }
 
-/** @param length of the lines so far, without the checkpoint */
+/** @param length the bytes written so far, without the checkpoint */
 async function drafted(handle: FileHandle, target: string, length: number): Promise<Output> {
   const part = partOf(target)
   let hasCheckpoint = length > 0

@@ -12,7 +12,7 @@ const SETTLED_MS = 30
 /**
  * Yields the code, and yields it again whenever it has changed. If the file cannot be read or compiled, the error is yielded instead,
  * because the next version may be right.
- * @param end aborts when nobody waits for further versions. Default: never
+ * @param end stops watching. Default: never
  * @throws CliError if the file cannot be read at the beginning
  */
 export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerator<string | CliError, void> {

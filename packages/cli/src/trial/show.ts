@@ -51,12 +51,12 @@ export function failure(file: string, { error, usage }: Failed): CliError {
   return new CliError(code, `${place}: ${message}`, { ...details, file, usage })
 }
 
-/** The same error with its place in the file, if it comes from the code of the object. */
+/** The same error with its position in the file, if it comes from the code of the object. */
 export function errorIn(file: string, error: unknown): unknown {
   const { code, message, details = {} } = error as HalleyError
   const { line, column } = details
   if (line === undefined) return error
-  // A node does not know the file, and names the place in the message.
+  // A node does not know the file, and names the position in the message.
   const what = message.replace(/, (?:at line \d+, column \d+|near object\.aso\.js:\d+:\d+)/, '')
   return new CliError(code, `${file}:${line}:${column}: ${what}`, { ...details, file }, error)
 }

@@ -1,9 +1,9 @@
-// The warnings of `halley try`, for the commands that give code to nodes.
+// Checks code for the mistakes that `halley try` warns of. Used by the commands that send code to nodes.
 import { runEvent, type Warning, warningsAbout } from '@halley/console'
 import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import { printableLine } from '../print.ts'
 
-/** Loads the code in this process, because only that tells all its handlers. Code that does not load is left to the node to refuse. */
+/** Loads the code in this process, because only that reveals all its handlers. Code that does not load is left to the node to refuse. */
 export async function check(code: string): Promise<Warning[]> {
   // The sandbox is loaded only here, so that the other commands start faster.
   const { createSandbox } = await import('@halley/sandbox')

@@ -6,7 +6,7 @@ type Columns = Readonly<Record<string, readonly (number | null)[]>>
 const HEIGHT = 150
 const COLOURS = ['--accent', '--warn']
 
-/** Begins anew when the page turns light or dark, because a canvas has no variables. */
+/** Begins again when the page turns light or dark, because a canvas has no variables. */
 const SCHEME = matchMedia('(prefers-color-scheme: dark)')
 
 /** @param lines the names of the figures, and what the legend calls them */

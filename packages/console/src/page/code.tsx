@@ -50,7 +50,7 @@ const DECISIONS: Readonly<Record<string, string>> = {
 /** The text that is edited outlives a look at another section, and the reload of the page. */
 const DRAFT = 'halley-draft'
 
-/** After so many milliseconds without a key, the code is checked. */
+/** After this many milliseconds without a key, the code is checked. */
 const CHECK_MS = 300
 
 interface Draft {

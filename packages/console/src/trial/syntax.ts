@@ -105,7 +105,7 @@ export class Syntax {
   }
 }
 
-/** Nodes are made anew for each access, so they are compared by this. */
+/** Nodes are made again for each access, so they are compared by this. */
 export function idOf({ name, from, to }: Node): string {
   return `${name} ${from} ${to}`
 }

@@ -1,5 +1,5 @@
-// Walks through a running network: asks a node for its routing table, goes on with the nodes in it, and reports each of them. It asks a
-// node one question at a time, visits only so many nodes a second, and says who it is.
+// Crawls a running network: asks a node for its routing table, continues with the nodes in it, and reports each one. The crawler is polite:
+// it sends a node one request at a time, limits its rate, and identifies itself.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Runner } from '../rows.ts'
@@ -11,43 +11,43 @@ export interface Contact {
 }
 
 export interface Visit {
-  /** Milliseconds until its first answer. Undefined: it did not answer. */
+  /** Milliseconds until the node's first reply. Undefined if it never replied. */
   readonly ms?: number
-  /** What it says of its program. */
+  /** The agent string that the node reports. */
   readonly agent?: string
-  /** The nodes in its routing table, as far as it tells. */
+  /** The nodes in its routing table, as far as it reveals them. */
   readonly contacts: readonly Contact[]
   readonly requests: number
   readonly timeouts: number
 }
 
-/** Speaks the protocol of a network. */
+/** The protocol-specific part of a crawler. */
 export interface Walker extends AsyncDisposable {
   /** Where the crawl begins. */
   readonly start: readonly Contact[]
-  /** Where a node lies in the overlay. */
+  /** A node's position in the key space. */
   positionOf(id: string): Uint8Array
   /** Never rejects. */
   visit(contact: Contact, signal: AbortSignal): Promise<Visit>
 }
 
 export interface CrawlOptions {
-  /** Nodes that are visited in a second, at most. */
+  /** The most nodes visited per second. */
   readonly rate: number
-  /** Nodes that are visited altogether, at most. */
+  /** The most nodes visited in total. */
   readonly limit: number
   /** Ends the crawl early. What was found until then is reported. */
   readonly enough: AbortSignal
 }
 
-/** Nodes that are visited at the same time: a slow one does not delay the others. */
+/** Concurrent visits, so that a slow node does not delay the others. */
 const AT_ONCE = 64
 const LOOK_MS = 50
 
 interface Found {
   readonly number: number
   readonly contact: Contact
-  /** How many nodes had to be asked to hear of this one. */
+  /** The node's distance from the start of the crawl, in hops. */
   readonly depth: number
   visit?: Visit
 }
@@ -71,7 +71,7 @@ export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): 
     const visit = async (one: Found): Promise<void> => {
       const at = steadyMs() - began
       const result = await walker.visit(one.contact, either)
-      // Nobody knows whether it would have answered.
+      // An aborted visit is not a timeout: the node might still have replied.
       if (either.aborted && result.ms === undefined) return
       one.visit = result
       for (const contact of result.contacts) hear(contact, one.depth + 1)

@@ -1,5 +1,5 @@
-// Speaks with the nodes of a libp2p kad-dht, without being one of them: nobody takes the crawler into a routing table. The library's own
-// kad-dht does not run here, because it dials whomever it hears of.
+// Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the crawler to its routing table. The library's own
+// kad-dht is not used here, because it dials every peer that it learns of.
 import { createHash } from 'node:crypto'
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
@@ -17,24 +17,24 @@ import { type Contact, sharedBits, type Visit, type Walker } from './crawl.ts'
 export interface KadDhtOptions {
   /** Multiaddrs with `/p2p/…` at the end. */
   readonly bootstrap: readonly string[]
-  /** What the crawler says of itself. */
+  /** The crawler's agent string. */
   readonly agent: string
   /** The name of the protocol. Undefined: the first one of the first node that answers. */
   readonly protocol?: string | undefined
 }
 
-const PATIENCE_MS = 10_000
+const TIMEOUT_MS = 10_000
 /** An answer names 20 nodes, each with a few addresses. */
 const ANSWER_BYTES = 262_144
-/** Of a node's buckets, so many are asked for. The network would need a million nodes for more. */
+/** The number of a node's buckets to query. More are only populated in a network of a million nodes. */
 const BUCKETS = 16
-/** Answers in a row without a new node after which the rest of the buckets is empty. */
+/** After this many consecutive replies without a new node, the remaining buckets are assumed to be empty. */
 const EMPTY = 2
 
 /** @throws HalleyError BAD_MULTIADDR */
 export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promise<Walker> {
   const start = bootstrap.map((address) => ({ id: idIn(address), addresses: [address] }))
-  // Nodes also tell others their addresses in their own network. The crawler must not try these in the network where it runs.
+  // Nodes also advertise their private addresses. The crawler must not dial those in its own local network.
   const scopes = new Set(bootstrap.map((address) => scopeOf(multiaddr(address))))
   if (scopes.has('name')) scopes.add('public')
   const libp2p = await createLibp2p({
@@ -42,7 +42,7 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
     transports: [tcp()],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux()],
-    connectionManager: { reconnectRetries: 0, dialTimeout: PATIENCE_MS },
+    connectionManager: { reconnectRetries: 0, dialTimeout: TIMEOUT_MS },
     services: { identify: identify({ runOnConnectionOpen: false }) },
     nodeInfo: { userAgent: agent }
   })
@@ -67,14 +67,14 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
       const contacts = new Map<string, Contact>()
       const visit: { -readonly [K in keyof Visit]: Visit[K] } = { contacts: [], requests: 0, timeouts: 0 }
       if (near.length === 0) return visit
-      const patience = () => AbortSignal.any([stop, AbortSignal.timeout(PATIENCE_MS)])
+      const timeout = () => AbortSignal.any([stop, AbortSignal.timeout(TIMEOUT_MS)])
       let connection: Connection | undefined
       try {
         const dialled = near.map((one) => multiaddr(`${one.toString().replace(/\/p2p\/\w+$/, '')}/p2p/${id}`))
-        connection = await libp2p.dial(dialled, { signal: patience() })
+        connection = await libp2p.dial(dialled, { signal: timeout() })
         const began = steadyMs()
         const { agentVersion, protocols } = await libp2p.services.identify.identify(connection, {
-          signal: patience()
+          signal: timeout()
         })
         visit.ms = steadyMs() - began
         if (agentVersion !== undefined) visit.agent = agentVersion
@@ -83,13 +83,13 @@ export async function walk({ bootstrap, agent, protocol }: KadDhtOptions): Promi
         for (let bucket = 0, empty = 0; bucket < BUCKETS && empty < EMPTY; bucket++) {
           visit.requests++
           const before = contacts.size
-          for (const contact of await ask(connection, keyIn(positionOfId(id), bucket), patience()))
+          for (const contact of await ask(connection, keyIn(positionOfId(id), bucket), timeout()))
             if (contact.id !== id && contact.id !== libp2p.peerId.toString())
               contacts.set(contact.id, contact)
           empty = contacts.size === before ? empty + 1 : 0
         }
       } catch {
-        // What it has told until then counts.
+        // Keep the contacts received so far.
         visit.timeouts++
       }
       connection?.close().catch(() => {})
@@ -127,7 +127,10 @@ function sha256(bytes: Uint8Array): Buffer {
   return createHash('sha256').update(bytes).digest()
 }
 
-/** A key in this bucket of a node: its position shares exactly so many bits with the node's. Found by trying, 2^bits times on average. */
+/**
+ * Finds a key in the given bucket of a node: one whose position shares exactly `bucket` leading bits with the node's. Takes about 2^bucket
+ * tries.
+ */
 function keyIn(position: Uint8Array, bucket: number): Uint8Array {
   const key = Buffer.alloc(4)
   for (let tries = 0; ; tries++) {
@@ -136,8 +139,8 @@ function keyIn(position: Uint8Array, bucket: number): Uint8Array {
   }
 }
 
-// The messages are protobuf. Of a question there are two fields: 1, the type; 2, the key. Of an answer the crawler reads field 8, the nodes,
-// each with field 1, the multihash of its id, and field 2, its addresses in binary.
+// The messages are protobuf. A request has two fields: 1, the type, and 2, the key. From a response the crawler reads field 8, the peers.
+// Each peer has field 1, the multihash of its id, and field 2, its binary addresses.
 
 const FIND_NODE = 4
 
@@ -145,7 +148,7 @@ function findNode(key: Uint8Array): Uint8Array {
   return Uint8Array.from([0x08, FIND_NODE, 0x12, key.length, ...key])
 }
 
-/** @throws RangeError if the bytes are no such message */
+/** @throws RangeError if the bytes are malformed */
 function contactsIn(message: Uint8Array): Contact[] {
   return [...fieldsOf(message)].flatMap(([field, peer]) => {
     if (field !== 8) return []
@@ -157,7 +160,7 @@ function contactsIn(message: Uint8Array): Contact[] {
       .toString()
       .slice('/p2p/'.length)
     const addresses = fields.flatMap(([inner, bytes]) => (inner === 2 ? readAddress(bytes) : []))
-    // Throws if it is no id. That ends the questions to this node, not the crawl.
+    // Throws for an invalid id. That ends the visit to this node, not the crawl.
     positionOfId(id)
     return [{ id, addresses }]
   })
@@ -167,7 +170,7 @@ function contactsIn(message: Uint8Array): Contact[] {
 function readAddress(bytes: Uint8Array): string[] {
   try {
     const text = multiaddr(bytes).toString()
-    // A name with a slash in it cannot be read again.
+    // An address whose host name contains a slash cannot be parsed back.
     multiaddr(text)
     return [text]
   } catch {
@@ -175,7 +178,7 @@ function readAddress(bytes: Uint8Array): string[] {
   }
 }
 
-/** The fields of a protobuf message that consist of bytes. Numbers are passed over. */
+/** The length-delimited fields of a protobuf message. Numeric fields are skipped. */
 function* fieldsOf(message: Uint8Array): Generator<readonly [field: number, bytes: Uint8Array]> {
   let at = 0
   const readNumber = (): number => {

@@ -15,11 +15,11 @@ export async function walkKadDht(options: KadDhtOptions): Promise<Walker> {
 
 export interface Crawled {
   readonly study: Study
-  /** How many of the nodes that answered run which program, the most frequent first. */
+  /** The number of responding nodes per agent string, most frequent first. */
   readonly agents: readonly (readonly [agent: string, nodes: number])[]
 }
 
-/** @param about where the crawl began, and how it went on, for the report */
+/** @param about the crawl's starting point and options, for the report */
 export async function crawlNetwork(
   walker: Walker,
   about: Readonly<Record<string, string | number | undefined>>,
@@ -27,7 +27,7 @@ export async function crawlNetwork(
 ): Promise<Crawled> {
   const agents = new Map<string, number>()
   const crawl = crawlBy(walker, options)
-  // Each crawl is another one, so it has its own moment.
+  // The start time makes each crawl a distinct run.
   const settings = { ...about, began: new Date(wallMs()).toISOString() } as unknown as Settings
   const study = await runExperiment(
     {

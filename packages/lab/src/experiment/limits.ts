@@ -1,24 +1,24 @@
-// What whole nodes, and real ones, can follow of an experiment file. They run finished programs, which decide themselves much that the
-// model of the overlay can vary. Whatever a file says beyond that is refused, rather than ignored.
+// Checks that an experiment uses only settings that its runner supports. The overlay model can vary almost anything. Whole simulated nodes
+// and real nodes run production code, in which most of that is fixed. An unsupported setting is refused, not ignored.
 import { MOST_STATE_BYTES, type Settings } from './settings.ts'
 
-/** Where runs are carried out: in virtual time, or by real nodes on this machine. */
+/** Where runs take place: in virtual time, or by real nodes on this machine. */
 export type Place = 'sim' | 'local'
 
-export interface Misfit {
-  /** The field that is to blame. */
+export interface Unsupported {
+  /** The offending field. */
   readonly path: string
   readonly text: string
 }
 
 interface Program {
-  /** Why it follows nothing else. */
+  /** Why it supports no other fields. */
   readonly why: string
-  /** The fields that it follows, or groups of them, with the values that are possible. An empty list: all. */
+  /** The supported fields, or groups of fields, with their possible values. An empty list allows any value. */
   readonly follows: Readonly<Record<string, readonly string[]>>
 }
 
-/** What whole nodes have in place of some fields. */
+/** Hints for some fields that whole nodes do not support. */
 const INSTEAD: Readonly<Record<string, string>> = {
   bandwidth: 'connections on this machine have no limit',
   'overlay.replicas': 'quorum.n says how many copies an object has',
@@ -93,7 +93,7 @@ const REAL_KAD_DHT: Program = {
 }
 
 /** @param written the fields that the file sets */
-export function misfits(settings: Settings, on: Place, written: ReadonlySet<string>): Misfit[] {
+export function findUnsupported(settings: Settings, on: Place, written: ReadonlySet<string>): Unsupported[] {
   const { depth, nodes, overlay, quorum, phases, program } = settings
   const isWithout = phases.some(({ workload }) => workload.objects === 0)
   const idle = ['workload.popularity', 'cache.at'].filter((path) => isWithout && written.has(path))
@@ -101,7 +101,7 @@ export function misfits(settings: Settings, on: Place, written: ReadonlySet<stri
     return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
   const { why, follows } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
   const where = on === 'sim' ? `depth: ${depth}` : `--on ${on}`
-  const found = [...written].flatMap((path): Misfit[] => {
+  const found = [...written].flatMap((path): Unsupported[] => {
     const group = Object.keys(follows).find((one) => path === one || path.startsWith(`${one}.`))
     const value = valueAt(settings, path)
     const possible = group === undefined ? undefined : follows[group]

@@ -1,7 +1,7 @@
-// Quantities as people write them, each with its unit: `1000 s`, `30 min`, `5 %`, `20 bytes`, `10 /s`. A number without a unit is refused,
-// because 1000 may be seconds in one paper and milliseconds in the next.
+// Parses quantities with units: `1000 s`, `30 min`, `5 %`, `20 bytes`, `10 /s`. A number without a unit is refused, because 1000 may be
+// seconds in one paper and milliseconds in the next.
 
-/** The value, or what is wrong with what was written. */
+/** The parsed value, or an error message. */
 export type Outcome<T> = { readonly value: T } | { readonly wrong: string }
 
 type Units = Readonly<Record<string, number>>
@@ -23,12 +23,12 @@ const SIZES = units({
   MB: 1e6,
   MiB: 1_048_576
 })
-/** Events in a second: `/s`, `per minute`. */
+/** Events per second: `/s`, `per minute`. */
 const RATES: Units = {
   ...Object.fromEntries(Object.entries(TIMES).map(([unit, ms]) => [`/${unit}`, 1_000 / ms])),
   hz: 1
 }
-/** Bytes in a second. */
+/** Bytes per second. */
 const SPEEDS = units({
   'bit/s bps': 1 / 8,
   'kbit/s kbps Kbit/s Kbps kb/s Kb/s': 125,
@@ -40,7 +40,7 @@ const SPEEDS = units({
 })
 const COUNTS = units({ 'k K': 1_000, M: 1e6 })
 
-/** Each name of a unit with its factor. */
+/** Maps each name of a unit to its factor. */
 function units(names: Units): Units {
   return Object.fromEntries(
     Object.entries(names).flatMap(([same, factor]) => same.split(' ').map((name) => [name, factor]))
@@ -55,14 +55,14 @@ export const readShare = (written: string): Outcome<number> => read(written, SHA
 /** Bytes. */
 export const readSize = (written: string): Outcome<number> =>
   read(written, SIZES, ['bytes', 'kB', 'KiB', 'MB'])
-/** Events in a second. */
+/** Events per second. */
 export const readRate = (written: string): Outcome<number> => read(written, RATES, ['/s', '/min', '/h'])
-/** Bytes in a second. */
+/** Bytes per second. */
 export const readSpeed = (written: string): Outcome<number> =>
   read(written, SPEEDS, ['kbit/s', 'Mbit/s', 'MB/s'])
 /** A number that has no unit. */
 export const readNumber = (written: string): Outcome<number> => read(written, {}, [])
-/** How many: `5000`, `10k`. In `50,000` and `50.000` people mean thousands, while programs read fifty. */
+/** A count: `5000`, `10k`. Thousands separators are refused, because `50,000` and `50.000` could be misread as fifty. */
 export function readCount(written: string): Outcome<number> {
   const text = written.trim()
   if (/^\d{1,3}(?:[.,'’ ]\d{3})+$/.test(text))
@@ -96,7 +96,7 @@ function read(written: string, units: Units, usual: readonly string[]): Outcome<
   if (usual.length === 0)
     return unit === '' ? { value: number } : { wrong: `it has no unit: write ${digits}` }
   if (unit === '' && number === 0) return { value: 0 }
-  // In papers 0.2 is a fifth.
+  // In papers, a bare 0.2 usually means 20 %.
   if (unit === '' && units === SHARES && number > 0 && number < 1)
     return { wrong: `it has no unit: write ${exact(100 * number)} %, or ${digits} % if that is meant` }
   const examples = usual.map((one) => `${digits}${one.startsWith('/') ? '' : ' '}${one}`)

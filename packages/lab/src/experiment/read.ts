@@ -1,8 +1,8 @@
-// Reads an experiment file: YAML, whose fields settings.ts lists. All its faults are reported together, each with its line, what was written
-// and what is allowed.
+// Parses and validates an experiment file: YAML with the fields in settings.ts. All errors are reported together, each with its line, the
+// given value and the allowed ones.
 //
-// A layer is what one part of the file says about the settings: the file itself, a variant, a value of the sweep, or a phase. The settings
-// of a run are the defaults, with the layers laid over them in this order.
+// A layer is a set of settings from one part of the file: the top level, a variant, a sweep value or a phase. A run's settings are the
+// defaults, overridden by the layers in that order.
 import { dirname, resolve } from 'node:path'
 import {
   isAlias,
@@ -15,7 +15,7 @@ import {
   Scalar,
   type YAMLMap
 } from 'yaml'
-import { misfits, type Place } from './limits.ts'
+import { findUnsupported, type Place } from './limits.ts'
 import { either, type Outcome, readAny } from './quantities.ts'
 import {
   FIELDS,
@@ -34,7 +34,7 @@ export interface Experiment {
   readonly source?: string
   /** What the experiment shows, and why a number is not reached. */
   readonly about?: string
-  /** In the order in which they are written; each variant with all its seeds. */
+  /** In file order, with all seeds of a variant together. */
   readonly runs: readonly ExperimentRun[]
   /** Names of metrics, besides those that every run has. */
   readonly measure: readonly string[]
@@ -42,7 +42,7 @@ export interface Experiment {
 }
 
 export interface ExperimentRun {
-  /** What tells its settings from those of other variants: `recursive k=10`. `all` if there are no others. */
+  /** The variant's name, such as `recursive k=10`, or `all` if there is only one. */
   readonly variant: string
   readonly seed: number
   readonly settings: Settings
@@ -53,7 +53,7 @@ export interface ExperimentRun {
 /** What a metric should be, averaged over the seeds of a variant. Times are milliseconds, shares are from 0 to 1. */
 export interface Expectation {
   readonly metric: string
-  /** The variants that it is about. */
+  /** The variants that it applies to. */
   readonly variants: readonly string[]
   /** The published value, if the file has one rather than bounds. */
   readonly value?: number
@@ -83,9 +83,9 @@ const MAX_RUNS = 10_000
 const MAX_BYTES = 1_000_000
 
 /**
- * @param file its path, for errors, and to find the files that it names
- * @param metricFault says why there is no such metric
- * @param on where it is to run. What is not possible there is a fault
+ * @param file the file's path, for errors and for resolving the files that it names
+ * @param metricFault returns an error message for an unknown metric
+ * @param on where the experiment will run; settings that are unsupported there are errors
  * @throws ExperimentError
  */
 export function readExperiment(
@@ -104,7 +104,7 @@ export function readExperiment(
   return experiment
 }
 
-/** What a layer says of a field. */
+/** A field's value in one layer. */
 interface Given {
   readonly value: unknown
   readonly written: string
@@ -146,7 +146,7 @@ export const SECTIONS = [
 ]
 const LENGTHS = ['mean', 'median', 'scale']
 const BOUNDS = ['within', 'above', 'below', 'between']
-/** Letters as in the papers. */
+/** Aliases for the symbols that papers use. */
 const SAME: Readonly<Record<string, string>> = { α: 'alpha', N: 'n', R: 'r', W: 'w' }
 
 class Reader {
@@ -155,11 +155,11 @@ class Reader {
   readonly #metricFault: (name: string) => string | undefined
   readonly #on: Place
   readonly #lines = new LineCounter()
-  /** Values that were written, and why they have no meaning in any variant so far. Undefined: they have one. */
+  /** Given values, with the reason why no variant so far uses them. Undefined once a variant does. */
   readonly #idle = new Map<Given, string | undefined>()
-  /** Fields whose value is wrong, so that it cannot be said which others belong to it. */
+  /** Fields with invalid values. The fields that depend on them cannot be checked. */
   readonly #broken = new Set<string>()
-  /** Whose aliases are being followed, so that one that contains itself ends. */
+  /** The parsed document, for resolving YAML aliases. */
   #document: ReturnType<typeof parseDocument> | undefined
 
   constructor(file: string, metricFault: (name: string) => string | undefined, on: Place) {
@@ -215,7 +215,7 @@ class Reader {
   }
 
   #fault(line: number, text: string): undefined {
-    // Variants and phases can meet the same fault of the file once more.
+    // Several variants and phases can hit the same error. Report it once.
     if (!this.faults.some((one) => one.line === line && one.text === text)) this.faults.push({ line, text })
   }
 
@@ -255,7 +255,7 @@ class Reader {
     return entries
   }
 
-  /** What the entries say of the fields. */
+  /** Parses the entries into a layer. */
   #layer(
     entries: readonly Entry[],
     fields: ReadonlyMap<string, Field<unknown>>,
@@ -293,7 +293,7 @@ class Reader {
     return layer
   }
 
-  /** A section has a single value, as in `latency: 50 ms`: which of its fields may be meant? */
+  /** Suggests a field when a section was given a single value, as in `latency: 50 ms`. */
   #suggest({ value, line }: Entry, path: string, fields: ReadonlyMap<string, Field<unknown>>): void {
     const written = scalarText(value) ?? ''
     const fitting = [...fields].filter(
@@ -312,7 +312,7 @@ class Reader {
     fields: ReadonlyMap<string, unknown>,
     others: readonly string[]
   ): void {
-    // `overlay.alhpa` is written in one word.
+    // The name may be a dotted path, such as `overlay.alhpa`.
     const path = around + written
     const group = path.slice(0, path.lastIndexOf('.') + 1)
     const prefix = childrenOf(fields, group).length > 0 ? group : around
@@ -443,7 +443,7 @@ class Reader {
     )
   }
 
-  /** The settings that the layers make, with the defaults below them. */
+  /** Applies the layers over the defaults. */
   #settle(
     layers: readonly Layer[],
     phases: readonly { readonly name: string; readonly layer: Layer }[]
@@ -474,7 +474,7 @@ class Reader {
         base.get('overlay.static')?.line ?? 0,
         'with overlay.static, new nodes would never have a table: write churn.identity: same, or leave churn out'
       )
-    for (const { path, text } of misfits(all, this.#on, new Set(written.keys())))
+    for (const { path, text } of findUnsupported(all, this.#on, new Set(written.keys())))
       this.#fault(written.get(path)?.line ?? 0, text)
     return all
   }
@@ -641,7 +641,7 @@ class Reader {
   }
 }
 
-/** Lays each layer over those before it. */
+/** Merges layers. Later ones override earlier ones. */
 function merge(layers: readonly Layer[]): Layer {
   const merged = new Map<string, Given>()
   for (const layer of layers)
@@ -684,7 +684,7 @@ function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'hi
   return { value: { value: first, low: first - most, high: first + most } }
 }
 
-/** Whether a distribution is left out, while its mean or another length is there. */
+/** Whether a layer sets a distribution's mean or another size, but not the distribution itself. */
 function isLengthAlone(path: string, layer: Layer): boolean {
   const [, group] = /^(.+)\.distribution$/.exec(path) ?? []
   return group !== undefined && LENGTHS.some((length) => layer.has(`${group}.${length}`))
@@ -720,13 +720,13 @@ function put(into: Record<string, unknown>, [name = '', ...rest]: readonly strin
   }
 }
 
-/** As it is written, so that `0x10` and `010` are not taken for other numbers. */
+/** The scalar's source text, so that YAML does not reinterpret `0x10` and `010`. */
 function scalarText(node: unknown): string | undefined {
   if (!isScalar(node) || node.value === null) return undefined
   return typeof node.value === 'string' ? node.value : (node.source ?? String(node.value))
 }
 
-/** Whether one word becomes the other by one or two typing errors: letters that are missing, surplus, wrong or exchanged. */
+/** Whether two words are within one or two typos: insertions, deletions, substitutions or transpositions. */
 function isAlike(a: string, b: string): boolean {
   const [one, other] = [a.toLowerCase(), b.toLowerCase()]
   const shorter = Math.min(one.length, other.length)

@@ -1,5 +1,5 @@
-// The fields of an experiment file that describe the network and what happens in it, as data. The reader takes errors from this table, and
-// docs/lab.md its list. Its values, with defaults filled in and sweeps resolved, are the settings of a run.
+// The schema of an experiment file: a table of the fields that describe the network and its workload. The parser's error messages and the
+// list in docs/lab.md come from this table. A run's settings are its values, with defaults filled in and sweeps resolved.
 import {
   either,
   type Outcome,
@@ -17,13 +17,13 @@ import { joined } from './words.ts'
 export interface Field<T> {
   /** One sentence for the manual. */
   readonly text: string
-  /** What may be written, for errors: `a whole number from 1 to 1000`. */
+  /** The allowed values, for error messages: `a whole number from 1 to 1000`. */
   readonly allowed: string
   read(written: string): Outcome<T>
   /** A value as it is written in a file. */
   show(value: T): string
   readonly fallback: Fallback<T>
-  /** Another field, and the values of it for which this one has a meaning. */
+  /** The field applies only if the field at `path` has one of these values. */
   readonly only?: readonly [path: string, ...values: string[]]
 }
 
@@ -48,7 +48,7 @@ function field<T>(
   return { text, allowed, read, show, fallback: { value, ...more }, ...(only && { only }) }
 }
 
-/** Quantities of one kind, between bounds. An optional one is undefined by default. */
+/** A field type for quantities of one kind, within bounds. An optional field defaults to undefined. */
 function quantity(
   read: (written: string) => Outcome<number>,
   what: string,
@@ -146,7 +146,7 @@ function file(text: string, more?: More<string | undefined>): Field<string | und
   )
 }
 
-/** How long a node waits for an answer: a time, or so many round trips to the node that it asks. */
+/** A request timeout: a fixed time, or a multiple of the round-trip time to the peer. */
 export type Timeout = { readonly ms: number } | { readonly roundTrips: number }
 
 function timeout(value: Timeout, text: string): Field<Timeout> {
@@ -164,7 +164,7 @@ function timeout(value: Timeout, text: string): Field<Timeout> {
 
 const DISTRIBUTIONS = ['none', 'constant', 'exponential', 'weibull', 'pareto', 'lognormal'] as const
 
-/** Random times, or sizes. Exactly one of mean, median and scale says how large they are. */
+/** The fields of a distribution of times or sizes. Exactly one of mean, median and scale sets its magnitude. */
 function random(
   path: string,
   what: string,
@@ -190,7 +190,7 @@ function random(
   }
 }
 
-/** Bytes of an object, and of one with a program. */
+/** The largest object in bytes, without and with a program. */
 export const MOST_BYTES = 1_048_576
 export const MOST_STATE_BYTES = 100_000
 
@@ -585,11 +585,11 @@ export interface Phase extends ValuesOf<typeof PHASE_FIELDS> {
 }
 
 export interface Settings extends ValuesOf<typeof FIELDS> {
-  /** What happens one after the other. Without phases in the file: the warm-up, and the measured time. */
+  /** The phases, in order. If the file has none, they are the warm-up and the measured time. */
   readonly phases: readonly Phase[]
 }
 
-/** Of these, one layer of settings names at most one, and a later layer replaces the earlier one's. */
+/** Mutually exclusive fields. A layer sets at most one of each group, and overrides the choice of earlier layers. */
 export const RIVALS: readonly (readonly string[])[] = [
   ['workload.every', 'workload.rate', 'workload.lookups'],
   ['churn.sessions.mean', 'churn.sessions.median', 'churn.sessions.scale', 'churn.rate'],

@@ -1,8 +1,8 @@
-// Other words for fields and their values, as papers and other simulators have them. An error then says what the file calls it.
+// Synonyms for fields, values and metrics, from papers and other simulators. Error messages use them to suggest the right name.
 //
-// A word is the same in any case, with or without hyphens, blanks and ends such as `Interval`: `bucketSize`, `Bucket size`.
+// Matching ignores case, hyphens, spaces and suffixes such as `Interval`: `bucketSize` matches `Bucket size`.
 
-/** What a field or a section of the file is called elsewhere. */
+/** Synonyms for fields and sections. */
 export const OTHER_FIELDS: Readonly<Record<string, string>> = {
   title: 'name',
   about: 'description, comment, notes',
@@ -77,7 +77,7 @@ export const OTHER_FIELDS: Readonly<Record<string, string>> = {
   'messages.contact': 'contact size, address size, entry size'
 }
 
-/** What a value is called elsewhere. */
+/** Synonyms for values. */
 export const OTHER_VALUES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'overlay.protocol': {
     ring: 'one-hop, full mesh, d1ht, full table',
@@ -103,7 +103,7 @@ export const OTHER_VALUES: Readonly<Record<string, Readonly<Record<string, strin
   )
 }
 
-/** What a metric is called elsewhere, and a statistic. */
+/** Synonyms for metrics and statistics. */
 const METRICS: Readonly<Record<string, string>> = {
   success: 'success rate, success ratio, hit rate, delivery ratio, availability, successful',
   failed: 'failure, failure rate, failures, failed lookups, failed paths, loss rate, error rate, errors',
@@ -136,7 +136,7 @@ const STATISTICS: Readonly<Record<string, string>> = {
   min: 'minimum, best'
 }
 
-/** The metric that is called so elsewhere: `stretch.mean` for `RDP`, `latency.p50` for `latency.median`. */
+/** The metric for a synonym: `stretch.mean` for `RDP`, `latency.p50` for `latency.median`. */
 export function metricCalled(word: string): string | undefined {
   const whole = Object.keys(METRICS).find((name) => isIn(METRICS[name], word))
   if (whole !== undefined) return whole
@@ -148,12 +148,12 @@ export function metricCalled(word: string): string | undefined {
   return meant === undefined ? undefined : `${quantity}.${meant}`
 }
 
-/** The fields that are called so elsewhere, or the sections. */
+/** The fields or sections for a synonym. */
 export function fieldsCalled(word: string): string[] {
   return Object.keys(OTHER_FIELDS).filter((path) => isIn(OTHER_FIELDS[path], word))
 }
 
-/** The value of a field that is called so elsewhere. */
+/** A field's value for a synonym. */
 export function valueCalled(path: string, word: string): string | undefined {
   const values = OTHER_VALUES[path] ?? {}
   return Object.keys(values).find((value) => isIn(values[value], word))

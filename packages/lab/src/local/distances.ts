@@ -1,26 +1,25 @@
-// Puts real nodes that run on one machine far apart: what they send each other over TCP arrives after the latency that the experiment asks
-// for. A node that has gone is silent, like a machine without power. The system would close its connections at once, and its peers would
-// know.
+// Emulates wide-area latency between real nodes on one machine, by delaying their TCP traffic. A node that has left goes silent, like a
+// machine without power. Otherwise the kernel would close its connections, and its peers would notice at once.
 //
-// The end that dials a connection delays both directions, because only this end knows both nodes. For that, this file replaces a private
-// method of libp2p's TCP transport, in the process of the nodes and nowhere else. A test measures the round trips that come of it.
+// The dialling end delays both directions, because only it knows both nodes. To do so, this file patches a private method of libp2p's TCP
+// transport, in the nodes' processes only. A test measures the resulting round-trip times.
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { tcp } from '@libp2p/tcp'
 
-/** What connections need to know about nodes, which have peer ids. */
+/** What the emulation needs to know about nodes, which are identified by peer id. */
 export interface Distances {
-  /** Milliseconds from one node to another. */
-  takes(from: string, to: string): number
-  /** Which life of the node this is: it may go, and come back. Undefined: it is not there. */
-  lifeOf(node: string): number | undefined
+  /** The one-way delay between two nodes, in milliseconds. */
+  delayMs(from: string, to: string): number
+  /** The node's incarnation, which changes each time it rejoins. Undefined while it is offline. */
+  incarnationOf(node: string): number | undefined
   /** The node that listens on a port. Undefined: it is not known yet. */
   at(port: number): string | undefined
   /** Whether others can dial the node. */
   isOpen(node: string): boolean
-  /** So many bytes were sent. */
+  /** Records traffic. */
   count(from: string, to: string, bytes: number): void
 }
 
@@ -29,7 +28,7 @@ interface Transport {
   _connect(address: { toString(): string }, options: { readonly signal: AbortSignal }): Promise<Socket>
 }
 
-/** From now on, connections of this process between nodes are as long as `distances` says. */
+/** Delays all later connections of this process according to `distances`. */
 export function keepApart(distances: Distances): void {
   const logger = { forComponent: () => () => {} }
   const transport = Object.getPrototypeOf(tcp()({ logger } as never)) as Transport
@@ -39,10 +38,10 @@ export function keepApart(distances: Distances): void {
     const self = this.components.peerId.toString()
     const named = /\/p2p\/(\w+)$/.exec(address.toString())?.[1]
     const port = Number(/\/tcp\/(\d+)/.exec(address.toString())?.[1])
-    // Nodes of Halley dial without a name to test whether somebody can be reached, and may keep that connection.
+    // Halley's reachability test dials without a peer id, and may keep that connection.
     const peer = () => named ?? distances.at(port)
-    // Nobody answers, until the caller gives up.
-    if (named !== undefined && (!distances.isOpen(named) || distances.lifeOf(named) === undefined)) {
+    // The node is offline or behind NAT, so the dial hangs until the caller aborts it.
+    if (named !== undefined && (!distances.isOpen(named) || distances.incarnationOf(named) === undefined)) {
       if (!signal.aborted) await once(signal, 'abort')
       signal.throwIfAborted()
     }
@@ -53,19 +52,19 @@ export function keepApart(distances: Distances): void {
   }
 }
 
-/** @returns how long each direction takes */
+/** @returns the delay of each direction */
 function delay(socket: Socket, self: string, peer: () => string | undefined, distances: Distances) {
-  const lives = new Map<string, number | undefined>()
+  const incarnations = new Map<string, number | undefined>()
   const isGone = (node: string | undefined): boolean => {
     if (node === undefined) return false
-    const life = distances.lifeOf(node)
-    if (!lives.has(node)) lives.set(node, life)
-    return lives.get(node) !== life
+    const incarnation = distances.incarnationOf(node)
+    if (!incarnations.has(node)) incarnations.set(node, incarnation)
+    return incarnations.get(node) !== incarnation
   }
   const isSilent = (): boolean => [self, peer()].some(isGone)
   isSilent()
   const between = (from: string | undefined, to: string | undefined): number =>
-    from === undefined || to === undefined ? 0 : distances.takes(from, to)
+    from === undefined || to === undefined ? 0 : distances.delayMs(from, to)
   const ways = { there: () => between(self, peer()), back: () => between(peer(), self) }
   const there = new Way(ways.there, isSilent)
   const back = new Way(ways.back, isSilent)
@@ -78,7 +77,7 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
     back.carry(() => {
       if (socket.destroyed) return
       push.call(socket, chunk)
-      // Otherwise a stream at rest would not notice its end.
+      // Otherwise an idle stream would not notice that it has ended.
       if (chunk === null) socket.read(0)
     })
     return true
@@ -96,20 +95,20 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   return ways
 }
 
-/** One direction. What is sent arrives in order. */
+/** One direction of a connection: a delay line that preserves order. */
 class Way {
-  readonly #takes: () => number
+  readonly #delayMs: () => number
   readonly #isSilent: () => boolean
   readonly #under: { readonly at: number; readonly arrive: () => void }[] = []
   #last = 0
 
-  constructor(takes: () => number, isSilent: () => boolean) {
-    this.#takes = takes
+  constructor(delayMs: () => number, isSilent: () => boolean) {
+    this.#delayMs = delayMs
     this.#isSilent = isSilent
   }
 
   carry(arrive: () => void): void {
-    this.#last = Math.max(this.#last, steadyMs() + this.#takes())
+    this.#last = Math.max(this.#last, steadyMs() + this.#delayMs())
     this.#under.push({ at: this.#last, arrive })
     if (this.#under.length === 1) this.#wait()
   }
@@ -119,7 +118,7 @@ class Way {
     if (next === undefined) return
     globalThis.setTimeout(
       () => {
-        // Timers are exact to a millisecond.
+        // Timers have a resolution of one millisecond.
         const now = steadyMs() + 0.5
         while (this.#under[0] !== undefined && this.#under[0].at <= now) {
           const arrive = this.#under.shift()?.arrive

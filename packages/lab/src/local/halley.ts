@@ -1,4 +1,4 @@
-// A real node of Halley, with its database in a folder of the run.
+// Starts a real Halley node for an experiment, with its database in the run's folder.
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -37,7 +37,7 @@ export async function startHalley(
     ...(r !== undefined && { r }),
     ...(w !== undefined && { w })
   })
-  const carryOut = async (request: Request): Promise<Omit<Outcome, 'ms'>> => {
+  const execute = async (request: Request): Promise<Omit<Outcome, 'ms'>> => {
     if (request.kind === 'lookup') throw new Error('a node of Halley is asked for objects')
     if (request.kind === 'get') {
       const { found, coordinator, context, value, siblings } = await node.get(request.key, {
@@ -64,12 +64,12 @@ export async function startHalley(
       const began = steadyMs()
       const { promise: late, resolve } = Promise.withResolvers<Omit<Outcome, 'ms'>>()
       const timer = setTimeout(() => resolve({ error: 'TIMEOUT' }), timeoutMs)
-      const answer = carryOut(request).catch((error: HalleyError) => ({ error: error.code ?? error.message }))
+      const answer = execute(request).catch((error: HalleyError) => ({ error: error.code ?? error.message }))
       const outcome = await Promise.race([answer, late])
       clearTimeout(timer)
       return { ms: steadyMs() - began, ...outcome }
     },
-    // It does so by itself.
+    // A Halley node does this by itself.
     lookAround: async () => {},
     contacts: () => node.peers().map(({ id }) => id),
     stop: () => node.stop()

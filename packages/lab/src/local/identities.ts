@@ -1,4 +1,4 @@
-// The peer ids of real nodes, which follow from the seed and the node's number. So each process of a run knows all of them.
+// Derives the peer ids of real nodes from the seed and the node's number, so that every process of a run knows all of them.
 import { createHash } from 'node:crypto'
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
@@ -14,12 +14,12 @@ export async function identityOf(seed: number, node: number): Promise<Identity> 
   return { id: peerIdFromPrivateKey(privateKey).toString(), privateKey }
 }
 
-/** What is looked up to find the node. */
+/** The key to look up in order to find the node. */
 export function keyOf(id: string): Uint8Array {
   return peerIdFromString(id).toMultihash().bytes
 }
 
-/** Where a key lies in the overlay. */
+/** A key's position in the overlay. */
 export function positionOf(key: Uint8Array | string): Buffer {
   return sha256(key)
 }

@@ -1,4 +1,4 @@
-// A real node of js-libp2p's kad-dht, with nothing above it.
+// Starts a plain js-libp2p kad-dht node for an experiment, without Halley on top.
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
 import { identify } from '@libp2p/identify'
@@ -16,16 +16,16 @@ import type { Outcome, RealNode, Step } from './node.ts'
 const PROTOCOL = '/halley/lab/kad/1.0.0'
 /** All nodes are on one machine, so each gets all connections from the same address, and may get many at once. */
 const CONNECTIONS = 10_000
-/** How often a connection at rest is tested. libp2p's 10 s would take most of the machine's time. */
+/** The ping interval of idle connections. libp2p's default of 10 s would use most of the machine's CPU. */
 const TEST_EVERY_MS = 60_000
-/** kad-dht delays lookups until its first one of itself has run. These begin at once. */
+/** kad-dht holds back queries until its first self-query has run. Queries with this option start at once. */
 const AT_ONCE = { isSelfQuery: true }
-/** The longest time of a timer. */
+/** The longest delay that a timer supports. */
 const NEVER_MS = 2 ** 31 - 1
 const JOIN_TIMEOUT_MS = 60_000
 const USUAL_TIMEOUT_MS = 5_000
 
-/** What is no part of the library's interface. */
+/** Private parts of the library. */
 interface Internals {
   readonly routingTable: {
     readonly kb: { toIterable(): Iterable<{ readonly peerId: PeerId }> }
@@ -40,9 +40,9 @@ interface Internals {
 }
 
 /**
- * Starts a node, which makes itself known through some others.
- * @throws AggregateError if none of these answers
- * @param isHidden whether the node is behind NAT, and so does not offer itself to others
+ * Starts a node, and joins the network through its contacts.
+ * @throws AggregateError if no contact answers
+ * @param isHidden whether the node is behind NAT, and therefore does not advertise itself
  */
 export async function startKadDht(
   privateKey: PrivateKey,
@@ -69,7 +69,7 @@ export async function startKadDht(
       dht: kadDHT({
         protocol: PROTOCOL,
         clientMode: isHidden,
-        // kad-dht stores only what is valid. The first part of a key says who knows that.
+        // kad-dht stores only validated records. A key's first segment selects the validator.
         validators: { lab: async () => {} },
         selectors: { lab: () => 0 },
         peerInfoMapper: passthroughMapper,
@@ -142,7 +142,7 @@ async function store(dht: KadDHT, key: Uint8Array, value: Uint8Array, signal: Ab
   return { ms: steadyMs() - began, holders }
 }
 
-/** Follows a lookup until its end, or until an event is enough. */
+/** Consumes a lookup's events until it ends, or until one of them satisfies the caller. */
 async function follow(
   dht: KadDHT,
   key: Uint8Array,

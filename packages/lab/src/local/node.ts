@@ -1,9 +1,9 @@
-// What the lab does with a real node, whichever program it runs.
+// The lab's interface to a real node, which Halley (halley.ts) and plain kad-dht (kad-dht.ts) both implement.
 
-/** What became of one question to another node, in the order in which the answers came. */
+/** The result of one RPC of a lookup. Steps are listed in the order of their replies. */
 export interface Step {
   readonly node: string
-  /** How many nodes had to answer before this one was heard of, itself included. */
+  /** The number of hops to this node, including itself. */
   readonly depth: number
   /** Undefined: no answer. */
   readonly ms?: number
@@ -11,23 +11,23 @@ export interface Step {
 
 export interface Outcome {
   readonly ms: number
-  /** Undefined: the program does not tell. */
+  /** Undefined if the implementation does not report them. */
   readonly steps?: readonly Step[]
   /** Why it failed. */
   readonly error?: string
-  /** Of a get or a put: the node that answered for the object, and what a later put has to know. */
+  /** For a get or put: the coordinator, and the context for a later put. */
   readonly coordinator?: string
   readonly context?: string
-  /** Of a put in a kad-dht: the nodes that have stored the object. */
+  /** For a kad-dht put: the nodes that stored the object. */
   readonly holders?: readonly string[]
-  /** Of a get: how many concurrent versions it brought, and what the program of the object said. */
+  /** For a get: the number of siblings, and the numbers and node ids in the handler's reply. */
   readonly versions?: number
   readonly numbers?: readonly number[]
   readonly named?: readonly string[]
 }
 
 export type Request =
-  /** Looks up the nodes nearest to a key. It ends when one of `until` has answered; if that is empty, by itself. */
+  /** Looks up the nodes nearest to a key. It ends when one of `until` has answered; if `until` is empty, it runs to completion. */
   | { readonly kind: 'lookup'; readonly key: Uint8Array; readonly until: readonly string[] }
   | {
       readonly kind: 'get'
@@ -45,12 +45,12 @@ export type Request =
 
 export interface RealNode {
   readonly addresses: readonly string[]
-  /** Questions of others that it has answered. Undefined: the program does not tell. */
+  /** The number of RPCs that it has served. Undefined if the implementation does not report it. */
   readonly served?: number
-  /** Instructions that the programs of objects have used on it. */
+  /** Instructions that handlers have executed on it. */
   readonly instructions?: number | undefined
   ask(request: Request, timeoutMs: number): Promise<Outcome>
-  /** Looks for its neighbours once more, when others have come after it. */
+  /** Looks up its own neighbourhood again, to learn of nodes that joined later. */
   lookAround(): Promise<void>
   /** The ids of the nodes that it knows. */
   contacts(): readonly string[]

@@ -1,4 +1,5 @@
-// A process with some of the real nodes of a run (processes.ts). It ends when the runner does.
+// A child process that hosts some of the real nodes of an experiment. The runner calls the functions below over IPC (processes.ts). The
+// process exits when the runner disconnects.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createPrng } from '@halley/model'
@@ -11,15 +12,15 @@ import type { Outcome, RealNode, Request } from './node.ts'
 export interface Call {
   readonly id: number
   readonly name: keyof Functions
-  readonly words: readonly unknown[]
+  readonly args: readonly unknown[]
 }
 export type Answer = { readonly id: number } & ({ readonly result: unknown } | { readonly error: string })
 
-/** What a node did, and whom it knows. */
+/** A node's counters and routing table. */
 export interface Account {
-  /** Undefined: its program does not tell. */
+  /** RPCs served. Undefined if the implementation does not report them. */
   readonly served: number | undefined
-  /** Undefined: it runs no programs. */
+  /** Instructions executed by handlers. Undefined if the node runs none. */
   readonly instructions: number | undefined
   readonly contacts: readonly string[]
 }
@@ -31,15 +32,15 @@ export interface Traffic {
 
 export type Functions = typeof functions
 
-/** What this process knows of a node that is there. */
+/** What this process knows about an online node, which may run in any process. */
 interface Known {
   readonly number: number
-  readonly life: number
+  readonly incarnation: number
   readonly isOpen: boolean
 }
 
 const nodes = new Map<number, RealNode>()
-/** By the number of the node. */
+/** Shutdowns in progress, by node number. */
 const stopping = new Map<number, Promise<void>>()
 const known = new Map<string, Known>()
 const ports = new Map<number, string>()
@@ -53,7 +54,7 @@ let isApart = false
 let jitter = createPrng('jitter')
 
 const functions = {
-  /** @param where the folder for databases */
+  /** Sets up the process and its latency emulation. @param where the folder for databases */
   begin: async (chosen: Settings, drawn: number, where: string): Promise<void> => {
     settings = chosen
     folder = where
@@ -62,9 +63,9 @@ const functions = {
     latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
     jitter = prng.fork('jitter')
     keepApart({
-      takes,
+      delayMs,
       at: (port) => ports.get(port),
-      lifeOf: (id) => known.get(id)?.life,
+      incarnationOf: (id) => known.get(id)?.incarnation,
       isOpen: (id) => known.get(id)?.isOpen === true,
       count: (from, to, bytes) => {
         trafficOf(from).sent += bytes
@@ -72,31 +73,31 @@ const functions = {
       }
     })
   },
-  /** A node is there from now on: all processes are told before it starts. */
-  know: async (id: string, number: number, life: number, isOpen: boolean): Promise<void> => {
+  /** Registers a node. Called in all processes before the node starts. */
+  know: async (id: string, number: number, incarnation: number, isOpen: boolean): Promise<void> => {
     for (; placed <= number; placed++) latency.add()
-    known.set(id, { number, life, isOpen })
+    known.set(id, { number, incarnation, isOpen })
   },
-  /** All processes are told where the node listens. */
+  /** Registers the port on which a node listens. Called in all processes. */
   locate: async (id: string, port: number): Promise<void> => {
     ports.set(port, id)
   },
-  /** The node has gone: all processes are told before it stops. */
+  /** Unregisters a node. Called in all processes before the node stops. */
   forget: async (id: string): Promise<void> => {
     known.delete(id)
   },
-  /** From now on, nodes are as far apart as the experiment says. They join much faster before. */
+  /** Turns on the latency emulation. It is off at first, so that the initial nodes join quickly. */
   keepApart: async (): Promise<void> => {
     isApart = true
   },
-  /** Starts a node, which joins through others. Returns its addresses; undefined if none of the others answered. */
+  /** Starts a node, and joins through its contacts. Returns its addresses, or undefined if no contact answered. */
   start: async (
     number: number,
     contacts: readonly string[],
     isHidden: boolean
   ): Promise<readonly string[] | undefined> => {
     const { privateKey } = await identityOf(seed, number)
-    // Its database may still be open, if it was away for a moment only.
+    // After a short absence, the node's database may still be open.
     await stopping.get(number)
     try {
       const node =
@@ -118,7 +119,7 @@ const functions = {
     }
   },
   lookAround: (number: number): Promise<void> => nodeOf(number).lookAround(),
-  /** Does not wait for the end of connections whose other side is told nothing. */
+  /** Does not wait for the shutdown: peers of a departed node hear nothing, so its connections do not close cleanly. */
   stop: async (number: number): Promise<void> => {
     const node = nodeOf(number)
     nodes.delete(number)
@@ -127,7 +128,7 @@ const functions = {
       node.stop().catch(() => {})
     )
   },
-  /** Undefined: the node went meanwhile. */
+  /** Runs a request at a node. Returns undefined if the node left in the meantime. */
   ask: async (number: number, request: Request, timeoutMs: number): Promise<Outcome | undefined> => {
     const node = nodes.get(number)
     try {
@@ -141,7 +142,7 @@ const functions = {
     const { served, instructions, contacts } = nodeOf(number)
     return { served, instructions, contacts: contacts() }
   },
-  /** What all nodes sent and received over connections that nodes of this process have dialled. */
+  /** Bytes sent and received by each node, over the connections that this process dialled. */
   traffic: async (): Promise<ReadonlyMap<string, Traffic>> => traffic
 }
 
@@ -151,7 +152,7 @@ function nodeOf(number: number): RealNode {
   return node
 }
 
-function takes(from: string, to: string): number {
+function delayMs(from: string, to: string): number {
   const [a, b] = [known.get(from), known.get(to)]
   if (!isApart || a === undefined || b === undefined) return 0
   const roundTrip = latency.roundTrip(a.number, b.number)
@@ -165,16 +166,16 @@ function trafficOf(id: string) {
   return found
 }
 
-process.on('message', async ({ id, name, words }: Call) => {
+process.on('message', async ({ id, name, args }: Call) => {
   const answer = (outcome: { result: unknown } | { error: string }): void => {
     process.send?.({ id, ...outcome } satisfies Answer)
   }
   try {
-    answer({ result: await (functions[name] as (...words: readonly unknown[]) => unknown)(...words) })
+    answer({ result: await (functions[name] as (...args: readonly unknown[]) => unknown)(...args) })
   } catch (error) {
     answer({ error: (error as Error).stack ?? String(error) })
   }
 })
-// Ctrl-C reaches all processes of a terminal. The runner decides when these end.
+// Ctrl-C reaches all processes of a terminal. Ignore it, because the runner decides when this process exits.
 process.on('SIGINT', () => {})
 process.on('disconnect', () => process.exit(0))

@@ -1,10 +1,10 @@
-// The processes that run the real nodes, seen from the runner: each call goes to the process of its node, or to all.
+// Starts the child processes that host the real nodes (process.ts), and calls their functions over IPC.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import type { Answer, Call, Functions } from './process.ts'
 
 type Name = keyof Functions
-type Words<N extends Name> = Parameters<Functions[N]>
+type Args<N extends Name> = Parameters<Functions[N]>
 type Result<N extends Name> = Awaited<ReturnType<Functions[N]>>
 
 interface Waiting {
@@ -40,15 +40,15 @@ export class Processes implements AsyncDisposable {
     }
   }
 
-  /** Calls a function in the process of a node, whose number is the first word. */
-  of<N extends Name>(name: N, ...words: Words<N>): Promise<Result<N>> {
-    const child = this.#children[(words[0] as number) % this.#children.length] as ChildProcess
-    return this.#call(child, name, words)
+  /** Calls a function in the process that hosts a node. The first argument is the node's number. */
+  of<N extends Name>(name: N, ...args: Args<N>): Promise<Result<N>> {
+    const child = this.#children[(args[0] as number) % this.#children.length] as ChildProcess
+    return this.#call(child, name, args)
   }
 
   /** Calls a function in all processes. */
-  all<N extends Name>(name: N, ...words: Words<N>): Promise<Result<N>[]> {
-    return Promise.all(this.#children.map((child) => this.#call(child, name, words)))
+  all<N extends Name>(name: N, ...args: Args<N>): Promise<Result<N>[]> {
+    return Promise.all(this.#children.map((child) => this.#call(child, name, args)))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -61,11 +61,11 @@ export class Processes implements AsyncDisposable {
     await Promise.all(ended)
   }
 
-  #call<N extends Name>(child: ChildProcess, name: N, words: Words<N>): Promise<Result<N>> {
+  #call<N extends Name>(child: ChildProcess, name: N, args: Args<N>): Promise<Result<N>> {
     const { promise, resolve, reject } = Promise.withResolvers<Result<N>>()
     const id = this.#calls++
     this.#waiting.set(id, { resolve, reject })
-    child.send({ id, name, words } satisfies Call, (error) => error && reject(error))
+    child.send({ id, name, args } satisfies Call, (error) => error && reject(error))
     return promise
   }
 }

@@ -1,5 +1,5 @@
-// The runner of real nodes on this machine: a few processes with many nodes each, in real time, at the distances that the experiment asks
-// for. They carry out the same script as simulated nodes. docs/lab.md says what this leaves out.
+// Runs an experiment with real nodes on this machine: a few processes with many nodes each, in real time, with emulated latency. It follows
+// the same script as a simulated run. docs/lab.md lists the limitations.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,12 +16,12 @@ import type { Request } from './node.ts'
 import type { Account, Traffic } from './process.ts'
 import { Processes } from './processes.ts'
 
-/** Nodes that join at the same time at the start. */
+/** The number of initial nodes that join concurrently. */
 const JOINING = 8
-/** Nodes through which another one joins. */
+/** The number of bootstrap contacts of a joining node. */
 const CONTACTS = 3
 const PROCESSES = 4
-/** While nodes are still busy with each other, a put at the start may fail. */
+/** The initial puts are retried, because they can fail while the network is still settling. */
 const TRIES = 20
 const PAUSE_MS = 1_000
 const NOTHING: Traffic = { sent: 0, received: 0 }
@@ -30,13 +30,13 @@ export const runLocally: Runner = async (settings, seed, recorder, signal) => {
   const folder = await mkdtemp(join(tmpdir(), 'halley-lab-'))
   try {
     await using processes = new Processes(Math.min(PROCESSES, availableParallelism()))
-    await new Run(settings, seed, recorder, signal, processes).carryOut(folder)
+    await new Run(settings, seed, recorder, signal, processes).execute(folder)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-/** What the row of a request says of its answer. */
+/** The result columns of a request's row. */
 type Result = Omit<LookupRow, 'lookup' | 'at' | 'kind' | 'from' | 'ok'>
 
 interface Online {
@@ -56,23 +56,23 @@ class Run {
   readonly #script: Script
   readonly #random: Prng
   readonly #online = new Map<number, Online>()
-  /** The latest life of each node that was there. */
-  readonly #lives = new Map<number, number>()
+  /** The latest incarnation of each node that was ever online. */
+  readonly #incarnations = new Map<number, number>()
   readonly #users = new Users()
   /** In a kad-dht: the nodes that have each object. */
   readonly #holders = new Map<string, ReadonlySet<string>>()
   readonly #latency: Latency
-  /** Nodes that have a place in the network so far. */
+  /** The number of nodes added to the latency model so far. */
   #placed = 0
-  /** Since when each node is online, or measured. */
+  /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
-  /** What each node does at the moment: it joins or leaves, one after the other. */
+  /** Each node's pending join or leave. A node does one at a time. */
   readonly #moves = new Map<number, Promise<void>>()
-  /** What happens at the moment: answers that are waited for, nodes that start. */
+  /** Work in progress: requests in flight and starting nodes. */
   readonly #open = new Set<Promise<void>>()
   readonly #failed = new AbortController()
   #phase: Phase
-  /** What was sent, and which questions each node had answered, before the measurement began. */
+  /** The traffic and each node's counters when measuring began. */
   #trafficBefore: ReadonlyMap<string, Traffic> = new Map()
   readonly #before = new Map<number, Account>()
   #hasMeasured = false
@@ -98,14 +98,14 @@ class Run {
     this.#phase = settings.phases[0] as Phase
   }
 
-  async carryOut(folder: string): Promise<void> {
+  async execute(folder: string): Promise<void> {
     await this.#processes.all('begin', this.#settings, this.#seed, folder)
     await this.#begin()
     const { lasts } = this.#script
     for (const act of this.#script.acts()) {
       await this.#until(act.at)
       this.#recorder.progress(act.at / lasts)
-      this.#begun(this.#carryOut(act))
+      this.#begun(this.#execute(act))
     }
     await this.#until(lasts)
     await Promise.all(this.#open)
@@ -154,7 +154,7 @@ class Run {
           if (outcome?.holders !== undefined)
             this.#holders.set(key, new Set([...outcome.holders, (this.#online.get(node) as Online).id]))
           else if (outcome?.context !== undefined)
-            this.#users.told('put', key, decodeContext(key, outcome.context))
+            this.#users.observe('put', key, decodeContext(key, outcome.context))
           else if (tries === TRIES)
             throw new Error(`object ${object} could not be stored before the run: ${outcome?.error}`)
           else await setTimeout(PAUSE_MS)
@@ -174,7 +174,7 @@ class Run {
     this.#signal.throwIfAborted()
   }
 
-  /** Goes on meanwhile. A failure ends the run. */
+  /** Runs work in the background. A failure ends the run. */
   #begun(work: Promise<void>): void {
     const open = work
       .catch((error) => this.#failed.abort(error))
@@ -184,7 +184,7 @@ class Run {
     this.#open.add(open)
   }
 
-  async #carryOut(act: Act): Promise<void> {
+  async #execute(act: Act): Promise<void> {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
@@ -212,15 +212,15 @@ class Run {
 
   async #come(node: number): Promise<void> {
     const { id } = await identityOf(this.#seed, node)
-    const life = (this.#lives.get(node) ?? 0) + 1
+    const incarnation = (this.#incarnations.get(node) ?? 0) + 1
     const isOpen = !this.#script.isHidden(node)
-    this.#lives.set(node, life)
+    this.#incarnations.set(node, incarnation)
     for (; this.#placed <= node; this.#placed++) this.#latency.add()
-    await this.#processes.all('know', id, node, life, isOpen)
+    await this.#processes.all('know', id, node, incarnation, isOpen)
     const isClient = !isOpen && !this.#settings.nat.listed
     for (;;) {
       const addresses = await this.#processes.of('start', node, this.#contacts(), isClient)
-      // If all contacts have gone in the meantime, it tries others.
+      // If all contacts have left in the meantime, the node tries others.
       if (addresses !== undefined) {
         const port = /^\/ip4\/127\.0\.0\.1\/tcp\/(\d+)\/p2p\/\w+$/.exec(addresses[0] ?? '')?.[1]
         if (port !== undefined) await this.#processes.all('locate', id, Number(port))
@@ -264,7 +264,7 @@ class Run {
       this.#settings.depth === 'nodes' && act.kind !== 'lookup'
         ? await this.#request(asker, act)
         : await this.#lookUp(asker, act)
-    // A client whose node has gone waits for nothing.
+    // A request is not recorded if its node left in the meantime.
     if (result === undefined || !act.isMeasured || this.#online.get(act.from) !== asker) return
     const { error, ms, ...rest } = result
     const ok = error === undefined
@@ -339,11 +339,11 @@ class Run {
     if (outcome === undefined) return undefined
     const { ms, error, coordinator, versions, numbers = [], named = [] } = outcome
     const seen = outcome.context === undefined ? undefined : decodeContext(key, outcome.context)
-    if (seen !== undefined) this.#users.told(kind, key, seen)
-    // Real nodes do not tell whom they have asked.
+    if (seen !== undefined) this.#users.observe(kind, key, seen)
+    // Real nodes do not report which peers they contacted.
     const unknown = { requests: Number.NaN, timeouts: Number.NaN, found: 0, wanted: 0, holders: Number.NaN }
     const position = positionOf(key)
-    // The asking node reads the copies of others itself, if only a reply can come of it.
+    // For a get that cannot change the object, the client's node reads the replicas itself.
     const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(asker)
     const hops = isHome && (coordinator ?? asker.id) === asker.id ? 0 : 1
     const others = [...this.#online].filter(([, { id }]) => named.includes(id))
@@ -358,7 +358,7 @@ class Run {
     }
   }
 
-  /** The nodes that answer for a key, the nearest first. */
+  /** The nodes responsible for a key, the nearest first. */
   #nearest(position: Buffer, count: number): Online[] {
     const distance = (one: Online): Buffer =>
       one.position.map((byte, at) => byte ^ (position[at] as number)) as Buffer
@@ -413,7 +413,7 @@ class Run {
   }
 }
 
-/** The beginning of a position, as it stands in results. */
+/** The prefix of a position that results show. */
 function hex(position: Buffer): string {
   return position.toString('hex', 0, 4)
 }

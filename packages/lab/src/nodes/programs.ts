@@ -1,16 +1,16 @@
-// Runs the program of an experiment's objects in the real sandbox, while virtual time stands still. Loaded only if there is a program.
+// Runs the program of an experiment's objects in the real sandbox, while virtual time is paused. Loaded only if there is a program.
 import { readFileSync } from 'node:fs'
 import type { NodeId } from '@halley/model'
 import type { Handle } from '@halley/simulator'
 
 export interface Programs {
-  /** Of the objects. */
+  /** The objects' source code. */
   readonly source: string
   /** The simulated nodes call this to run a handler. */
   readonly handle: Handle
-  /** Whether a handler waits for `run`. */
+  /** Whether any handler is waiting for `run`. */
   readonly isAsked: boolean
-  /** Runs all handlers that nodes have called, and passes their results on in the order of the calls, so that each run is the same. */
+  /** Runs all pending handlers, and delivers their results in call order, so that runs are deterministic. */
   run(): Promise<void>
   close(): Promise<void>
 }
@@ -38,7 +38,7 @@ export async function startPrograms(path: string): Promise<Programs> {
       const calls = asked.splice(0)
       const outcomes = await Promise.all(
         calls.map(async ([node, invocation]) => {
-          // The real time that a handler takes would make each run different.
+          // Drop the measured CPU time, which would make runs differ.
           const { micros: _, ...outcome } = await evaluate(sandbox, invocation, {
             id: node,
             address: addressOf(node)

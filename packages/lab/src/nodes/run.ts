@@ -1,5 +1,5 @@
-// The runner of whole simulated nodes: the code of real ones, with their objects, in virtual time (packages/simulator). Programs of objects
-// run in the real sandbox. docs/lab.md says what this leaves out.
+// Runs an experiment with whole simulated nodes: the production code, in virtual time (packages/simulator). Handlers run in the real
+// sandbox. docs/lab.md lists the limitations.
 import { setImmediate } from 'node:timers/promises'
 import { MEMBERSHIP_DEFAULTS, Ring } from '@halley/membership'
 import {
@@ -29,15 +29,15 @@ import { type Act, Script } from '../script.ts'
 import { contentOf, payloadOf, Users } from '../users.ts'
 import { addressOf, type Programs, startPrograms } from './programs.ts'
 
-/** How long the network rests after its nodes have joined, and after its objects were stored. */
+/** How long the network settles after the nodes have joined, and again after the objects are stored. */
 const REST_MS = 60_000
 const JOIN_EVERY_MS = 1
 const STORE_EVERY_MS = 10
-/** How often a put is tried before the run, because messages may get lost. */
+/** Attempts for each initial put, because messages may be lost. */
 const TRIES = 5
-/** Other work of the process goes on after so much virtual time. */
+/** The runner yields to the event loop after this much virtual time. */
 const STEP_MS = 1_000
-/** `refreshMs` of packages/network: how long real nodes know who is near a key. */
+/** `refreshMs` of packages/network: how long real nodes cache the result of a lookup. */
 const REFRESH_MS = 60_000
 /**
  * Nodes that leave are silent, like a machine without power. Real nodes notice that when a ping is not answered: they send one on each
@@ -50,7 +50,7 @@ const RELAYS = { connects: 0.9, punches: 0.7 }
 export const runNodes: Runner = async (settings, seed, recorder, signal) => {
   const programs = settings.program === undefined ? undefined : await startPrograms(settings.program)
   try {
-    await new Run(settings, seed, recorder, signal, programs).carryOut()
+    await new Run(settings, seed, recorder, signal, programs).execute()
   } finally {
     await programs?.close()
   }
@@ -64,13 +64,13 @@ interface Operation {
   readonly from: number
   readonly key: string
   readonly at: number
-  /** What a failure counts with. */
+  /** The latency that is recorded for a failure. */
   readonly failed: number | undefined
-  /** Puts of the object that were acknowledged before. */
+  /** The number of puts of the object that were acknowledged before this request began. */
   readonly puts: number
-  /** The nodes that were asked for their copy, or to keep one. */
+  /** The nodes that were asked to read or store a replica. */
   readonly asked: Set<NodeId>
-  /** When each request without an answer was sent. */
+  /** When each pending RPC was sent. */
   readonly open: Map<Message['id'], number>
   requests: number
   timeouts: number
@@ -97,7 +97,7 @@ class Run {
   readonly #quorum: Quorum
   readonly #latency: Latency
   readonly #contacts: Prng
-  /** Nodes that have a place in the network so far. */
+  /** The number of nodes added to the latency model so far. */
   #placed = 0
   readonly #online = new Set<number>()
   readonly #work = new Map<number, Work>()
@@ -106,7 +106,7 @@ class Run {
   /** How many objects each node holds. */
   readonly #stored = new Map<NodeId, number>()
   readonly #users = new Users()
-  /** Since when each node is online, or measured. */
+  /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
   readonly #sizes = new WeakMap<Message, number>()
   #phase: Phase
@@ -166,15 +166,15 @@ class Run {
     })
   }
 
-  async carryOut(): Promise<void> {
+  async execute(): Promise<void> {
     await this.#begin()
     for (const act of this.#script.acts()) {
       await this.#pass(this.#beganAt + act.at)
       this.#recorder.progress(act.at / this.#script.lasts)
-      this.#carryOut(act)
+      this.#execute(act)
     }
     await this.#pass(this.#beganAt + this.#script.lasts)
-    // Measured requests end, even if that takes longer than the run.
+    // Let measured requests finish, even after the end of the run.
     while (this.#open > 0) await this.#pass(this.#world.agenda.now + STEP_MS)
     const shares = this.#shares()
     for (const node of [...this.#online].sort((a, b) => a - b)) this.#report(node, shares.get(nameOf(node)))
@@ -187,7 +187,7 @@ class Run {
     const { first, objects } = this.#script
     if (first.length === 0)
       throw new Error('no node is online when the run begins, so nobody stores the objects')
-    // Nodes behind NAT come last, because somebody has to be there whom they can dial.
+    // Nodes behind NAT join last, because they need a reachable node to dial.
     const isHidden = (node: number): boolean => this.#script.isHidden(node)
     for (const node of [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]) {
       this.#come(node)
@@ -208,7 +208,7 @@ class Run {
     this.#beganAt = agenda.now
   }
 
-  /** Lets virtual time pass. It stands still while handlers run, so that the speed of the machine changes nothing. */
+  /** Advances virtual time. It is paused while handlers run, so that results do not depend on the machine's speed. */
   async #pass(until: number): Promise<void> {
     const { agenda } = this.#world
     const programs = this.#programs
@@ -220,7 +220,7 @@ class Run {
     }
   }
 
-  #carryOut(act: Act): void {
+  #execute(act: Act): void {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
@@ -278,14 +278,14 @@ class Run {
     const end = (response?: ClientResponse): void => {
       if (operation.isOver) return
       operation.isOver = true
-      if (response?.ok) this.#users.told(kind, key, response.context)
+      if (response?.ok) this.#users.observe(kind, key, response.context)
       if (isMeasured) this.#open--
-      // A client whose node is gone waits for nothing.
+      // A request is not recorded if its node left in the meantime.
       if (isMeasured && this.#online.has(from)) this.#record(operation, response)
     }
     const caller = { answered: end, broken: () => end() }
     const said = { caller: { id: nameOf(from), address: addressOf(nameOf(from)) } }
-    // All that follows from the request is counted as its own.
+    // All events that the request causes are attributed to it.
     agenda.cause = operation
     this.#world.ask(nameOf(from), 'user', this.#requestFor(kind, object), caller, said)
     agenda.cause = undefined
@@ -358,7 +358,7 @@ class Run {
     return work
   }
 
-  /** The request of a user for which this message asks another node. */
+  /** The user request on whose behalf this RPC is sent. */
   #operationOf(message: Message): Operation | undefined {
     const operation = this.#world.agenda.cause as Operation | undefined
     if (operation === undefined || operation.isOver || !isQuestion(message)) return undefined
@@ -374,7 +374,7 @@ class Run {
     this.#tell(operation, from, this.#world.agenda.now - sentAt)
   }
 
-  /** For the story of a request. */
+  /** Records a step for `halley lab why`. */
   #tell({ number }: Operation, to: NodeId, ms?: number): void {
     if (number === undefined) return
     const at = this.#world.agenda.now - this.#beganAt
@@ -426,7 +426,7 @@ class Run {
     })
   }
 
-  /** What a get has brought. */
+  /** The result columns of a get. */
   #read({ key, from, puts }: Operation, { context, replies }: GotResponse): Partial<LookupRow> {
     const known = { missed: this.#users.missedBy(context, key, puts), versions: replies.length }
     if (this.#programs === undefined) return known
@@ -449,7 +449,7 @@ class Run {
       .map(({ name }) => name)
   }
 
-  /** The keys that each node answers for, as a multiple of the mean, if those that are online share them. */
+  /** Each online node's share of the key space, as a multiple of the mean. */
   #shares(): Map<NodeId, number> {
     const names = [...this.#online].map(nameOf)
     const { n } = this.#quorum
@@ -468,7 +468,7 @@ class Run {
     )
   }
 
-  /** @param keys that it answers for, as a multiple of the mean */
+  /** @param keys the node's share of the key space, as a multiple of the mean */
   #report(node: number, keys?: number): void {
     const { overlay, hosts } = this.#world
     const name = nameOf(node)
@@ -523,7 +523,7 @@ function numberOf(name: NodeId): number {
   return Number(name.slice(1))
 }
 
-/** The beginning of a position in the overlay, as it stands in results. */
+/** The prefix of a position that results show. */
 function hex(name: string): string {
   return sha256(name).slice(0, 8)
 }

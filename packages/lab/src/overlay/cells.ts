@@ -1,5 +1,4 @@
-// Reads the cells of a table, as people and spreadsheets save it: separated by tabs, semicolons, commas or blanks, in quotation marks or
-// not.
+// Parses a table as people and spreadsheets save it: separated by tabs, semicolons, commas or spaces, with or without quotes.
 import { readFileSync } from 'node:fs'
 
 export interface Line {

@@ -1,6 +1,6 @@
 // Routing tables on a circle: Chord's fingers and successors, and a ring whose nodes all know each other.
 //
-// A Chord node knows its predecessor, the nodes after it (successors), and the first node after each of its fingers' beginnings. A lookup
+// A Chord node knows its predecessor, the nodes after it (successors), and the first node after the start of each finger interval. A lookup
 // goes to the last known node before the key, and ends at a node whose successor owns the key. Hops are counted to this node, as in Chord's
 // paper.
 import type { Settings } from '../experiment/settings.ts'
@@ -8,7 +8,7 @@ import { BITS, before, firstFrom, lastBefore, nearestByXor, type Positions, SPAC
 import type { RoundTripTo, Tables } from './tables.ts'
 
 const NONE: readonly number[] = []
-/** Among so many nodes after its beginning, a finger prefers the nearest one. */
+/** With proximity routing, a finger is the lowest-latency node among this many after its start. */
 const CHOICE = 16
 
 export class ChordTables implements Tables {
@@ -16,15 +16,15 @@ export class ChordTables implements Tables {
   readonly #predecessors: number[] = []
   /** The nodes after each node, the next one first. */
   readonly #successors: (readonly number[])[] = []
-  /** By the number of the finger; -1: not known. */
+  /** By finger index; -1 if unknown. */
   readonly #fingers: number[][] = []
   /** All contacts, sorted. */
   readonly #lists: Int32Array[] = []
   readonly #many: number
-  /** How far each finger's beginning lies after the node. */
+  /** The offset of each finger's start from the node. */
   readonly #spans: readonly number[]
 
-  /** Where fingers prefer near nodes. */
+  /** Set if fingers prefer low-latency nodes. */
   readonly #roundTrip: RoundTripTo | undefined
 
   constructor({ successors, base, proximity }: Settings['overlay'], roundTrip: RoundTripTo) {
@@ -51,7 +51,7 @@ export class ChordTables implements Tables {
   nearest(node: number, key: number, count: number, found: Int32Array): number {
     const list = this.#lists[node] as Int32Array
     const size = lastBefore(list, list.length, key, count, found)
-    // What lies before the node itself leads away from the key.
+    // Contacts that precede the node itself lead away from the key.
     const own = before(key, this.#own[node] as number)
     let useful = 0
     while (useful < size && before(key, found[useful] as number) < own) useful++
@@ -101,23 +101,23 @@ export class ChordTables implements Tables {
     this.#list(node)
   }
 
-  /** The nodes after it that a node knows, the next one first. */
+  /** A node's successor list, nearest first. */
   successors(node: number): readonly number[] {
     return this.#successors[node] as readonly number[]
   }
 
-  /** The successor that a node asks for news; -1 if it knows none. */
+  /** The successor with which a node stabilises, or -1 if it has none. */
   successor(node: number): number {
     return (this.#successors[node] as number[])[0] ?? -1
   }
 
-  /** The node asks whether its predecessor is still there. */
+  /** Chord's check_predecessor: forgets a predecessor that has left. */
   checkPredecessor(node: number, isThere: (position: number) => boolean): void {
     const predecessor = this.#predecessors[node] as number
     if (predecessor >= 0 && !isThere(predecessor)) this.#predecessors[node] = -1
   }
 
-  /** The successor has answered: the node takes over its list. @param isTold whether the successor may take the node for its predecessor */
+  /** Chord's stabilize: the node adopts its successor's list. @param isTold whether the successor may adopt the node as its predecessor */
   stabilize(node: number, successor: number, isTold: boolean): void {
     const own = this.#own[node] as number
     const position = this.#own[successor] as number
@@ -130,7 +130,7 @@ export class ChordTables implements Tables {
     this.#list(node)
   }
 
-  /** A new node has found its predecessor, and takes over its successors. */
+  /** A joining node has found its predecessor, and adopts that node's successors. */
   join(node: number, predecessor: number): void {
     const own = this.#own[node] as number
     this.#predecessors[node] = this.#own[predecessor] as number
@@ -139,7 +139,7 @@ export class ChordTables implements Tables {
     this.#list(node)
   }
 
-  /** The beginnings of the fingers that lie beyond the successors. The others are among these. */
+  /** The starts of the fingers beyond the successor list. The successor list covers the other fingers. */
   fingersToFix(node: number): { readonly finger: number; readonly key: number }[] {
     const own = this.#own[node] as number
     const reach = before((this.#successors[node] as number[]).at(-1) ?? own, own)
@@ -148,7 +148,7 @@ export class ChordTables implements Tables {
     )
   }
 
-  /** The predecessor of a finger's beginning is known, and names the first node after it. */
+  /** Sets a finger, given the predecessor of the finger's start. */
   setFinger(node: number, finger: number, predecessor: number): void {
     const fingers = this.#fingers[node] as number[]
     while (fingers.length <= finger) fingers.push(-1)
@@ -156,7 +156,10 @@ export class ChordTables implements Tables {
     this.#list(node)
   }
 
-  /** One of the nodes after the beginning of a finger, the next one first, none of them beyond the next finger; -1 if there are none. */
+  /**
+   * Chooses a finger from the candidates after its start, nearest first, excluding any beyond the next finger. Returns -1 if there are
+   * none.
+   */
   #choose(node: number, finger: number, some: readonly number[]): number {
     const [first = -1] = some
     if (this.#roundTrip === undefined || first < 0) return first
@@ -180,11 +183,11 @@ export class ChordTables implements Tables {
   }
 }
 
-/** All nodes know all others, as they were a moment ago. A key belongs to the nodes nearest to it by XOR. */
+/** Full membership: every node knows all others, with a delay. A key belongs to the nodes nearest to it by XOR. */
 export class RingTables implements Tables {
   readonly #known: Positions
 
-  /** @param known changes when all nodes have heard of somebody who came or left */
+  /** @param known the membership list, which is updated once a join or leave has reached all nodes */
   constructor(known: Positions) {
     this.#known = known
   }

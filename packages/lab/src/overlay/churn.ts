@@ -1,20 +1,20 @@
-// How long nodes stay and are away: random times, and sessions from a trace.
+// Churn models: the lengths of sessions and absences, drawn from a distribution or read from a trace.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { readCells } from './cells.ts'
 import { normal } from './latency.ts'
 
-/** Of times, or of sizes. */
+/** A distribution of times or sizes. */
 type Distribution = Settings['churn']['sessions']
 
 /** Draws a time in milliseconds, or a size in bytes. */
 export interface Draw {
   (prng: Prng): number
-  /** Infinite, if few long times weigh more than all others. */
+  /** Infinite for a sufficiently heavy tail. */
   readonly mean: number
 }
 
-/** How long nodes stay. Undefined: nobody leaves. */
+/** The distribution of session lengths. Undefined if there is no churn. */
 export function createSessions({ rate, sessions }: Settings['churn'], nodes: number): Draw | undefined {
   if (rate === undefined) return createDraw(sessions)
   return createDraw({
@@ -27,7 +27,7 @@ export function createSessions({ rate, sessions }: Settings['churn'], nodes: num
 
 /** Undefined: the distribution is `none`. */
 export function createDraw({ distribution, mean, median, scale, shape = 1 }: Distribution): Draw | undefined {
-  /** The scale that gives the mean or the median, whose values for a scale of 1 these are. */
+  /** The scale that gives the requested mean or median. The arguments are the mean and median at scale 1. */
   const scaled = (meanOfOne: number, medianOfOne: number): number =>
     scale ?? (mean === undefined ? (median as number) / medianOfOne : mean / meanOfOne)
   switch (distribution) {
@@ -47,7 +47,7 @@ export function createDraw({ distribution, mean, median, scale, shape = 1 }: Dis
       return withMean(length * meanOfOne, (prng) => length * (-Math.log(1 - prng.next())) ** (1 / shape))
     }
     case 'pareto': {
-      // The least time is the scale.
+      // The scale is the minimum.
       const meanOfOne = shape > 1 ? shape / (shape - 1) : Number.POSITIVE_INFINITY
       const length = scaled(meanOfOne, 2 ** (1 / shape))
       return withMean(length * meanOfOne, (prng) => length / (1 - prng.next()) ** (1 / shape))
@@ -64,7 +64,7 @@ function withMean(mean: number, draw: (prng: Prng) => number): Draw {
   return Object.assign(draw, { mean })
 }
 
-/** Lanczos' approximation, right to 15 digits for what is above 0.5. */
+/** Lanczos' approximation, accurate to 15 digits above 0.5. */
 function gamma(value: number): number {
   const terms = [
     676.5203681218851, -1259.1392167224028, 771.32342877765313, -176.61502916214059, 12.507343278686905,
@@ -76,12 +76,12 @@ function gamma(value: number): number {
   return Math.sqrt(2 * Math.PI) * base ** (x + 0.5) * Math.exp(-base) * sum
 }
 
-/** Over how many mean sessions the past of a network that has run for long is played. */
+/** To reach a steady state, this many mean sessions of history are simulated. */
 const PAST = 30
 
 export interface FirstNode {
   readonly isOnline: boolean
-  /** How long it is still online, or away. */
+  /** The remaining time of its session or absence. */
   readonly left: number
 }
 
@@ -104,9 +104,9 @@ export function drawFirst(
   })
 }
 
-/** What is left of the session or absence in which a node is, if the network has run for long. */
+/** Draws a node's state, and the time remaining in it, for a network in steady state. */
 function drawSteady(session: Draw, absence: Draw | undefined, length: number, prng: Prng): FirstNode {
-  // The past begins at a random moment, so that constant times do not end together.
+  // The history starts at a random time, so that constant-length sessions do not all end together.
   let at = -PAST * length * (1 + prng.next())
   for (;;) {
     at += session(prng)
@@ -117,7 +117,7 @@ function drawSteady(session: Draw, absence: Draw | undefined, length: number, pr
   }
 }
 
-/** The mean. If it is infinite, that of some draws: as a network has seen that is not infinitely old. */
+/** The mean. If it is infinite, a sample mean instead, as a network of finite age would show. */
 function meanOf(draw: Draw, prng: Prng): number {
   if (Number.isFinite(draw.mean)) return draw.mean
   let sum = 0

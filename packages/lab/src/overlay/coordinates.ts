@@ -1,9 +1,9 @@
-// What simulated nodes believe of their distances. Each learns it from the answers that it gets, by network coordinates (Vivaldi); the code
-// is that of Halley's nodes.
+// The round-trip times that simulated nodes estimate. Each node learns Vivaldi network coordinates from the replies that it gets, using the
+// same code as Halley's nodes.
 import { Coordinates } from '@halley/membership'
 import { type Coordinate, distance, type Prng } from '@halley/model'
 
-/** With so many others each node is compared. */
+/** A node's error is measured against this many others. */
 const COMPARED = 64
 
 export class Estimates {
@@ -38,7 +38,7 @@ export class Estimates {
       : Number.POSITIVE_INFINITY
   }
 
-  /** By which share of the truth a node misjudges its round trips: the median over some of the others. Undefined: it knows nothing. */
+  /** The median relative error of a node's estimates, over a sample of other nodes. Undefined if it has no estimates. */
   errorOf(
     node: number,
     others: readonly number[],

@@ -1,14 +1,14 @@
-// Round trips between nodes: generated, or from a matrix that was measured.
+// Latency models: round-trip times between nodes, either generated or from a measured matrix.
 //
-// The generated world resembles an academic network, with sites in four regions. A round trip is the straight way between the sites, times a
-// detour for this pair of sites (log-normal, an eighth), plus the line of each node (exponential). Because of the detours the triangle
-// inequality does not hold, as in real networks.
+// The generated world resembles an academic network, with sites in four regions. A round trip is the direct distance between the sites,
+// times a detour factor for this pair of sites (log-normal, an eighth), plus each node's access link (exponential). Because of the detours
+// the triangle inequality does not hold, as in real networks.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { type Line, readCells } from './cells.ts'
 
 export interface Latency {
-  /** Gives the next node its place. */
+  /** Places the next node. */
   add(): void
   /** Milliseconds to a node and back, without jitter. */
   roundTrip(from: number, to: number): number
@@ -16,7 +16,7 @@ export interface Latency {
 
 const USUAL_MS = 100
 const SAMPLES = 20_000
-/** What stands in a matrix where nothing was measured, besides 0. */
+/** Cell values that mean "not measured", besides 0. */
 const UNMEASURED = /^(?:|-|nan|n\/a|null)$/i
 
 export function createLatency(
@@ -41,7 +41,7 @@ export function createLatency(
   }
 }
 
-/** From 0 to 1, the same in both directions. */
+/** A pseudo-random number from 0 to 1 for a pair of nodes, the same in both directions. */
 function pairShare(a: number, b: number): number {
   let mixed = Math.imul(Math.min(a, b) + 1, 0x9e3779b1) ^ Math.imul(Math.max(a, b) + 1, 0x85ebca6b)
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0x2c1b3c6d)
@@ -86,7 +86,7 @@ class Sites implements Latency {
   readonly #lines: number[] = []
   readonly #prng: Prng
 
-  /** @param line mean milliseconds from a node to its site and back */
+  /** @param line the mean round-trip time of a node's access link, in milliseconds */
   constructor(matrix: Matrix, line: number, mean: number | undefined, prng: Prng) {
     this.#matrix = matrix
     this.#line = line
@@ -138,13 +138,10 @@ function generateSites(size: number, prng: Prng): Matrix {
   return { size, rtt }
 }
 
-/**
- * How much later something arrives because packets are lost, and TCP sends them again: after a round trip and 200 ms, then after twice the
- * time, and so on.
- */
+/** The extra delay from TCP retransmissions of lost packets. The first comes after a round trip plus 200 ms, and each later one doubles. */
 export function resending(loss: number, roundTrip: number, prng: Prng): number {
   let ms = 0
-  if (loss > 0) for (let patience = roundTrip + 200; prng.chance(loss); patience *= 2) ms += patience
+  if (loss > 0) for (let timeoutMs = roundTrip + 200; prng.chance(loss); timeoutMs *= 2) ms += timeoutMs
   return ms
 }
 
@@ -182,7 +179,7 @@ function rowsOfPairs(lines: readonly Line[], read: (cell: string, number: number
   return rows
 }
 
-/** The two directions of a pair are averaged. What was not measured is the median of the row. */
+/** The two directions of a pair are averaged. Missing values are replaced by the row's median. */
 function readMatrix(path: string): Matrix {
   const lines = readCells(path)
   const read = (cell: string, number: number): number => {
@@ -191,7 +188,7 @@ function readMatrix(path: string): Matrix {
       throw new RangeError(`${path}:${number}: '${cell}' is no time in milliseconds, such as 40.5`)
     return ms
   }
-  // As the data sets of King and Meridian are published.
+  // The King and Meridian data sets are published as lists of pairs.
   const isOfPairs = lines.length !== 3 && lines.every(({ cells }) => cells.length === 3)
   const rows = isOfPairs
     ? rowsOfPairs(lines, read)
@@ -210,7 +207,7 @@ function readMatrix(path: string): Matrix {
       const both = [there, rows[to]?.[from]].filter(isMeasured)
       const ms =
         both.length === 0 ? (medians[from] as number) : both.reduce((sum, one) => sum + one) / both.length
-      // Two nodes at the same host are as near as its nearest neighbour.
+      // Two nodes on the same host get the round-trip time of that host's nearest neighbour.
       rtt[from * size + to] = from === to ? (least[from] as number) : ms
     }
   return { size, rtt }

@@ -1,8 +1,8 @@
-// A lookup in progress: which nodes it has heard of, the nearest first, and what became of them. It has one shortlist, or one for each of
-// its disjoint paths.
+// The state of a lookup in progress: its candidate nodes, nearest first, and the status of each. A lookup has one shortlist, or one for
+// each of its disjoint paths.
 import { distanceBy, type Metric, positionBy } from './space.ts'
 
-/** What became of a candidate. The rest of its mark is its depth: how many nodes had to answer before it was heard of, itself included. */
+/** A candidate's status, in the low bits of its mark. The other bits are its depth: the number of hops to it, including itself. */
 const NEW = 0
 const ASKED = 1
 const ANSWERED = 2
@@ -17,11 +17,11 @@ export class Shortlist {
   readonly distances: Int32Array
   readonly marks: Int32Array
   size = 0
-  /** Requests under way. */
+  /** Requests in flight. */
   running = 0
   /** How many rounds of requests have had an answer: for `parallel: first`. */
   round = 0
-  /** Whether the path goes on. */
+  /** Whether the path is still active. */
   isOpen = true
 
   constructor(most: number) {
@@ -81,7 +81,7 @@ export class Shortlist {
     return mark >>> 2
   }
 
-  /** If all that are nearer than the nearest candidate that has answered have failed, this one can be asked again. */
+  /** Makes the nearest candidate that has answered eligible again, if all nearer ones have failed. */
   reopen(): boolean {
     const at = this.marks.findIndex((mark, at) => at < this.size && (mark & STATE) === ANSWERED)
     if (at <= 0) return false
@@ -120,12 +120,12 @@ export class Shortlist {
 /** Why a lookup is made. Only measured ones are reported. */
 export type Purpose = 'measured' | 'unmeasured' | 'put' | 'join' | 'refresh' | 'finger'
 
-/** Lookups are used again, because a run has millions. */
+/** Lookup objects are pooled, because a run has millions. */
 export class Lookup {
   readonly paths: readonly Shortlist[]
   readonly #metric: Metric
   isRunning = false
-  /** Another one each time that it begins: late answers belong to none. */
+  /** Changes each time the object is reused, so that late replies can be ignored. */
   generation = 0
   /** Its number in the run, if it is measured. */
   number = -1
@@ -137,22 +137,22 @@ export class Lookup {
   timeouts = 0
   /** How many of the nearest nodes have to answer. */
   wide = 0
-  /** The distance of the farthest node that answers for the key, and that of the nearest. */
+  /** The distances of the farthest and the nearest node responsible for the key. */
   farthest = 0
   nearest = 0
   /** For Chord: the node that owns the key; -1: that of the key itself is looked for, or its predecessor. */
   owner = -1
-  /** The least depth at which such a node has answered; -1: none has. */
+  /** The smallest depth at which a responsible node has answered, or -1. */
   hops = -1
-  /** The node of these that has answered first, at this depth. */
+  /** The first responsible node that answered at that depth. */
   answerer = -1
-  /** How many paths go on. */
+  /** The number of active paths. */
   open = 0
-  /** For a recursive lookup: the node that has it, how many had it before, and the contacts of this node that did not answer. */
+  /** For a recursive lookup: the current node, the hops so far, and the current node's contacts that timed out. */
   at = 0
   depth = 0
   readonly tried: number[] = []
-  /** For Pastry: whether a node had the key among its leaf set. */
+  /** For Pastry: whether the key was within some node's leaf set. */
   isNear = false
   /** The object that is looked for or stored. */
   object = -1
@@ -208,7 +208,7 @@ export class Lookup {
     return positionBy(this.#metric, this.key, distance)
   }
 
-  /** A path has heard of a node. Disjoint paths share none. */
+  /** Adds a candidate to a path, unless another path has it: paths are disjoint. */
   hear(path: number, distance: number, depth: number): boolean {
     const { paths } = this
     if (paths.length > 1) for (const other of paths) if (other.has(distance)) return false

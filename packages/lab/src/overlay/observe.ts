@@ -1,8 +1,8 @@
-// What an observer sees of a node's life, while it looks for the node at regular moments.
+// Models how a crawler that probes a node periodically measures its session length.
 //
-// From inside, a node's neighbours always reach it. From outside, attempts to connect get lost, and a node behind NAT cannot be dialled at
-// all: the observer sees it only when the node contacts it, and for as long as the NAT lets the observer in after that. So long lives
-// appear in short pieces.
+// A node's neighbours always reach it, but an outside observer does not. Probes get lost, and a node behind NAT cannot be dialled at all:
+// the observer sees it only after the node has contacted it, until the NAT mapping expires. As a result, long sessions appear as several
+// short ones.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 
@@ -11,12 +11,12 @@ interface Span {
   readonly to: number
 }
 
-/** RFC 4787 recommends that a NAT forgets a contact after five minutes. */
+/** RFC 4787 recommends five minutes as the lifetime of a NAT mapping. */
 const OPEN_MS = 300_000
 
 /**
- * The lengths of the pieces in which the node was seen. Only pieces that begin in the first half of the observation count, because later
- * ones would be cut off; nor do those that may have begun before it.
+ * The session lengths that the observer measures. Only sessions that begin in the first half of the observation count, because later ones
+ * would be truncated. Sessions that may have begun before the observation do not count either.
  */
 export function livesSeen(
   session: Span,

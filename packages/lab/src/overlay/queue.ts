@@ -1,5 +1,5 @@
-// The events to come, the earliest first; events of the same time in the order in which they were added, so that a run can be repeated. A
-// heap with four children to a node, in typed arrays, because a run has tens of millions of events.
+// The event queue of the overlay simulation, ordered by time. Ties are broken by insertion order, so that runs are deterministic. It is a
+// 4-ary heap in typed arrays, because a run has tens of millions of events.
 
 /** An event is a kind below 32 and a number below 2^26. */
 const ARGUMENT_BITS = 26
@@ -30,7 +30,7 @@ export class Queue {
     let at = this.#size++
     while (at > 0) {
       const parent = (at - 1) >>> 2
-      // What was added before comes first, if the times are the same.
+      // On a tie, the earlier insertion comes first.
       if ((times[parent] as number) <= time) break
       times[at] = times[parent] as number
       orders[at] = orders[parent] as number
@@ -42,7 +42,7 @@ export class Queue {
     events[at] = (kind << ARGUMENT_BITS) | argument
   }
 
-  /** Takes the earliest event: `now`, `kind` and `argument` tell of it. Returns false if there is none. */
+  /** Pops the earliest event into `now`, `kind` and `argument`. Returns false if the queue is empty. */
   next(): boolean {
     if (this.#size === 0) return false
     const times = this.#times

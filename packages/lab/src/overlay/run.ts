@@ -1,9 +1,9 @@
-// The runner of the overlay alone: lets other work of the process go on in between, and ends when it is told to.
+// Runs the overlay simulation in batches. Between batches it yields to the event loop and checks the abort signal.
 import { setImmediate } from 'node:timers/promises'
 import type { Runner } from '../rows.ts'
 import { Simulation } from './simulation.ts'
 
-/** Events between two looks at the signal: a tenth of a second. */
+/** Events per batch: about a tenth of a second. */
 const EVENTS = 100_000
 
 export const runOverlay: Runner = async (settings, seed, recorder, signal) => {

@@ -1,10 +1,10 @@
-// How evenly nodes share the keys: the part of the key space that each one answers for. It is computed, not sampled, so only the positions
-// of the nodes are random in it.
+// Load balance: the fraction of the key space that each node is responsible for. It is computed exactly, not sampled, so the nodes'
+// positions are the only source of randomness.
 import { BITS, before, firstFrom, SPACE } from './space.ts'
 
 /**
  * The share of all keys for which each position is among the `count` nearest by XOR.
- * @param list sorted, each position once
+ * @param list sorted, without duplicates
  */
 export function sharesByXor(list: Int32Array, count: number): Float64Array {
   const shares = new Float64Array(list.length)
@@ -16,7 +16,7 @@ export function sharesByXor(list: Int32Array, count: number): Float64Array {
     if (to - from <= wanted) return add(from, to, weight)
     const prefix = (list[from] as number) >>> (bit + 1)
     const middle = Math.min(to, firstFrom(list, to, (2 * prefix + 1) * 2 ** bit))
-    // Nobody is in one half: its keys need the nodes of the other half as the keys there do.
+    // One half has no nodes, so its keys map to the other half's nodes, in the same proportions as that half's own keys.
     if (middle === from || middle === to) return share(from, to, bit - 1, wanted, weight)
     for (const [low, high, start, end] of [
       [from, middle, middle, to],

@@ -1,8 +1,7 @@
-// The overlay alone, in virtual time: nodes with their routing tables, requests and answers, and what nodes do to keep their tables right.
-// docs/lab.md says what this model leaves out.
+// A discrete-event simulation of the overlay alone: routing tables, lookups and table maintenance. docs/lab.md lists the limitations.
 //
-// Two simplifications make it fast. A node answers with its table at the moment when the answer arrives, not half a round trip earlier. And
-// positions have 30 bits.
+// Two simplifications make it fast. A reply reflects the sender's table at the time when it arrives, not half a round trip earlier. And
+// positions have only 30 bits.
 import { createPrng, type Prng } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createPopularity } from '../popularity.ts'
@@ -30,7 +29,7 @@ import {
 } from './space.ts'
 import { type Tables, XorTables } from './tables.ts'
 
-/** Kinds of events, with what their argument is. */
+/** Event kinds, with the meaning of their argument. */
 const ANSWER = 0 // the request
 const TIMEOUT = 1 // the request
 const LEAVE = 2 // the node
@@ -41,42 +40,42 @@ const PHASE = 6 // the phase
 const STABILIZE = 7 // the node
 const FINGERS = 8 // the node
 const JOIN = 9 // the node
-const KNOWN = 10 // the node: all have heard that it came or left
+const KNOWN = 10 // the node whose join or leave has reached all others
 const PUT = 11 // the object
 
-/** What a request is for, if it belongs to no lookup. */
+/** The purposes of requests that are not part of a lookup. */
 const PING = -1
 const NEWS = -2
 const REPAIR = -3
 
-/** In which order nodes join at the start: one after the other, with this distance. */
+/** The interval between the joins of the initial nodes. */
 const JOIN_GAP_MS = 20
-/** Before the run, one object is stored after the other, with this distance, and then there is a pause. */
+/** The interval between the initial puts, and the pause after them. */
 const PUT_GAP_MS = 10
 const PAUSE_MS = 60_000
-/** A node that did not get in tries again. */
+/** The delay before a failed join is retried. */
 const JOIN_AGAIN_MS = 10_000
 const NOTHING: { readonly contact?: number; readonly object?: number; readonly finger?: number } = {}
 /** For nodes that refresh nothing. */
 const NEVER = new Float64Array(0)
-/** Candidates that a lookup remembers, at least. */
+/** The minimum capacity of a lookup's shortlist. */
 const CANDIDATES = 64
 const ROUNDING = 1_000
 
 interface Request {
-  /** Undefined: `path` says what it is for. */
+  /** Undefined for a request outside a lookup, whose purpose is then in `path`. */
   lookup: Lookup | undefined
-  /** That of the lookup when it sent the request. */
+  /** The lookup's generation when the request was sent. */
   generation: number
   path: number
-  /** That of the path when it sent the request. */
+  /** The path's round when the request was sent. */
   round: number
   depth: number
   from: number
   to: number
   position: number
   sentAt: number
-  /** For a ping: who takes the place if there is no answer. For a repair: whose place is free. */
+  /** For a ping: the contact that takes the slot if there is no reply. For a repair: the contact whose slot is free. */
   newcomer: number
   /** How long the answer takes, in milliseconds, once there is a connection. */
   trip: number
@@ -85,13 +84,13 @@ interface Request {
 interface StoredObject {
   readonly key: number
   holders: number[]
-  /** Until when others have it in their caches. */
+  /** When the cached copy expires, by node. */
   readonly cached: Map<number, number>
 }
 
-/** A network that was seen elsewhere, and a lookup in it, in place of drawn ones: this holds the model against real nodes. */
+/** A network and a lookup recorded from real nodes, used instead of random ones to validate the model. */
 export interface Seen {
-  /** Of each node. */
+  /** By node number. */
   readonly positions: readonly number[]
   /** The positions of the contacts of each node, in order. */
   readonly tables: readonly Int32Array[]
@@ -113,16 +112,16 @@ export class Simulation {
     Record<'ids' | 'churn' | 'work' | 'objects' | 'tables' | 'network' | 'upkeep' | 'observer', Prng>
   >
   readonly #directory = new Directory()
-  /** Nodes that are online and can be asked: those that answer for keys. */
+  /** Nodes that are online and reachable, and therefore responsible for keys. */
   readonly #living = new Positions()
-  /** For the ring: whom all nodes know. */
+  /** For the ring: the membership list that all nodes share. */
   readonly #known = new Positions()
   readonly #adversaries = new Positions()
 
   // Each node, by its number.
   readonly #positions: number[] = []
   readonly #isOnline: boolean[] = []
-  /** Whether the node has got into the overlay since it came. Before that, it answers for no keys, and nobody uses it. */
+  /** Whether the node has completed its join. Until then it is responsible for no keys, and no other node uses it. */
   readonly #hasJoined: boolean[] = []
   readonly #isHidden: boolean[] = []
   readonly #isAdverse: boolean[] = []
@@ -133,18 +132,18 @@ export class Simulation {
   readonly #stored: number[] = []
   /** When each node last looked something up in each of its buckets. */
   readonly #lookedAt: Float64Array[] = []
-  /** When each node next refreshes its buckets, asks its neighbours, and looks up its fingers. Other events are out of date. */
+  /** When each node next refreshes its buckets, asks its neighbours, and looks up its fingers. Queued events with other times are stale. */
   readonly #refreshAt: number[] = []
   readonly #newsAt: number[] = []
   readonly #fingersAt: number[] = []
   /** The nodes with which the run begins. */
   readonly #first: number[] = []
-  /** The nodes that are online, and where each stands in this list. */
+  /** The online nodes, and each node's index in that list. */
   readonly #online: number[] = []
   readonly #places: number[] = []
 
   readonly #objects: StoredObject[] = []
-  /** Which object is asked for, if this is a random share. */
+  /** Maps a random number from 0 to 1 to the object that is requested. */
   #choose: (share: number) => number = () => 0
   readonly #requests: Request[] = []
   readonly #freeRequests: number[] = []
@@ -163,12 +162,12 @@ export class Simulation {
   #session: Draw | undefined
   #absence: Draw | undefined
   #trace: readonly Session[][] | undefined
-  /** Bytes that each node has got and passed on because others came or left: for the ring. */
+  /** For the ring: the bytes of membership gossip that each node has received and forwarded. */
   #gossip = 0
-  /** Nodes of the ring that have left, while others still count on them. */
+  /** Ring nodes that have left but are still in the membership list. */
   #gone = 0
   readonly #gossipBefore: number[] = []
-  /** Since when each node is online, or measured. */
+  /** When each node came online, or when measuring began if that is later. */
   readonly #since: number[] = []
   readonly #isCircle: boolean
   readonly #metric: Metric
@@ -177,7 +176,7 @@ export class Simulation {
   readonly #endsAt: number
   readonly #beginsAt: number
   readonly #lastSybil: number
-  /** From when on tables stay as they are. */
+  /** The time at which routing tables stop changing. */
   readonly #frozenAt: number
 
   constructor(settings: Settings, seed: number, recorder: Recorder, seen?: Seen) {
@@ -226,16 +225,16 @@ export class Simulation {
     }
   }
 
-  /** Whether tables stay as they are. */
+  /** Whether routing tables have stopped changing. */
   get #isFrozen(): boolean {
     return this.#queue.now >= this.#frozenAt
   }
 
-  /** Carries out so many events. Returns the share of the run that is done: 1 at the end. */
+  /** Processes up to `events` events. Returns the share of the run that is done: 1 at the end. */
   advance(events: number): number {
     const queue = this.#queue
     for (let count = 0; count < events; count++) {
-      // Measured lookups end even if that takes longer than the run.
+      // Let measured lookups finish, even after the end of the run.
       if (!queue.next() || (queue.now >= this.#endsAt && this.#open === 0)) {
         this.#finish()
         return 1
@@ -274,9 +273,9 @@ export class Simulation {
     }
   }
 
-  // Who is there
+  // Membership
 
-  /** @param beside where the node has to be: it is an adversary */
+  /** @param beside the position next to which to place the node, which makes it a Sybil */
   #create(beside?: number): number {
     const node = this.#positions.length
     const { ids } = this.#random
@@ -331,7 +330,7 @@ export class Simulation {
     }
   }
 
-  /** Puts adversaries beside the keys of all objects. They stay. Returns the number of the last one, or -1. */
+  /** Puts adversaries beside the keys of all objects. They never leave. Returns the number of the last one, or -1. */
   #placeSybils(): number {
     const { beside } = this.#settings.adversaries
     let last = -1
@@ -350,7 +349,7 @@ export class Simulation {
     return node <= this.#lastSybil && node > this.#lastSybil - many
   }
 
-  /** Gives the first nodes their tables at this time, or lets them join one after the other until then. Returns when that begins. */
+  /** Fills the initial nodes' tables at time `end`, or schedules their joins to finish by then. Returns the start time. */
   #fillTables(end: number): number {
     const { overlay, nat } = this.#settings
     const { tables: random, upkeep } = this.#random
@@ -414,7 +413,7 @@ export class Simulation {
     if (next !== undefined) this.#leavesAt[node] = next.to
     else if (this.#leavesAt[node] === Number.POSITIVE_INFINITY && this.#session !== undefined)
       this.#leavesAt[node] = now + this.#session(this.#random.churn)
-    // It is back before anybody has missed it.
+    // The node is back before its departure has spread.
     if (this.#isRing && this.#known.has(this.#positions[node] as number)) this.#gone--
     this.#enter(node)
     this.#gossipBefore[node] = this.#gossip
@@ -423,7 +422,7 @@ export class Simulation {
     this.#join(node)
   }
 
-  /** @param isForGood whether nobody comes in its place */
+  /** @param isForGood whether it leaves without a replacement */
   #leave(node: number, isForGood = false): void {
     const position = this.#positions[node] as number
     if (this.#isMeasuring) this.#report(node, Math.min(this.#queue.now, this.#endsAt))
@@ -459,7 +458,7 @@ export class Simulation {
     } else this.#queue.add(this.#queue.now + (this.#absence?.(this.#random.churn) ?? 0), COME, next)
   }
 
-  /** Plans the next session of a trace. */
+  /** Schedules the next session of a trace. */
   #comeAgain(node: number): void {
     const next = this.#trace?.[node]?.[0]
     if (next === undefined) return
@@ -471,7 +470,7 @@ export class Simulation {
     }
   }
 
-  /** All nodes of the ring have heard that one came or left. */
+  /** A node's join or leave has reached all nodes of the ring. */
   #hearOf(node: number): void {
     const position = this.#positions[node] as number
     const isListed = this.#settings.nat.listed || !this.#isHidden[node]
@@ -508,13 +507,13 @@ export class Simulation {
     for (let count = 0; count < many; count++) this.#leave(this.#random.churn.pick(this.#online), true)
     const coming = Math.round(phase.joins * this.#online.length)
     for (let count = 0; count < coming; count++) this.#queue.add(now, COME, this.#create())
-    // Those that have just failed were measured only if the phase before was.
+    // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
     this.#isMeasuring = phase.measured
     this.#choose = createPopularity(this.#objects.length, phase.workload.popularity)
     this.#planWork(number)
   }
 
-  /** Those who are online stay for a new session from this moment on. */
+  /** Online nodes start a new session now. */
   #changeChurn(churn: Phase['churn']): void {
     const { now } = this.#queue
     this.#session = createSessions(churn, this.#settings.nodes)
@@ -527,7 +526,7 @@ export class Simulation {
     }
   }
 
-  // What users do
+  // Workload
 
   #planWork(number: number): void {
     const { lookups, rate, every } = this.#phase.workload
@@ -550,7 +549,7 @@ export class Simulation {
     this.#worked++
     this.#planWork(number)
     if (this.#seen !== undefined) return this.#lookUp(this.#seen.from, this.#seen.key, 'measured')
-    // Draws the same numbers whoever is online, so that variants meet the same keys.
+    // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, where] = [work.next(), work.next()]
     const from = this.#honest(who)
     if (from < 0) return
@@ -567,7 +566,7 @@ export class Simulation {
   #put(object: number): void {
     const { republish } = this.#phase.workload
     const { now } = this.#queue
-    // The first time at a random moment, so that not all are stored at once.
+    // The first republish is at a random time, so that objects are not all republished at once.
     if (republish > 0)
       this.#queue.add(now < 0 ? republish * this.#random.objects.next() : now + republish, PUT, object)
     const from = this.#honest(this.#random.objects.next())
@@ -602,8 +601,8 @@ export class Simulation {
     lookup.finger = finger
     lookup.object = object
     const isWork = purpose === 'measured' || purpose === 'unmeasured'
-    // The nearest node that a Pastry lookup has reached may not have the key among its leaf set. Then others can help.
-    // Whoever stores an object needs as many nodes as there are to be copies. A node that joins or refreshes needs k, and its siblings.
+    // How many of the nearest nodes must answer. Pastry keeps alternatives, because the nearest node reached may not have the key in its
+    // leaf set. A put needs one node per replica. A join or refresh needs k nodes, and the siblings.
     lookup.wide = this.#isCircle
       ? 1
       : isWork
@@ -628,7 +627,7 @@ export class Simulation {
     if (contact >= 0) found[size++] = contact
     const paths = lookup.paths.length
     for (let at = 0; at < size; at++) {
-      // Each path gets as many, by chance.
+      // Deal the contacts out to the paths at random, in equal numbers.
       if (paths > 1) {
         const other = at + this.#random.upkeep.below(size - at)
         const position = found[other] as number
@@ -638,10 +637,10 @@ export class Simulation {
       const position = found[at] as number
       if (position !== own) lookup.hear(at % paths, lookup.distanceOf(position), 1)
     }
-    for (let path = 0; path < paths && lookup.isRunning; path++) this.#goOn(lookup, path)
+    for (let path = 0; path < paths && lookup.isRunning; path++) this.#continuePath(lookup, path)
   }
 
-  /** Whether a node answers for the key, or has the object. */
+  /** Whether a node is responsible for the key, or has the object. */
   #hasAnswer({ object, owner, farthest, purpose }: Lookup, node: number, distance: number): boolean {
     if (owner >= 0 && object < 0) return this.#successorsOf(node)[0] === owner
     if (object < 0) return distance <= farthest && this.#answersForKeys(node)
@@ -656,7 +655,7 @@ export class Simulation {
     return holders.includes(node) || (cached.get(node) ?? 0) > this.#queue.now
   }
 
-  /** After a get that found the object: keeps copies where the experiment says. */
+  /** Caches an object after a successful get, at the nodes that the experiment specifies. */
   #cache(lookup: Lookup): void {
     const { object: number, from, asked } = lookup
     const { at, lifetime } = this.#settings.cache
@@ -669,7 +668,7 @@ export class Simulation {
     for (const node of keepers) object.cached.set(node, this.#queue.now + lifetime)
   }
 
-  /** For Chord: the first successors that are there, as many as there are replicas. The asking node tries one after the other. */
+  /** For Chord: the first live successors, one per replica. The requester tries them in order. */
   #successorsOf(node: number): readonly number[] {
     const found: number[] = []
     if (this.#chord === undefined || this.#isAdverse[node]) return found
@@ -681,7 +680,7 @@ export class Simulation {
     return found
   }
 
-  /** Finds out which nodes answer for the key. Nobody does if the lookup is to find all that are near. */
+  /** Determines the nodes responsible for the key. There are none if the lookup is meant to find all nearby nodes. */
   #aim(lookup: Lookup, isForOne: boolean): void {
     lookup.farthest = -1
     lookup.nearest = -1
@@ -711,7 +710,7 @@ export class Simulation {
   }
 
   /** Sends the next requests of a path, or ends it. @param news how many nodes the last answer has added */
-  #goOn(lookup: Lookup, number: number, news = 0): void {
+  #continuePath(lookup: Lookup, number: number, news = 0): void {
     const { alpha, parallel } = this.#settings.overlay
     const path = lookup.paths[number] as Shortlist
     const more = path.running + Math.min(news, alpha)
@@ -730,10 +729,10 @@ export class Simulation {
       }
       if (path.running > 0) return
     }
-    // All that a Chord node has named may be gone. It knows others.
+    // All contacts that a Chord node returned may be dead. Ask it for more.
     if (lookup.hasMore && lookup.hops < 0 && path.reopen()) {
       lookup.contacts *= 2
-      return this.#goOn(lookup, number)
+      return this.#continuePath(lookup, number)
     }
     this.#endPath(lookup, path)
   }
@@ -744,18 +743,18 @@ export class Simulation {
     if (--lookup.open === 0) this.#end(lookup)
   }
 
-  /** Passes a recursive lookup on to the next node. It ends where nobody nearer is known. */
+  /** Forwards a recursive lookup. It ends at a node that knows no nearer one. */
   #forward(lookup: Lookup): void {
     const { overlay, adversaries } = this.#settings
     const { at, key, tried } = lookup
     const found = this.#found
-    // Made-up nodes answer nobody.
+    // Forged contacts never reply.
     if (this.#isAdverse[at] && adversaries.answer === 'forged') return this.#end(lookup)
     const isAdverse = this.#isAdverse[at] && adversaries.answer === 'adversaries'
     const isPastry = this.#metric === 'number'
     const count = Math.max(ALTERNATIVES, isPastry ? overlay.siblings : overlay.k) + tried.length
     const size = isAdverse ? this.#nameAdversaries(key, count) : this.#tables.nearest(at, key, count, found)
-    // A node whose leaf set has the key passes the lookup on to the nearest node, and so do those after it. Before, digits count more.
+    // Once the key is within a node's leaf set, routing goes by numeric distance. Until then, a longer shared prefix takes precedence.
     if (isPastry && this.#xor?.reaches(at, key)) lookup.isNear = true
     const { isNear } = lookup
     const digits = (position: number): number =>
@@ -777,7 +776,7 @@ export class Simulation {
     }
     if (next === own) return this.#end(lookup)
     if (!isNear && (overlay.proximity === 'routes' || overlay.proximity === 'both')) {
-      // Contacts that share as many digits with the key lead equally far.
+      // Contacts with an equally long shared prefix make equal progress, so choose by latency.
       const ownDistance = lookup.distanceOf(own)
       let least = this.#expected(at, next)
       for (let each = 0; each < size; each++) {
@@ -801,7 +800,7 @@ export class Simulation {
     return this.#nearest(list, size, key, count, this.#found)
   }
 
-  /** @param path of the lookup; for no lookup PING, NEWS or REPAIR */
+  /** @param path the index of the lookup's path, or PING, NEWS or REPAIR outside a lookup */
   #ask(
     lookup: Lookup | undefined,
     path: number,
@@ -846,16 +845,16 @@ export class Simulation {
     this.#sent[from] = (this.#sent[from] as number) + messages.header
     const isLost = loss > 0 && network.chance(loss)
     const isSilent = this.#isAdverse[to] && adversaries.answer === 'nothing'
-    const patience = this.#patience(trips * usual)
-    if (!this.#isOnline[to] || this.#isHidden[to] || isLost || isSilent || ms > patience)
-      this.#queue.add(now + patience, TIMEOUT, number)
-    // A recursive lookup goes on from there, after half a round trip.
+    const timeoutMs = this.#timeoutFor(trips * usual)
+    if (!this.#isOnline[to] || this.#isHidden[to] || isLost || isSilent || ms > timeoutMs)
+      this.#queue.add(now + timeoutMs, TIMEOUT, number)
+    // A recursive lookup continues from there, after half a round trip.
     else
       this.#queue.add(now + (lookup !== undefined && this.#isPassedOn(lookup) ? ms / 2 : ms), ANSWER, number)
   }
 
-  /** How long a node waits for an answer. */
-  #patience(roundTrip: number): number {
+  /** The request timeout. */
+  #timeoutFor(roundTrip: number): number {
     const { timeout } = this.#settings.overlay
     return 'ms' in timeout ? timeout.ms : timeout.roundTrips * roundTrip
   }
@@ -871,8 +870,8 @@ export class Simulation {
     const { lookup, from, to, position, path, sentAt } = request
     const { now } = this.#queue
     if (!this.#isOnline[to]) {
-      const patience = this.#patience(this.#latency.roundTrip(from, to))
-      this.#queue.add(Math.max(now, sentAt + patience), TIMEOUT, number)
+      const timeoutMs = this.#timeoutFor(this.#latency.roundTrip(from, to))
+      this.#queue.add(Math.max(now, sentAt + timeoutMs), TIMEOUT, number)
       return
     }
     this.#freeRequests.push(number)
@@ -932,7 +931,7 @@ export class Simulation {
     path.end(distance, true)
     if (overlay.parallel === 'first' && round < path.round && lookup.answerer !== to) {
       this.#tell(lookup, to, now - sentAt, size, 0)
-      return this.#goOn(lookup, number)
+      return this.#continuePath(lookup, number)
     }
     path.round++
     const found = this.#found
@@ -952,7 +951,7 @@ export class Simulation {
     if (this.#isAdverse[to] && this.#settings.adversaries.answer === 'forged') this.#endPath(lookup, path)
     else if (lookup.hops >= 0 && this.#endsWhenReached(lookup)) this.#end(lookup)
     else if (now - lookup.startedAt > this.#phase.workload.timeout) this.#end(lookup)
-    else this.#goOn(lookup, number, news)
+    else this.#continuePath(lookup, number, news)
   }
 
   #onTimeout(number: number): void {
@@ -960,7 +959,7 @@ export class Simulation {
     const { lookup, generation, from, to, position, path: where, newcomer } = request
     this.#freeRequests.push(number)
     if (!this.#isOnline[from]) {
-      // The node that had a recursive lookup is gone, and the lookup with it.
+      // The node that held a recursive lookup has left, so the lookup is lost.
       if (lookup?.isRunning && lookup.generation === generation) this.#end(lookup)
       return
     }
@@ -982,10 +981,10 @@ export class Simulation {
     }
     lookup.paths[where]?.end(lookup.distanceOf(position), false)
     if (isLate) this.#end(lookup)
-    else this.#goOn(lookup, where)
+    else this.#continuePath(lookup, where)
   }
 
-  /** For the story of a lookup. */
+  /** Records a step for `halley lab why`. */
   #tell(lookup: Lookup, to: number, ms: number | undefined, named: number, nearer: number): void {
     if (this.#recorder.step === undefined || lookup.number < 0) return
     const id = hex(this.#positions[to] as number)
@@ -1010,7 +1009,7 @@ export class Simulation {
     lookup.isRunning = false
     const { purpose, from } = lookup
     if (purpose === 'measured') this.#open--
-    // Whoever is gone waits for nothing.
+    // The result is discarded if the requester has left.
     if (this.#isOnline[from]) {
       if (purpose === 'measured') this.#record(lookup)
       if (lookup.object >= 0 && lookup.hops >= 0 && purpose !== 'put') this.#cache(lookup)
@@ -1092,8 +1091,8 @@ export class Simulation {
   }
 
   /**
-   * Milliseconds after the end of a lookup until the clock stops. A recursive lookup ends where the message arrives, and this node answers
-   * the asking one. After an iterative lookup, the message is still to be sent.
+   * The milliseconds to add after a lookup ends, depending on what the experiment measures. A recursive lookup ends at the destination,
+   * which still has to reply. After an iterative lookup, the message still has to be sent.
    */
   #lastWay({ at, from, answerer }: Lookup, isPassedOn: boolean): number {
     const other = isPassedOn ? at : answerer
@@ -1109,11 +1108,11 @@ export class Simulation {
     return straight > 0 ? { stretch: rounded(ms / straight) } : {}
   }
 
-  /** The nodes that answer for the key at this moment, the nearest first. */
+  /** The nodes responsible for the key at this moment, the nearest first. */
   #findWanted(
     lookup: Lookup
   ): { readonly node: number; readonly isFound: boolean; readonly isNamed: boolean }[] {
-    // A node may be found that was not asked. The object has to be asked for.
+    // A node counts as found even if it was not queried. An object counts only if its holder was queried.
     const result = new Set(lookup.object < 0 ? lookup.result(this.#settings.overlay.replicas) : [])
     return this.#wantedNow(lookup).map((distance) => {
       const node = this.#directory.find(lookup.positionAt(distance))
@@ -1135,14 +1134,14 @@ export class Simulation {
     return positions.map((position) => lookup.distanceOf(position)).sort((a, b) => a - b)
   }
 
-  // What nodes do for their tables
+  // Routing table maintenance
 
   #join(node: number): void {
     if (!this.#isOnline[node]) return
     if (this.#isRing || this.#isFrozen) this.#admit(node)
     if (this.#isFrozen) return
     if (this.#isRing) {
-      // Somebody sends it the list of all.
+      // The new node receives the full membership list.
       const bytes = this.#known.size * this.#settings.messages.contact
       this.#received[node] = (this.#received[node] as number) + bytes
       return
@@ -1151,7 +1150,7 @@ export class Simulation {
     const own = this.#positions[node] as number
     const contact = size === 0 ? own : (list[this.#random.upkeep.below(size)] as number)
     if (size === 0) this.#begin(node)
-    // It has drawn itself, or is alone and waits for others.
+    // The node picked itself as its contact, or is alone. Try again later.
     else if (contact === own) this.#queue.add(this.#queue.now + (size > 1 ? 1 : JOIN_AGAIN_MS), JOIN, node)
     else this.#lookUp(node, this.#isCircle ? before(own, 1) : own, 'join', { contact })
   }
@@ -1164,7 +1163,7 @@ export class Simulation {
     this.#begin(node)
   }
 
-  /** What a node does for its table from now on. */
+  /** Admits a node, and starts its periodic maintenance. */
   #begin(node: number): void {
     this.#admit(node)
     if (this.#isCircle) return this.#planNews(node, 0, 0)
@@ -1219,7 +1218,7 @@ export class Simulation {
     this.#planRefresh(node, now)
   }
 
-  /** Plans when a node asks its neighbours, and when it looks up its fingers: after these shares of the intervals. */
+  /** Schedules a node's next stabilisation and finger refresh, after the given fractions of their intervals. */
   #planNews(node: number, news: number, fingers: number): void {
     const { stabilize, fixFingers, siblings } = this.#settings.overlay
     const { now } = this.#queue
@@ -1238,7 +1237,7 @@ export class Simulation {
     this.#queue.add(now + this.#settings.overlay.stabilize, STABILIZE, node)
   }
 
-  /** Asks its successor, or one of its siblings, whom it knows near the node. */
+  /** Stabilisation: asks the successor, or a sibling, for its contacts near this node. */
   #askNeighbour(node: number): void {
     const own = this.#positions[node] as number
     const { siblings } = this.#settings.overlay
@@ -1246,17 +1245,17 @@ export class Simulation {
     const drawn = size === 0 ? -1 : (this.#found[this.#random.upkeep.below(size)] as number)
     const neighbour = this.#chord?.successor(node) ?? drawn
     if (neighbour >= 0) this.#ask(undefined, NEWS, 0, node, neighbour)
-    // All that it knew are gone.
+    // All its contacts have left, so it joins again.
     else this.#join(node)
   }
 
-  /** A Pastry node asks another one with the same prefix for a node in place of one that is gone. */
+  /** Pastry's table repair: asks a node with the same prefix for a replacement for a dead contact. */
   #repair(node: number, gone: number): void {
     const size = this.#tables.nearest(node, gone, 1, this.#found)
     if (size > 0) this.#ask(undefined, REPAIR, 0, node, this.#found[0] as number, gone)
   }
 
-  /** The node meets those whom the other one knows near a position. It takes over whom it has not heard of only if they answer. */
+  /** Learns another node's contacts near a position. An unknown contact is added only if it answers. */
   #takeContacts(node: number, other: number, position: number, count: number): void {
     const { messages } = this.#settings
     const near = this.#found.slice(0, this.#tables.nearest(other, position, count, this.#found))

@@ -1,6 +1,6 @@
 // Positions of nodes and keys, in 30 bits, so that JavaScript keeps them as small integers. No two nodes share a position, and a million
-// nodes fill a thousandth of the space. Lists of positions are sorted: nodes with a common prefix are neighbours in them, and the nearest to
-// a key are found by binary search.
+// nodes fill only a thousandth of the space. Lists of positions are sorted: nodes with a common prefix are neighbours in them, and the
+// nearest to a key are found by binary search.
 
 export const BITS = 30
 export const SPACE = 2 ** BITS
@@ -11,7 +11,7 @@ export function sharedBits(a: number, b: number): number {
   return Math.clz32(a ^ b) - (32 - BITS)
 }
 
-/** As it stands in results: eight digits, of which the last two bits are 0. */
+/** The form used in results: eight hex digits, whose last two bits are 0. */
 export function hex(position: number): string {
   return (position * 4).toString(16).padStart(8, '0')
 }
@@ -113,7 +113,7 @@ function nearestByNumber(
 
 /**
  * How far positions are from a key. `xor`: Kademlia. `before`: Chord, how far the position lies before the key. `number`: Pastry, the
- * difference in either direction. It is doubled, and odd for what lies after the key, so that all positions have distances of their own.
+ * difference in either direction. It is doubled, and odd for what lies after the key, so that no two positions have the same distance.
  */
 export type Metric = 'xor' | 'before' | 'number'
 
@@ -172,7 +172,7 @@ export class Positions {
 
 /** Finds the number of a node by its position. */
 export class Directory {
-  /** Position and number, one after the other, at the first free place from the position's own one. */
+  /** An open-addressing hash table with linear probing. Each slot is a position followed by a node number. */
   #places = new Int32Array(2 * 4096).fill(-1)
   #size = 0
 

@@ -1,10 +1,10 @@
-// Routing tables with buckets for prefixes: Kademlia's, kad-dht's and Pastry's.
+// Prefix-based routing tables: those of Kademlia, kad-dht and Pastry.
 //
-// A table is one sorted list of positions. All kinds of buckets are ranges of positions, so the list needs no other order:
-// - Kademlia with b bits, and Pastry: those that share the first digits with the node, and then have the same other digit.
-// - kad-dht: those with the same prefix, by default of 6 bits, wherever the node is.
-// Besides, a node knows its siblings. Kademlia's are the nearest by XOR. Pastry's, its leaf set, are as many on one side of the circle as on
-// the other.
+// A table is one sorted list of positions. Every kind of bucket is a range of positions, so no other structure is needed:
+// - Kademlia with b bits, and Pastry: contacts that share a prefix of digits with the node, followed by the same differing digit.
+// - kad-dht: contacts with the same prefix, of 6 bits by default, regardless of the node's own position.
+//
+// A node also knows its siblings. In Kademlia these are the nearest nodes by XOR. In Pastry they are the leaf set, half on each side.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { BITS, before, firstFrom, nearestBy, nearestByXor, type Positions, sharedBits } from './space.ts'
@@ -13,11 +13,11 @@ import { BITS, before, firstFrom, nearestBy, nearestByXor, type Positions, share
 export interface Tables {
   /** A new node, with an empty table. */
   add(node: number, position: number): void
-  /** The contacts from which a node goes on towards a key, in no order. */
+  /** The contacts through which a node routes towards a key, unordered. */
   nearest(node: number, key: number, count: number, found: Int32Array): number
-  /** The node has heard from another one. Returns the position of a contact that has to be asked whether it is still there, or -1. */
+  /** Records a message from another node. Returns the position of a contact to ping, or -1. */
   meet(node: number, position: number, now: number): number
-  /** A request to the contact remained without an answer. Returns whether the contact has left the table. */
+  /** Records a timeout. Returns whether the contact was evicted. */
   failed(node: number, position: number): boolean
   /** Whether a node is a contact of another one. */
   has(node: number, position: number): boolean
@@ -28,9 +28,9 @@ export interface Tables {
   drop(node: number): void
 }
 
-/** A contact that was silent for so long is asked before a new one may take its place: kad-dht's threshold. */
+/** A contact that has been silent this long is pinged, and may then be replaced. This is kad-dht's threshold. */
 const SILENT_MS = 600_000
-/** From among so many nodes, at least, a bucket takes the near ones. */
+/** With proximity selection, a bucket chooses from at least this many candidates. */
 const CHOICE = 32
 const NOBODY = new Int32Array(0)
 
@@ -40,12 +40,12 @@ export class XorTables implements Tables {
   readonly #own: number[] = []
   readonly #lists: Int32Array[] = []
   readonly #sizes: number[] = []
-  /** When each contact was heard of last, in seconds. Only where a full bucket replaces contacts. */
+  /** When each contact was last heard from, in seconds. Kept only if full buckets replace contacts. */
   readonly #heard: Int32Array[] | undefined
   /** Unanswered requests in a row, by node and contact. */
   readonly #failures = new Map<number, number>()
   readonly #k: number
-  /** Room in the buckets of the first digits, where it is not k. */
+  /** The capacities of the first buckets, where they differ from k. */
   readonly #first: readonly number[]
   readonly #b: number
   /** For kad-dht: the bits that all nodes in a bucket share. */
@@ -55,7 +55,7 @@ export class XorTables implements Tables {
   readonly #siblings: number
   readonly #attempts: number
   readonly #replacement: Settings['overlay']['replacement']
-  /** Where full buckets prefer near nodes. */
+  /** Set if full buckets prefer low-latency nodes. */
   readonly #roundTrip: RoundTripTo | undefined
 
   constructor(overlay: Settings['overlay'], roundTrip: RoundTripTo) {
@@ -149,7 +149,7 @@ export class XorTables implements Tables {
     return true
   }
 
-  /** Fills the table of a node from all that are there: k of each bucket, and the siblings. */
+  /** Fills the table of a node from all online nodes: k of each bucket, and the siblings. */
   fill(node: number, all: Positions, kind: Settings['overlay']['tables'], prng: Prng): void {
     const own = this.#own[node] as number
     const chosen: number[] = []
@@ -206,7 +206,7 @@ export class XorTables implements Tables {
     if (this.#heard !== undefined) this.#heard[node] = new Int32Array(list.length)
   }
 
-  /** The nearest of several times as many as there is room for. */
+  /** Samples several times as many candidates as fit, and keeps those with the lowest latency. */
   #chooseNear(
     node: number,
     list: Int32Array,
@@ -219,7 +219,7 @@ export class XorTables implements Tables {
     const some: number[] = []
     choose(list, from, to, Math.max(CHOICE, 5 * room), prng, some)
     const near = some.map((position) => ({ position, ms: this.#roundTrip?.(node, position) ?? 0 }))
-    // Of equally near ones, those drawn first.
+    // The sort is stable, so ties keep the order in which they were drawn.
     near.sort((a, b) => (a.ms < b.ms ? -1 : a.ms > b.ms ? 1 : 0))
     for (const { position } of near.slice(0, room)) chosen.push(position)
   }
@@ -236,7 +236,7 @@ export class XorTables implements Tables {
     return Math.min(BITS, digits * this.#b)
   }
 
-  /** For Pastry: whether the node knows all that are nearer to the key than itself, because the key lies among its leaf set. */
+  /** For Pastry: whether the key is within the node's leaf set, so that the node knows all nodes nearer to the key. */
   reaches(node: number, key: number): boolean {
     const list = this.#lists[node] as Int32Array
     return this.#isSibling(list, this.#sizes[node] as number, this.#own[node] as number, key)
@@ -265,7 +265,7 @@ export class XorTables implements Tables {
     return true
   }
 
-  /** The contact of a full bucket, in [first, last], that may have to go for a new one; -1 if all stay. */
+  /** The contact in the full bucket [first, last] that a new one may replace, or -1. */
   #loser(node: number, list: Int32Array, first: number, last: number, position: number): number {
     if (this.#roundTrip !== undefined) {
       let [farthest, most] = [-1, this.#roundTrip(node, position)]
@@ -319,7 +319,7 @@ function enlarged(list: Int32Array): Int32Array {
   return larger
 }
 
-/** Adds up to `count` different ones of [from, to), by Floyd's algorithm. */
+/** Samples up to `count` distinct entries of [from, to), by Floyd's algorithm. */
 function choose(
   list: Int32Array,
   from: number,
@@ -335,7 +335,7 @@ function choose(
   }
 }
 
-/** The same, with as many from one half of the range as from the other, and so on in each half. */
+/** Like `choose`, but takes equally many from each half of the range, recursively. */
 function chooseBalanced(
   list: Int32Array,
   from: number,

@@ -1,4 +1,4 @@
-// The experiments that come along, and the files of users.
+// Lists the experiments that are bundled with the lab.
 import { readdir, readFile } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { basename, join } from 'node:path'
@@ -13,14 +13,14 @@ export interface Listed {
   readonly name: string
   readonly file: string
   readonly experiment: Experiment
-  /** About how long it takes on this machine, if nothing else runs. */
+  /** The estimated running time on an idle machine. */
   readonly seconds: number
 }
 
-/** Lookups that one core simulates in a second: about the mean over the experiments that come along. */
+/** Lookups that one core simulates in a second: about the mean over the experiments that are bundled. */
 const LOOKUPS_PER_SECOND = 5_000
 
-/** The experiments that come along, by name. */
+/** The bundled experiments, sorted by name. */
 export async function listExperiments(): Promise<Listed[]> {
   const files = (await readdir(FOLDER)).filter((file) => file.endsWith('.yaml')).sort()
   return Promise.all(

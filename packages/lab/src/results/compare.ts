@@ -1,4 +1,4 @@
-// Compares two folders of results, variant by variant, each run with the one that has the same seed.
+// Compares two result folders variant by variant, pairing the runs that have the same seed.
 
 import { LabError } from '../errors.ts'
 import { type Manifest, readManifest } from './manifest.ts'
@@ -26,13 +26,13 @@ export interface ComparedMetric {
   readonly after: Estimate
   /** From the first folder to the second. */
   readonly difference: Difference
-  /** Whether it is more than chance, at 5 % for all metrics of all variants together. */
+  /** Whether the difference is significant, at a family-wise level of 5 % over all metrics and variants. */
   readonly isBeyondChance: boolean
 }
 
 type Runs = Manifest['variants'][number]['runs']
 
-/** @throws LabError if a folder has no results, or nothing in them belongs together */
+/** @throws LabError if a folder has no results, or the folders have no variant in common */
 export async function compareFolders(before: string, after: string): Promise<Comparison> {
   const [first, second] = [await readManifest(before), await readManifest(after)]
   const pairs = pairsOf(first, second)

@@ -1,4 +1,4 @@
-// Chooses the figures for an experiment: those that papers about DHTs have, as far as there is something to see.
+// Chooses the plots for an experiment's report: the ones usual in DHT papers, skipping any that would show nothing.
 import { readAny, readCount } from '../experiment/quantities.ts'
 import { readable, unitOf } from './metrics.ts'
 import type { Axis, Figure, Point, Series } from './plot.ts'
@@ -9,10 +9,10 @@ import { estimateOf, type Study, type Variant } from './summary.ts'
 const MOST_LINES = 8
 const MOST_BARS = 4
 
-/** Beyond this ratio of the largest value to the smallest, small ones would be in one place on a linear axis. */
+/** An axis is logarithmic if its largest value exceeds its smallest by more than this factor. */
 const WIDE = 40
 
-/** Shown against what was varied, unless the experiment names metrics itself. */
+/** The metrics plotted against the swept field, unless the experiment names its own. */
 const USUAL = ['latency.p50', 'hops.mean', 'success', 'requests.mean']
 
 export function figuresOf({ experiment, variants }: Pick<Study, 'experiment' | 'variants'>): Figure[] {
@@ -63,14 +63,14 @@ function againstVaried(variants: readonly Variant[], metric: string): Figure[] {
   return [{ ...common, note: meansOf(variants), kind: 'marked lines', x: axis, series }]
 }
 
-/** What the figures of these variants stand for. */
+/** The caption that says how the values were aggregated. */
 export function meansOf(variants: readonly Variant[]): string {
   return variants.some(({ results }) => results.length > 1)
     ? 'Means over the seeds, with 95 % confidence intervals.'
     : 'From one run each: several seeds would show what is chance.'
 }
 
-/** A swept value, in milliseconds, bytes or the like, and the unit in which it is written. Undefined: it is no number. */
+/** A swept value, in milliseconds, bytes or the like, and the unit in which it is written. Undefined if it is not numeric. */
 function quantityOf(written = ''): { readonly value: number; readonly unit: string } | undefined {
   const count = readCount(written)
   if ('value' in count) return { value: count.value, unit: '' }
@@ -99,7 +99,7 @@ function sweptAxis(variants: readonly Variant[]): Across | undefined {
   if (widest === undefined) return undefined
   const { path, unit, values } = widest
   const isWide = Math.min(...values) > 0 && Math.max(...values) / Math.min(...values) >= WIDE
-  // A name has the end of the path: `k=20`, or `nat.share=20%`.
+  // A variant's name contains only the end of the path: `k=20`, or `nat.share=20%`.
   const isValue = (word: string) => word.includes('=') && `.${path}`.endsWith(`.${word.split('=')[0]}`)
   return {
     axis: { label: unit === '' ? path : `${path} in ${unit}`, scale: isWide ? 'log' : 'linear' },
@@ -112,7 +112,7 @@ function sweptAxis(variants: readonly Variant[]): Across | undefined {
   }
 }
 
-/** Of many variants, some from the first to the last. */
+/** At most `most` variants, evenly spaced from the first to the last. */
 function chosen(variants: readonly Variant[], most: number): readonly Variant[] {
   if (variants.length <= most) return variants
   return Array.from(
@@ -123,12 +123,12 @@ function chosen(variants: readonly Variant[], most: number): readonly Variant[] 
 
 type Curve = 'latency' | 'lifetime' | 'load' | 'hops' | 'stale' | 'success'
 
-/** A curve of each variant, averaged over its seeds place by place. Among many lines, nobody could tell whose an interval is. */
+/** One curve per variant, averaged point by point over its seeds. Intervals are omitted if there are too many lines to tell them apart. */
 function curves(variants: readonly Variant[], curve: Curve, most = MOST_LINES): Series[] {
   return chosen(variants, most).flatMap(({ name, results }) => {
     const all = results.map((one) => one.curves[curve]).filter((one) => one.length > 0)
     const points = Array.from({ length: Math.max(0, ...all.map((one) => one.length)) }, (_, x) => {
-      // Nobody had so many hops: that is a share of 0. Other curves have no value there.
+      // A missing hop count means a share of 0. Other curves have no value there.
       const values = all.flatMap((one) => one[x] ?? (curve === 'hops' ? 0 : []))
       if (values.length === 0) return []
       const { mean, within } = estimate(values)
@@ -138,7 +138,7 @@ function curves(variants: readonly Variant[], curve: Curve, most = MOST_LINES): 
   })
 }
 
-/** The share of rows that have at most a value, up to the slowest or busiest hundredth, which would take most of the space. */
+/** The cumulative distribution up to p99. The tail would take most of the space. */
 function distribution(series: readonly Series[]): Series[] {
   return series.map(({ name, points }) => {
     const last = points.length - 1
@@ -185,7 +185,7 @@ function lifetimes(variants: readonly Variant[]): Figure[] {
 
 function hops(variants: readonly Variant[]): Figure[] {
   const series = curves(variants, 'hops')
-  // Nearly all lookups have the same number: a figure would say nothing.
+  // Skip the plot if nearly all lookups have the same hop count.
   if (series.every(({ points }) => points.some(({ y }) => y > 0.99))) return []
   const most = Math.max(...series.map(({ points }) => points.length))
   const isBars = series.length <= MOST_BARS

@@ -1,4 +1,4 @@
-// The folder of results: carries out an experiment into it, and writes what papers and other programs need.
+// Runs an experiment, and writes its result folder:
 //
 //   manifest.json            what was run, and a hash of each file; it appears last, so a folder that has it is complete
 //   experiment.yaml, data/   the experiment, and the files that it names
@@ -6,7 +6,7 @@
 //   nodes.jsonl              a line for each node
 //   summary.csv              a row for each run, a column for each metric
 //   plots/*.svg, report.html
-//   machine.json, runs/      where and how fast it ran, and what continues or extends it: not the same each time
+//   machine.json, runs/      where and how fast it ran, and the data for resuming or extending it; not reproducible
 import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { copyFile, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
@@ -27,7 +27,7 @@ import { draw } from './plot.ts'
 import { Progress } from './progress.ts'
 import { reportOf } from './report.ts'
 import {
-  carryOut,
+  execute,
   type Finished,
   failureOf,
   findFinished,
@@ -42,9 +42,9 @@ import { runOnThreads, type Watcher } from './threads.ts'
 export interface RunOptions {
   readonly folder: string
   readonly on: Study['on']
-  /** Carries out the runs, in place of what their settings ask for: a crawl. */
+  /** Overrides the runner that the settings select. Used for crawls. */
   readonly runner?: Runner
-  /** Whether results of another experiment in the folder may be lost. */
+  /** Whether another experiment's results in the folder may be overwritten. */
   readonly replace: boolean
   /** Threads for simulated runs. */
   readonly threads?: number | undefined
@@ -56,15 +56,15 @@ export interface RunOptions {
 
 const { version } = about
 
-/** What a run before this one may have left, and this one may not write again. */
+/** Files from an earlier run that this one might not overwrite, and that are therefore deleted. */
 const OLD = [MANIFEST, 'lookups.jsonl', 'lookups.jsonl.gz', 'nodes.jsonl', 'nodes.jsonl.gz', 'plots']
 
 /** Larger tables of rows are compressed. Spreadsheets and editors have trouble with them anyway. */
 const LARGE_BYTES = 64_000_000
 
 /**
- * Carries out the runs that the folder does not have yet, and writes the results of all.
- * @throws LabError, or the reason of the signal; what has finished stays, and the next call goes on from there
+ * Executes the runs that the folder does not have yet, and writes the results of all runs.
+ * @throws LabError, or the signal's reason; finished runs are kept, and the next call resumes from there
  */
 export async function runExperiment(experiment: Experiment, options: RunOptions): Promise<Study> {
   const { folder, on, signal, runner } = options
@@ -120,7 +120,7 @@ async function runHere(
     signal.throwIfAborted()
     const runner = given ?? (await runnerFor(task.settings, 'local'))
     const progress = (share: number) => watcher.progress(task, share)
-    const finished = await carryOut(task, runner, signal, progress).catch((error) => {
+    const finished = await execute(task, runner, signal, progress).catch((error) => {
       signal.throwIfAborted()
       throw failureOf(task, error)
     })
@@ -162,11 +162,11 @@ function filesOf(settings: Settings): string[] {
   return found
 }
 
-/** In the folder `runs`. A folder without it may be anybody's, and nothing in it is replaced. */
+/** A marker file in `runs`. A folder without it may not be ours, so nothing in it is replaced. */
 const MARK = 'README.txt'
 const MARK_TEXT = `The runs of an experiment. With them, "halley lab run" goes on after an interruption, and extends the results.\n`
 
-/** Makes the folder, unless it has what must not be lost. */
+/** Creates the folder. Refuses one whose contents would be lost. */
 async function prepare({ folder, replace }: RunOptions, tasks: readonly Task[]): Promise<void> {
   const runs = join(folder, RUNS)
   const refuse = (why: string) => new LabError('RESULTS_TAKEN', `${folder} has ${why}`, { folder })
@@ -190,7 +190,7 @@ async function prepare({ folder, replace }: RunOptions, tasks: readonly Task[]):
   if (!replace && hasResults && before.length === 0)
     throw refuse(`results that cannot be extended, because ${RUNS} was deleted; ${instead}`)
   try {
-    // Its own runs stay until they are complete, so that the same command goes on after an interruption.
+    // This experiment's own runs are kept, so that the same command resumes after an interruption.
     if (replace && (others.length > 0 || hasResults)) {
       await rm(join(folder, MANIFEST), { force: true })
       await rm(runs, { recursive: true, force: true })
@@ -276,7 +276,7 @@ async function joinRows(file: string, tasks: readonly Task[], rows: Rows): Promi
         yield chunk
       }
   }
-  // Compressed files that follow each other are one compressed file.
+  // Concatenated gzip files form a valid gzip file.
   const compressed = async function* () {
     for (const task of tasks) yield* createReadStream(rowsFile(task, rows))
   }

@@ -1,4 +1,4 @@
-// manifest.json: what a folder of results has, for `compare`, `why` and other programs.
+// manifest.json: the index of a result folder, read by `compare`, `why` and other programs.
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,7 +6,7 @@ import { LabError } from '../errors.ts'
 import type { Settings } from '../experiment/settings.ts'
 import type { Study } from './summary.ts'
 
-/** The hashes are SHA-256 of the text, also of files that are compressed. */
+/** The hashes are SHA-256 of the uncompressed text. */
 export interface Manifest {
   readonly halley: string
   readonly on: Study['on']
@@ -27,7 +27,7 @@ interface ManifestVariant {
 }
 
 export const MANIFEST = 'manifest.json'
-/** The folder of what continues an experiment. */
+/** The subfolder with the data for resuming an experiment. */
 export const RUNS = 'runs'
 
 /** @throws LabError RESULTS_INVALID */

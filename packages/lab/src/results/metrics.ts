@@ -1,9 +1,9 @@
 // The metrics: what they are called in experiment files, summaries and comparisons, and how they are computed from the rows of one run.
 //
 //   latency.p99          a quantity with a statistic: mean, min, max, sd, or a percentile such as p50 or p99.9
-//   hops.share3          the share of the lookups with 3 hops, and so for all that is counted
-//   success              a share, which has none
-//   put.latency.p99      the same of one kind of request only: lookup, get or put
+//   hops.share3          the share of the lookups with 3 hops, and likewise for other counts
+//   success              a share, which takes no statistic
+//   put.latency.p99      the same for one kind of request only: lookup, get or put
 import { metricCalled } from '../experiment/words.ts'
 import type { LookupRow, NodeRow } from '../rows.ts'
 import { deviation, mean, quantile } from './statistics.ts'
@@ -118,7 +118,7 @@ const SHARES: Readonly<Record<string, string>> = {
   stale: 'Share of the entries in routing tables whose node is gone. `stale.bucket9`: in bucket 9 alone.'
 }
 
-/** What a node does in a second. Their means are over time: a node that stays for an hour weighs as much as sixty that stay a minute. */
+/** Per-second rates of a node. Their means are time-weighted: a node that stays for an hour counts as much as sixty that stay a minute. */
 const RATES = ['bandwidth', 'traffic']
 
 const COUNT = 'lookups'
@@ -126,7 +126,7 @@ const HOUR = 3_600_000
 const MINUTE = 60_000
 const KINDS = ['lookup', 'get', 'put'] as const
 const STATISTIC = /^(?:mean|min|max|sd|p\d{1,2}(?:\.\d+)?|share\d{1,6})$/
-/** A share of lookups or nodes is of those with a certain number. */
+/** The quantities that are counts, and therefore support `shareN`. */
 const COUNTED = ['near', 'known', 'hops', 'requests', 'timeouts', 'holders', 'stored', 'entries', 'load']
 
 /** Every run has these in its summary. */
@@ -159,7 +159,7 @@ export const METRICS: readonly (readonly [name: string, unit: string, text: stri
   )
 ]
 
-/** Why there is no such metric, with those that there are. Undefined if there is. */
+/** The error message for an unknown metric, with the valid names. Undefined if the metric exists. */
 export function metricFault(name: string): string | undefined {
   const { bare, quantity, statistic } = parts(name)
   if (bare === COUNT || Object.hasOwn(SHARES, bare) || /^stale\.bucket\d{1,3}$/.test(bare)) return undefined
@@ -187,7 +187,7 @@ function parts(name: string) {
 export function shown(name: string, value: number, within = 0): string {
   const { unit, factor } = readable(name, value)
   const [figure, error] = [value * factor, within * factor]
-  // An interval decides how many digits mean something. 99.998 % is not all.
+  // The interval determines the significant digits. 99.998 % must not be rounded to 100 %.
   const usual =
     unit === '%' ? (value > 0.999 ? 3 : 2) : Math.abs(figure) >= 100 ? 0 : Math.abs(figure) >= 10 ? 1 : 3
   const digits = error === 0 ? usual : Math.min(3, Math.max(0, 1 - Math.floor(Math.log10(error))))
@@ -218,13 +218,13 @@ export interface Digest {
 }
 
 export interface Curves {
-  /** The latency at each of 200 equal steps from the fastest to the slowest; the same of the load of nodes, and of how long they stay. */
+  /** 200 evenly spaced quantiles of latency, session length and load per node. */
   readonly latency: readonly number[]
   readonly lifetime: readonly number[]
   readonly load: readonly number[]
   /** The share of lookups with 0 hops, 1 hop, and so on. */
   readonly hops: readonly number[]
-  /** The share of stale entries by bucket. Null: nobody has such entries. */
+  /** The share of stale entries by bucket. Null: no node has entries in that bucket. */
   readonly stale: readonly (number | null)[]
   /** The share of successful lookups in each of 30 equal parts of the run. Null: there were none. */
   readonly success: readonly (number | null)[]
@@ -238,7 +238,7 @@ const PARTS = 30
 export class Tally {
   readonly #lookups: LookupColumns[] = KINDS.map(() => new LookupColumns())
   readonly #nodes = Object.fromEntries(Object.keys(OF_NODES).map((name) => [name, [] as number[]]))
-  /** How long the nodes were online whose rates are known. */
+  /** The online time of each node whose rates are known. */
   readonly #stays: number[] = []
   readonly #entries: number[] = []
   readonly #stale: number[] = []
@@ -348,10 +348,10 @@ class LookupColumns {
   readonly succeeds: boolean[] = []
   size = 0
   ok = 0
-  /** Gets of which it is known what they missed, and those that missed a put. */
+  /** The number of gets whose staleness is known, and of those that missed a put. */
   gets = 0
   late = 0
-  /** Sums over the lookups that had something to find: the share found, all of it, and their number. */
+  /** Over the lookups that had something to find: the sum of the shares found, the number that found everything, and the total number. */
   found = 0
   complete = 0
   wanting = 0

@@ -1,18 +1,18 @@
-// Draws one figure as SVG: lines, bars and points with intervals, over linear, logarithmic or named places.
+// Draws one plot as SVG: lines, bars and points with confidence intervals, on linear, logarithmic or categorical axes.
 //
-// Colours stand in the attributes, so that any program can show the file. The classes let the report choose others for a dark screen. Each
-// series also has its own dashes or marks, for those who print in grey. The legend has lines of its own above the figure.
+// Colours are set in attributes, so that any viewer can show the file. Classes let the report override them in dark mode. Each series also
+// has its own dash pattern or marker, for greyscale printing. The legend is above the plot.
 import { escaped } from '@halley/drawing'
 
 export interface Axis {
   readonly label: string
   readonly scale?: 'linear' | 'log'
-  /** The names of the places 0, 1, 2 and so on. */
+  /** The category names for the values 0, 1, 2 and so on. */
   readonly names?: readonly string[]
   readonly from?: number
   readonly to?: number
   readonly isShare?: boolean
-  /** Whether there is nothing between the whole numbers. */
+  /** Whether the axis has only integers. */
   readonly isWhole?: boolean
 }
 
@@ -29,10 +29,10 @@ export interface Point {
 }
 
 export interface Figure {
-  /** The name of its file, without the ending. */
+  /** The name of its file, without the extension. */
   readonly name: string
   readonly title: string
-  /** What one has to know to read it. */
+  /** The caption. */
   readonly note: string
   readonly kind: 'lines' | 'marked lines' | 'points' | 'bars'
   readonly x: Axis
@@ -209,7 +209,7 @@ function bars({ points }: Series, rank: number, count: number, across: Placer, d
     .join('')
 }
 
-/** @param rank of the series whose colour it has; without one it has that of the text, to be seen on a bar */
+/** @param rank the series whose colour to use; without it, the text colour, which is visible on a bar */
 function whisker(point: Point, x: number, down: Placer, axis: Axis, rank?: number): string {
   if (point.within === undefined || point.within === 0) return ''
   const [low, high] = ends(point, axis).map((end) => at(down(end)))

@@ -1,5 +1,5 @@
-// How much of an experiment is done, and when it will end. Runs differ in size by a factor of a thousand where the number of nodes is
-// varied, so each counts with the requests that it will simulate.
+// Estimates an experiment's progress and remaining time. Runs can differ in size a thousandfold when the number of nodes is swept, so each
+// is weighted by the number of requests that it will simulate.
 import { steadyMs } from '@halley/clock'
 import type { Settings } from '../experiment/settings.ts'
 import type { Task } from './runs.ts'
@@ -15,7 +15,7 @@ export class Progress {
   readonly #all: number
   readonly #before: number
 
-  /** @param finished runs whose results are there; it grows */
+  /** @param finished the finished runs; the caller keeps adding to it */
   constructor(tasks: readonly Task[], finished: ReadonlyMap<Task, unknown>) {
     this.#sizes = new Map(tasks.map((task) => [task, tasks.length === 1 ? 1 : sizeOf(task.settings)]))
     this.#all = [...this.#sizes.values()].reduce((sum, size) => sum + size, 0)
@@ -39,7 +39,7 @@ export class Progress {
     return this.#done / this.#all
   }
 
-  /** Undefined as long as there is nothing to go by. */
+  /** Undefined until there is enough data for an estimate. */
   get secondsLeft(): number | undefined {
     const [took, done] = [steadyMs() - this.#began, this.#done - this.#before]
     if (took < FIRST_MS || done === 0) return undefined

@@ -1,13 +1,13 @@
-// Pictures of single lookups for the report: the key space as a ring, and the requests that travel through it, with a script to play them.
+// Animated diagrams of single lookups for the report: the key space as a ring, and the requests that cross it.
 //
-// The key is at the top. A ring to scale would show nothing, because a lookup soon has halved its distance ten times. So each halving takes
-// the same part of the ring. Distance is that of the protocol: XOR, or clockwise for Chord and the ring.
+// The key is at the top. A ring drawn to scale would show nothing, because a lookup quickly halves its distance ten times. So the scale is
+// logarithmic. Distance is the protocol's own: XOR, or clockwise for Chord and the ring.
 import { element, escaped, pointAt, svgText } from '@halley/drawing'
 import type { Settings } from '../experiment/settings.ts'
 import type { LookupRow, NodeRow, StepRow } from '../rows.ts'
 
 /** A lookup with its requests. */
-export interface Told extends Pick<LookupRow, 'key' | 'at' | 'ms' | 'ok'> {
+export interface TracedLookup extends Pick<LookupRow, 'key' | 'at' | 'ms' | 'ok'> {
   readonly title: string
   /** The position of the asking node. */
   readonly from: string
@@ -17,16 +17,16 @@ export interface Told extends Pick<LookupRow, 'key' | 'at' | 'ms' | 'ok'> {
 export interface Scene {
   /** Positions of some nodes. */
   readonly nodes: readonly string[]
-  readonly lookups: readonly Told[]
+  readonly lookups: readonly TracedLookup[]
 }
 
-/** One of so many lookups at the beginning is shown. */
+/** The lookups shown are chosen from this many at the start of a run. */
 const HEARD = 200
 const MOST_STEPS = 100
 const MOST_NODES = 250
 
-/** Hears the first lookups of a run, and chooses those that are worth a picture. */
-export class Audience {
+/** Records the first lookups of a run, and chooses some to draw. */
+export class LookupSampler {
   readonly #steps = new Map<number, StepRow[]>()
   readonly #rows: LookupRow[] = []
   readonly #ids: string[] = []
@@ -81,15 +81,15 @@ const SILENT = { class: 'line1', stroke: '#d55e00' }
 
 export function drawLookup(
   variant: string,
-  told: Told,
+  traced: TracedLookup,
   nodes: readonly string[],
   settings: Settings
 ): string {
-  const { key, at, ms, steps, ok, title } = told
+  const { key, at, ms, steps, ok, title } = traced
   const place = placer(key, settings)
   const last = Math.max(ms, ...steps.map((step) => step.at - at))
   const isPassedOn = settings.overlay.routing === 'recursive'
-  let from = place(told.from)
+  let from = place(traced.from)
   const requests = steps.map((step) => {
     const to = place(step.id)
     const ended = step.at - at
@@ -102,7 +102,7 @@ export function drawLookup(
     return element('g', { ...times, 'stroke-width': 1.5 }, [line, end])
   })
   const dots = nodes.map((id) => `M${place(id).join(' ')}h0`).join('')
-  const [startX, startY] = place(told.from)
+  const [startX, startY] = place(traced.from)
   const [x, y] = CENTRE
   const about = `${variant}: ${title}, ${ok ? '' : 'given up after '}${Math.round(ms).toLocaleString('en-US')} ms`
   const frame = { viewBox: `0 0 ${SIZE} ${SIZE}`, role: 'img', 'font-size': 12, fill: '#222222' }
@@ -129,7 +129,7 @@ export function drawLookup(
   ].join('\n')
 }
 
-/** What a silent node cost: the time at which the request left is not recorded. */
+/** The duration to draw for an unanswered request, because its send time is not recorded. */
 function timeoutOf({ overlay }: Settings): number {
   return 'ms' in overlay.timeout ? overlay.timeout.ms : 0
 }
@@ -154,7 +154,7 @@ function position(id: string): number {
   return Number.parseInt(id.slice(0, 8).padEnd(8, '0'), 16)
 }
 
-/** Without it, the pictures show whole lookups. */
+/** The animation script. Without it, the diagrams show completed lookups. */
 export const PLAYER = `
 for (const figure of document.querySelectorAll('.replay')) {
   const [button, time, shown, controls] = ['button', 'input', 'output', 'div'].map((name) => figure.querySelector(name))

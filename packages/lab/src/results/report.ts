@@ -1,5 +1,4 @@
-// The report: one HTML page with everything in it, to be opened without a network, on a light or dark screen, or printed. The figures need
-// no script.
+// The report: one self-contained HTML page that works offline, in light and dark mode, and in print. The plots need no script.
 import { escaped } from '@halley/drawing'
 import { meansOf } from './figures.ts'
 import { shown } from './metrics.ts'
@@ -55,7 +54,7 @@ function origin({ experiment, on, version, variants }: Study): string {
   return `${source}${place} by Halley ${version}: ${count(variants.length, 'variant')}, each with ${count(seeds, 'seed')}.`
 }
 
-/** What the experiment is about comes first. More columns would not fit on paper. */
+/** The experiment's own metrics come first. More columns would not fit on paper. */
 export function columnsOf({ experiment, variants }: Study): string[] {
   const present = metricsOf(variants.flatMap(({ results }) => results))
   const wanted = [...experiment.expect.map(({ metric }) => metric), ...experiment.measure, ...USUAL]
@@ -125,7 +124,7 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
   )
 }
 
-/** Of one variant there is a picture of each kind, of several the ordinary lookups, and what failed. */
+/** With one variant, shows a lookup of each kind. With several, shows ordinary and failed lookups. */
 function replays(variants: readonly Variant[]): string {
   const shown = variants.slice(0, MOST_REPLAYED).flatMap(({ name, settings, results }) => {
     const { nodes = [], lookups = [] } = results[0]?.scene ?? {}
@@ -156,7 +155,7 @@ function percentiles(variants: readonly Variant[]): string {
   return rows.length === 0 ? '' : table(['variant', ...PERCENTILES.map((one) => `p${one}`)], rows)
 }
 
-/** What all variants share stands in one row, and the rest by variant. */
+/** A setting that all variants share takes one row. The others are listed by variant. */
 function settings(variants: readonly Variant[]): string {
   const all = variants.map((variant) => flat(variant.settings))
   const paths = [...new Set(all.flatMap((one) => [...one.keys()]))]

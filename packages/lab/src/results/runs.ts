@@ -1,10 +1,10 @@
-// What is kept of each run, so that an experiment goes on where it was interrupted, and can be extended later:
+// Stores each run separately, so that an experiment can be resumed after an interruption, or extended later:
 //
-//   runs/ID.lookups.gz     its rows, as they stand in lookups.jsonl
+//   runs/ID.lookups.gz     its rows, as they appear in lookups.jsonl
 //   runs/ID.nodes.gz       the same for nodes.jsonl
 //   runs/ID.json           its metrics and curves; it appears last, so a run counts only if it is complete
 //
-// The id is a hash of all that decides the result: the version of Halley, the variant, its settings, the seed and the data files.
+// The id is a hash of everything that determines the result: the version of Halley, the variant, its settings, the seed and the data files.
 import { closeSync, createReadStream, openSync, renameSync, writeFileSync, writeSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -15,9 +15,9 @@ import { LabError } from '../errors.ts'
 import type { ExperimentRun } from '../experiment/read.ts'
 import type { LookupRow, NodeRow, Recorder, Runner } from '../rows.ts'
 import { type Digest, Tally } from './metrics.ts'
-import { Audience, type Scene } from './replay.ts'
+import { LookupSampler, type Scene } from './replay.ts'
 
-/** One run that is to be carried out. */
+/** A pending run. */
 export interface Task extends Pick<ExperimentRun, 'variant' | 'seed' | 'settings'> {
   readonly id: string
   /** The folder `runs`. */
@@ -26,7 +26,7 @@ export interface Task extends Pick<ExperimentRun, 'variant' | 'seed' | 'settings
   readonly asked: readonly string[]
 }
 
-/** One run that was carried out. */
+/** A finished run. */
 export interface Finished extends Digest {
   readonly scene: Scene
   readonly asked: readonly string[]
@@ -41,10 +41,10 @@ export function rowsFile({ folder, id }: Pick<Task, 'folder' | 'id'>, rows: Rows
   return join(folder, `${id}.${rows}.gz`)
 }
 
-/** Files of runs under way have this ending, after the number of the process that writes them. */
+/** The suffix of an unfinished run's files. It follows the writer's process id. */
 export const PARTIAL = '.partial'
 
-export async function carryOut(
+export async function execute(
   task: Task,
   runner: Runner,
   signal: AbortSignal,
@@ -56,19 +56,19 @@ export async function carryOut(
   const tally = new Tally()
   const lookups = new RowWriter(partial(`${id}.lookups`))
   const nodes = new RowWriter(partial(`${id}.nodes`))
-  const audience = new Audience()
+  const sampler = new LookupSampler()
   const recorder: { -readonly [K in keyof Recorder]: Recorder[K] } = {
     lookup: (row) => {
       const short = { ...row, at: micros(row.at), ms: micros(row.ms) }
       tally.lookup(short)
-      audience.lookup(short)
-      if (audience.isOver) delete recorder.step
+      sampler.lookup(short)
+      if (sampler.isOver) delete recorder.step
       lookups.add({ variant, seed, ...short })
     },
-    step: (step) => audience.step(step),
+    step: (step) => sampler.step(step),
     node: (row) => {
       tally.node(row)
-      audience.node(row)
+      sampler.node(row)
       nodes.add({ variant, seed, ...row })
     },
     progress
@@ -82,7 +82,7 @@ export async function carryOut(
   }
   const bytes = { lookups: lookups.bytes, nodes: nodes.bytes }
   const seconds = (steadyMs() - began) / 1_000
-  const finished = { ...tally.digest(asked), scene: audience.scene(), asked, bytes, seconds }
+  const finished = { ...tally.digest(asked), scene: sampler.scene(), asked, bytes, seconds }
   writeFileSync(partial(id), JSON.stringify(finished))
   renameSync(partial(`${id}.lookups`), rowsFile(task, 'lookups'))
   renameSync(partial(`${id}.nodes`), rowsFile(task, 'nodes'))
@@ -90,7 +90,7 @@ export async function carryOut(
   return finished
 }
 
-/** @param error what the runner threw, perhaps in another thread, which keeps no more than the message */
+/** @param error what the runner threw; if it crossed threads, only its message survives */
 export function failureOf({ variant, seed }: Task, error: unknown): LabError {
   const why = error instanceof Error ? error.message : String(error)
   return new LabError(
@@ -101,7 +101,7 @@ export function failureOf({ variant, seed }: Task, error: unknown): LabError {
   )
 }
 
-/** What is there of a run, or undefined. Metrics that were not asked for when it ran are computed from its rows. */
+/** The stored result of a run, or undefined. Metrics that were not requested at the time are computed from its rows. */
 export async function findFinished(task: Task): Promise<Finished | undefined> {
   const text = await readFile(join(task.folder, `${task.id}.json`), 'utf8').catch(() => undefined)
   if (text === undefined) return undefined
@@ -120,7 +120,7 @@ export async function* readRows<Row>(files: readonly string[]): AsyncGenerator<R
     try {
       for await (const line of createInterface({ input })) yield JSON.parse(line) as Row
     } finally {
-      // A reader may have found what it looked for.
+      // The consumer may have stopped early.
       bytes.destroy()
     }
   }
@@ -133,7 +133,7 @@ function micros(ms: number): number {
 
 const CHUNK = 1_000_000
 
-/** Writes compressed lines. It waits for the disk, because a simulated run leaves no time for anything else before it has ended. */
+/** Writes compressed lines. The writes are synchronous, because a simulated run may not yield to the event loop before it ends. */
 class RowWriter {
   bytes = 0
   readonly #file: number

@@ -1,16 +1,16 @@
-// Means, percentiles, and what can be said of a mean from a few runs.
+// Means, percentiles, and confidence intervals and significance tests for a few runs.
 //
 // Intervals and comparisons are across runs with different seeds. The lookups of one run share a network, so they are not independent of
 // each other: their number would make every interval too narrow.
 
-/** The mean of several runs, and the half width of its 95 % confidence interval, which one run does not have. */
+/** The mean of several runs, and the half width of its 95 % confidence interval. A single run has no interval. */
 export interface Estimate {
   readonly mean: number
   readonly within?: number
 }
 
 export interface Difference extends Estimate {
-  /** The probability of a difference of at least this size if there is none in truth. One pair does not say. */
+  /** The p-value. Undefined for a single pair. */
   readonly chance?: number
 }
 
@@ -20,7 +20,7 @@ export function mean(numbers: ArrayLike<number>): number {
   return sum / numbers.length
 }
 
-/** The standard deviation of the population from which the numbers are a sample. */
+/** The sample standard deviation. */
 export function deviation(numbers: ArrayLike<number>): number {
   const middle = mean(numbers)
   let sum = 0
@@ -28,7 +28,7 @@ export function deviation(numbers: ArrayLike<number>): number {
   return Math.sqrt(sum / (numbers.length - 1))
 }
 
-/** The number below which the share lies, interpolated between its neighbours as numpy and pandas do. */
+/** The quantile, interpolated linearly as numpy and pandas do. */
 export function quantile(sorted: ArrayLike<number>, share: number): number {
   const place = (sorted.length - 1) * share
   const low = sorted[Math.floor(place)] as number
@@ -41,7 +41,7 @@ export function estimate(runs: readonly number[]): Estimate {
   return { mean: mean(runs), within: error * studentBound(runs.length - 1) }
 }
 
-/** By how much `ours` differs from `theirs`. The runs at the same place have the same seed. */
+/** A paired t-test of `ours` against `theirs`. Runs at the same index have the same seed. */
 export function pairedDifference(ours: readonly number[], theirs: readonly number[]): Difference {
   const differences = ours.map((one, at) => one - (theirs[at] as number))
   const found = estimate(differences)
@@ -52,8 +52,8 @@ export function pairedDifference(ours: readonly number[], theirs: readonly numbe
 }
 
 /**
- * Which of several differences are more than chance, at 5 % for all of them together (Holm's method). Of twenty comparisons that are each
- * judged at 5 %, one would be wrong.
+ * Which differences are significant at a family-wise level of 5 % (Holm's method). Testing each at 5 % would give one false positive in
+ * twenty.
  */
 export function beyondChance(differences: readonly Difference[]): readonly boolean[] {
   const order = [...differences.keys()]
@@ -66,7 +66,7 @@ export function beyondChance(differences: readonly Difference[]): readonly boole
   return differences.map((_, at) => beyond.has(at))
 }
 
-/** The t between whose negative and itself Student's distribution has 95 %. */
+/** The two-sided 95 % critical value of Student's t-distribution. */
 function studentBound(freedom: number): number {
   let [low, high] = [0, 13]
   for (let halving = 0; halving < 50; halving++) {

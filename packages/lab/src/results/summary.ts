@@ -1,4 +1,4 @@
-// What the runs of an experiment say together: the table of all runs, means over the seeds of a variant, and what was expected of them.
+// Aggregates the runs of an experiment: the table of all runs, each variant's means over its seeds, and the check of expectations.
 import type { Place } from '../experiment/limits.ts'
 import type { Expectation, Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'
@@ -57,7 +57,7 @@ export function estimateOf(
   return values.length === 0 ? undefined : estimate(values)
 }
 
-/** By how much ours differ from theirs, with the same seeds. Undefined: there is no seed with which both were measured. */
+/** The paired difference over common seeds. Undefined if no seed was measured in both. */
 export function differenceOf(
   ours: readonly Pick<Result, 'seed' | 'metrics'>[],
   theirs: readonly Pick<Result, 'seed' | 'metrics'>[],

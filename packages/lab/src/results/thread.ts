@@ -1,8 +1,8 @@
-// A thread of threads.ts: carries out one simulated run after the other.
+// A worker thread of threads.ts. It executes simulated runs, one at a time.
 import { parentPort } from 'node:worker_threads'
 import { steadyMs } from '@halley/clock'
 import { runnerFor } from '../runners.ts'
-import { carryOut, type Finished, type Task } from './runs.ts'
+import { execute, type Finished, type Task } from './runs.ts'
 
 export type Message =
   | { readonly share: number }
@@ -13,7 +13,7 @@ const SHARES_MS = 100
 
 let stop = new AbortController()
 
-// Null stops the run under way, which then answers as if it had failed.
+// Null aborts the current run, which is then reported as failed.
 parentPort?.on('message', async (task: Task | null) => {
   if (task === null) return stop.abort()
   stop = new AbortController()
@@ -26,7 +26,7 @@ parentPort?.on('message', async (task: Task | null) => {
   }
   try {
     const runner = await runnerFor(task.settings, 'sim')
-    say({ finished: await carryOut(task, runner, stop.signal, progress) })
+    say({ finished: await execute(task, runner, stop.signal, progress) })
   } catch (error) {
     say({ error })
   }

@@ -1,4 +1,4 @@
-// Carries out simulated runs on several threads, the largest first, so that all threads end at about the same time.
+// Executes simulated runs on several threads, the largest first, so that all threads end at about the same time.
 import { Worker } from 'node:worker_threads'
 import { sizeOf } from './progress.ts'
 import { type Finished, failureOf, type Task } from './runs.ts'
@@ -9,7 +9,7 @@ export interface Watcher {
   finished(task: Task, result: Finished): void
 }
 
-/** @throws what a run failed with, or the reason of the signal; the other runs are stopped then */
+/** @throws the error of a failed run, or the signal's reason; the other runs are then stopped */
 export async function runOnThreads(
   tasks: readonly Task[],
   count: number,
@@ -44,7 +44,7 @@ function runOn(worker: Worker, task: Task, watcher: Watcher, stopped: AbortSigna
     else if ('finished' in message) resolve(message.finished)
     else fail(message.error)
   }
-  // A thread that is ended while it compresses would take the whole process with it, so it ends the run by itself.
+  // Terminating a thread in the middle of compression would crash the process, so the thread is asked to stop instead.
   const stop = () => worker.postMessage(null)
   stopped.addEventListener('abort', stop)
   worker.on('message', hear).on('error', fail)

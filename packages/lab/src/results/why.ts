@@ -1,4 +1,4 @@
-// The story of one lookup: repeats its run with the same seed, listens to this lookup, and tells what happened in plain sentences.
+// `halley lab why`: explains one lookup. Repeats its run with the same seed, traces that lookup, and describes it in plain sentences.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import about from '../../package.json' with { type: 'json' }
@@ -54,7 +54,7 @@ export async function storyOf(
   const [steps, wanted]: [StepRow[], WantedRow[]] = [[], []]
   const stop = new AbortController()
   const recorder: Recorder = {
-    // Nothing after this lookup matters. Throwing also ends a runner that never waits.
+    // Nothing after this lookup matters. Throwing also ends a runner that never yields.
     lookup: ({ lookup }) => {
       if (lookup !== row.lookup) return
       stop.abort(stop)
@@ -91,7 +91,7 @@ async function findLine(
   return { lines }
 }
 
-/** More requests than this are counted, not told. */
+/** Requests beyond this number are counted but not listed. */
 const MOST_STEPS = 60
 
 export function tell({ number, row, steps, wanted, isOneEnough }: Story): string {
@@ -164,7 +164,7 @@ function ordinal(place: number): string {
   return `${place}${ending}`
 }
 
-/** The beginning tells keys and ids apart. */
+/** A prefix is enough to tell keys and ids apart. */
 function short(id: string): string {
   return id.length > 12 ? `${id.slice(0, 10)}…` : id
 }
