@@ -1,4 +1,4 @@
-// Checks multiaddrs before libp2p uses them: those that operators type, so that a typo leads to one clear message, and those that peers name.
+// Validates multiaddrs before libp2p uses them: those from operators, so that a typo gives one clear message, and those from peers.
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -49,7 +49,10 @@ export function isUsable(address: Multiaddr): boolean {
   }
 }
 
-/** The addresses that are kept of those that a peer names. Relays come last in such a list, and may be the only way to the peer. */
+/**
+ * The usable addresses of a peer, capped at PEER_ADDRESSES. The end of the list is kept too, because relay addresses come last and may be
+ * the only route.
+ */
 export function usable(addresses: readonly Multiaddr[]): Multiaddr[] {
   const all = addresses.filter(isUsable)
   return all.toSpliced(PEER_ADDRESSES / 2, Math.max(0, all.length - PEER_ADDRESSES))

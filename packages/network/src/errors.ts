@@ -1,11 +1,11 @@
 // The errors of the network: one class, with a stable code for each kind of failure.
 //
 // Programs act on a code and operators search for it, so a code never changes its meaning. The message is for people and may change.
-// `details` has the figures behind the message, so that no program has to parse it.
+// `details` has the values behind the message, so that no program has to parse it.
 //
 //     throw new NetworkError('FRAME_TOO_LARGE', 'peer announced 5000000 bytes, the limit is 1048576', { announced, limit })
 
-/** docs/errors.md is made from this table. */
+/** docs/errors.md is generated from this table. */
 export const NETWORK_ERRORS = {
   PORT_IN_USE: {
     means: 'another process listens on the address for other nodes; details: address',

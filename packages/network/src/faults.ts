@@ -11,7 +11,7 @@ const FAULT_CODES: ReadonlySet<NetworkErrorCode> = new Set([
   'PROTOCOL_VIOLATED'
 ])
 
-/** What libp2p's decoders throw, and what a bug throws that a message has exposed. */
+/** The errors of libp2p's decoders, and those of a bug that a message has triggered. */
 const FAULT_NAMES = /^(Invalid\w*|Type|Range|Syntax)Error$/
 
 /** The reason may quote the peer, and ends up in the log. */
@@ -44,9 +44,10 @@ function isFault(error: Error): boolean {
 }
 
 /**
- * Aborts a stream as a fault once more than so many bytes have arrived. Returns a function that lifts the limit.
+ * Aborts a stream as a fault once more than this many bytes have arrived. Returns a function that lifts the limit.
  *
- * The stream's reader has to listen already, or begin to without an `await`: a stream that has any listener buffers nothing.
+ * The stream's reader must already be attached, or be attached without an intervening `await`: a stream that has any listener buffers
+ * nothing.
  */
 export function limitBytes(stream: MessageStream, most: number): () => void {
   let bytes = 0
@@ -59,7 +60,7 @@ export function limitBytes(stream: MessageStream, most: number): () => void {
   return () => stream.removeEventListener('message', count)
 }
 
-/** The reason to abort a stream with when another stream has failed, whose peer is the one to blame. */
+/** Wraps one stream's error for aborting another, so that the second stream's peer is not blamed for the fault. */
 export function passedOn(error: unknown): Error {
   return new Error(messageOf(error), { cause: error })
 }

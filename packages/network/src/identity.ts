@@ -26,7 +26,7 @@ export function identityFromBytes(privateKey: Uint8Array): Identity {
 
 /**
  * Reads the identity at `path`, or creates one there with mode 600. If two processes start in a new folder at the same time, both get the
- * same identity: the file appears as a whole, and the first one stays.
+ * same identity: the file is created atomically, and the first writer wins.
  * @throws NetworkError IDENTITY_INVALID if the file is damaged, IDENTITY_FILE if it cannot be read or written
  */
 export async function loadOrCreateIdentity(path: string): Promise<Identity> {

@@ -14,7 +14,7 @@ import type { Network, NetworkEvents, NodeId } from './port.ts'
 
 export interface MemoryNodeOptions {
   readonly id: NodeId
-  /** What the node tells others about its program. Default: `halley`. */
+  /** The agent string that the node reports. Default: `halley`. */
   readonly agent?: string
   readonly events: NetworkEvents
   readonly maxFrameBytes?: number
@@ -90,7 +90,7 @@ class MemoryNode implements Network {
   readonly #connected = new Map<NodeId, MemoryNode>()
   /** The owner has stopped the node: it sends nothing and calls no callback any more. */
   #stopped = false
-  /** Bytes that are on their way to each peer. */
+  /** Bytes in flight to each peer. */
   readonly #queued = new Map<NodeId, number>()
 
   constructor(hub: Hub, options: MemoryNodeOptions) {
@@ -121,7 +121,7 @@ class MemoryNode implements Network {
     const bytes = frame.slice()
     setImmediate(() => {
       this.#queued.set(to, (this.#queued.get(to) ?? 0) - bytes.length)
-      // A frame that is on its way when the connection breaks is lost without a report, as the port says.
+      // A frame that is in flight when the connection breaks is lost without a report, as the port says.
       if (this.#hub.reach(this, peer) && !peer.#stopped) peer.#events.onFrame(this.self, bytes)
     })
     return true

@@ -55,15 +55,15 @@ export interface Libp2pNetworkOptions extends Partial<Record<NetworkOptionName, 
   readonly privateKey: Uint8Array
   /** TCP multiaddrs to listen on, for example `/ip4/0.0.0.0/tcp/4001`; port 0 lets the system choose. */
   readonly listen: readonly string[]
-  /** The ports that `onListening` told the last time. They are tried first where `listen` says port 0. */
+  /** The ports that `onListening` reported in the previous run. They are tried first where `listen` has port 0. */
   readonly lastPorts?: readonly number[]
   /** Addresses of nodes in the network. With `/p2p/…` at the end, only that node may answer there. They are dialled until they answer. */
   readonly bootstrap: readonly string[]
-  /** Nodes that were known the last time, with their addresses. They are dialled like lost peers. */
+  /** Nodes known in the previous run, with their addresses. They are dialled like lost peers. */
   readonly met?: ReadonlyMap<NodeId, readonly string[]>
-  /** The addresses that other nodes are told, if they differ from those listened on, as behind a port mapping. */
+  /** The addresses to advertise, if they differ from those listened on, as behind a port mapping. */
   readonly announce?: readonly string[]
-  /** What this node tells others about its program. Default: `halley`. */
+  /** The agent string that this node reports. Default: `halley`. */
   readonly agent?: string
   /** Whether to ask the router to forward the port of the first address in `listen` (UPnP). */
   readonly upnp?: boolean
@@ -227,7 +227,7 @@ class Libp2pNetwork implements Network {
       await host.handle(RELAY_PROTOCOL, (...from) => this.#relay.accept(...from), many)
   }
 
-  /** Nodes on loopback need no way through routers. */
+  /** Sets up NAT traversal, which nodes on loopback do not need. */
   async openWays(listen: string | undefined, port: number | undefined, upnp: boolean): Promise<void> {
     const host = ipOf(listen ?? '')
     if (host === undefined || port === undefined || /^(127\.|::1$)/.test(host)) return
@@ -350,7 +350,7 @@ class Libp2pNetwork implements Network {
   /** Dials nodes that announce themselves on the local network, until enough nodes are connected. */
   #dialDiscovered(): void {
     this.#host.addEventListener('peer:discovery', ({ detail }) => {
-      // libp2p reports each node only once, so the redialer goes on until it answers.
+      // libp2p reports each node only once, so the redialer continues until it answers.
       if (this.#presence.connected().length < BUCKET_SIZE) this.#presence.pursue([detail.id.toString()])
     })
   }

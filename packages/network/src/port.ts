@@ -23,8 +23,8 @@ export interface Network {
    * Queues one frame and returns at once. Never throws. The caller must not change the bytes afterwards, because they are not copied.
    *
    * Frames to one peer arrive in the order in which they were sent, and never twice. Only those of more than 65,000 bytes may be overtaken.
-   * Frames may be lost when a connection breaks. Those that were certainly not sent are reported by `onUndeliverable`. A frame that was on
-   * its way when the connection broke is not reported, and that is why requests have deadlines. A frame to `self` arrives through `onFrame`.
+   * Frames may be lost when a connection breaks. Those that were certainly not sent are reported by `onUndeliverable`. A frame that was in
+   * flight when the connection broke is not reported, and that is why requests have deadlines. A frame to `self` arrives through `onFrame`.
    *
    * @param rest the end of the frame, if it is in memory of its own. Frames to several peers can share it.
    * @returns false if too many bytes wait for the peer already. The frame is not sent then, and not reported.
@@ -70,14 +70,14 @@ export interface PeerView {
 }
 
 export interface ClusterView {
-  /** Undefined until the node has met others, or has waited for them in vain. `none`: the cluster began with the first release. */
+  /** Undefined until the node has met others, or has given up waiting for them. `none`: the cluster began with the first release. */
   readonly id?: string
   readonly name?: string
   /** Whether other nodes have to know the secret. Undefined: this node has none. */
   readonly secret?: 'optional' | 'required'
   /** With a secret: how many connected nodes have not proved that they know it. */
   readonly withoutSecret?: number
-  /** Why this node leaves all requests to others. */
+  /** Why this node does not coordinate requests: its settings do not match the cluster's. */
   readonly misfit?: string
 }
 
@@ -89,7 +89,7 @@ export interface ReachView {
   /** The nodes through which others reach this one. */
   readonly relays: readonly NodeId[]
   readonly relaying: RelayView
-  /** What the router has said to the request to forward the port. Absent: it was not asked. */
+  /** The router's response to the port forwarding request. Absent if none was made. */
   readonly upnp?: string
 }
 
@@ -107,7 +107,7 @@ export interface RelayView {
   readonly refused: number
 }
 
-/** A node that was refused, or does not fit in another way. */
+/** A peer that was refused, or whose cluster settings differ from this node's. */
 export interface ClusterClash extends Explained {
   readonly peer: NodeId
   readonly clash: Clash
@@ -120,13 +120,11 @@ export interface NetworkEvents {
    * each frame keeps its whole buffer in memory: copy small frames that you keep for long.
    */
   onFrame(from: NodeId, frame: Uint8Array): void
-  /**
-   * A peer that speaks Halley is connected. Called once until the matching `onDisconnected`. `agent` is what it tells about its program.
-   */
+  /** A peer that speaks Halley is connected. Called once until the matching `onDisconnected`. `agent` is its agent string. */
   onConnected(peer: NodeId, agent: string): void
   /** The last connection to the peer is gone. */
   onDisconnected(peer: NodeId): void
-  /** So many frames to this peer were not sent. `reason` is that of the last one. */
+  /** This many frames to this peer were not sent. `reason` is that of the last one. */
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
   /** More of a large frame has gone to the peer, or come from it. */
   onProgress?(peer: NodeId): void
@@ -134,8 +132,8 @@ export interface NetworkEvents {
   onListening?(ports: readonly number[]): void
   /** A peer broke the protocol, and its connection was closed. */
   onFault?(fault: NetworkError): void
-  /** A peer does not fit into the cluster. Called once for each peer and reason, and again if that returns after ten minutes. */
+  /** A peer's cluster settings do not match. Called once for each peer and reason, and again if the mismatch recurs after ten minutes. */
   onClash?(clash: ClusterClash): void
-  /** Whether others would see what this node writes: a reason if not, undefined if they would again. */
+  /** Called with a reason when other nodes would no longer see this node's writes, and with undefined when they would again. */
   onMisfit?(reason: string | undefined): void
 }

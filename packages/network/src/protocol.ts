@@ -17,7 +17,7 @@ export const KAD_PROTOCOL = '/halley/kad/1.0.0'
 export const BUCKET_SIZE = 20
 
 /**
- * The routing table has a bucket for each prefix of so many bits. kad-dht's default of 6 bits is too coarse: with more than about 1,000
+ * The routing table has a bucket for each prefix of this many bits. kad-dht's default of 6 bits is too coarse: with more than about 1,000
  * nodes its lookups miss some of the nearest ones (`halley lab run lookups`). 16 bits are enough for a million nodes.
  */
 export const BUCKET_BITS = 16
@@ -37,8 +37,8 @@ export function peerTimeoutMs(lookupTimeoutMs: number): number {
 export const STREAMS_PER_CONNECTION = 4
 
 /**
- * Options for the handler of a protocol: so many streams on one connection, in each direction. Once a protocol has a handler, libp2p
- * ignores the limit that `newStream` is given, and allows 64 outbound streams unless the handler says otherwise.
+ * Options for the handler of a protocol: the most streams per connection, in each direction. Once a protocol has a handler, libp2p ignores
+ * the limit that `newStream` is given, and allows 64 outbound streams unless the handler says otherwise.
  */
 export function streamLimit(streams: number): { maxInboundStreams: number; maxOutboundStreams: number } {
   return { maxInboundStreams: streams, maxOutboundStreams: streams }
@@ -50,7 +50,7 @@ export const RELAY_PROTOCOL = '/halley/relay/1.0.0'
 /** The protocol by which a relay hands a connection to its client. */
 export const RELAYED_PROTOCOL = '/halley/relayed/1.0.0'
 
-/** The protocol by which two nodes behind routers open a direct way to each other (reach/punch.ts). */
+/** The protocol by which two nodes behind NAT coordinate hole punching (reach/punch.ts). */
 export const PUNCH_PROTOCOL = '/halley/punch/1.0.0'
 
 /** The protocol by which a node says that its older connections are dead (reach/moves.ts). */

@@ -1,10 +1,10 @@
 // Divides a limited resource so that no peer and no address can take all of it.
 //
 // A holder gets another slot only while it holds less than a multiple of what is still free (a dynamic threshold, as in the packet buffers
-// of switches). So one peer gets at most two thirds, one address four fifths, and the next holder the same part of the rest. Fixed quotas
-// would have to be small, and would turn away the many honest nodes behind one router or on one machine.
+// of switches). So one peer gets at most two thirds, one address four fifths, and the next holder the same fraction of the rest. Fixed
+// quotas would have to be small, and would turn away the many honest nodes behind one router or on one machine.
 //
-// Peer ids are free to make, so the address is what stops an attacker. The peer's share protects others at the same address.
+// Peer ids are free to create, so the address is what stops an attacker. The peer's share protects others at the same address.
 import { isIPv6 } from 'node:net'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -23,7 +23,7 @@ import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
 import { requests, results } from './results.ts'
-import { isStumble, located, settle, threw } from './running.ts'
+import { isCausedByProgram, located, settle, threw } from './running.ts'
 import { States } from './states.ts'
 
 /** The result of running a handler until it finishes or is suspended. */
@@ -108,7 +108,7 @@ export class Machine {
       const reply = this.#ended(program, this.#event(program, short, meter), meter, started)
       return { reply, steps: steps() }
     } catch (stopped) {
-      if (!(stopped instanceof InvocationFailure || isStumble(stopped))) throw stopped
+      if (!(stopped instanceof InvocationFailure || isCausedByProgram(stopped))) throw stopped
       if (!(stopped instanceof InvocationFailure && OWN_ERRORS.has(stopped.error.code)))
         return { steps: steps() }
       return { reply: this.#stopped(stopped, handlerName(request.type), meter, started), steps: steps() }

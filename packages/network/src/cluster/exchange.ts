@@ -1,5 +1,5 @@
-// The messages of a meeting (gate.ts): one JSON text in each frame. No message is read without a parser, and an invalid one aborts the
-// stream as a fault of the peer (faults.ts).
+// Sends and receives the messages of a meeting, the cluster handshake (gate.ts): one JSON text per frame. Every message goes through a
+// parser. An invalid one aborts the stream as a protocol fault (faults.ts).
 import type { Stream } from '@libp2p/interface'
 import { messageOf } from '../errors.ts'
 import { violation } from '../faults.ts'

@@ -1,18 +1,21 @@
-// Decides who may talk to this node. Two nodes that connect meet first: the one that dialled opens a stream, and both say who they are.
+// Admission control: decides which peers may talk to this node. Two nodes that connect first run a handshake, called a meeting. The dialler
+// opens a stream, and each side sends a greeting that describes its cluster.
 //
-//   A ── greeting ─────────────────► B        terms.ts decides whether the two are of one cluster
+//   A ── greeting ─────────────────► B        terms.ts decides whether the two are in the same cluster
 //   A ◄───────────────── greeting ── B
 //   A ── proofs ───────────────────► B        only if both have a secret (secret.ts)
 //   A ◄─────────────────── proofs ── B
 //
-// Until both have agreed, every other stream waits. If the peer is refused, they fail and the connection is closed. Only libp2p's question
-// who a peer is (identify) is open to everybody. Pings wait, too: the overlay takes a peer that answers one into its routing table.
+// All other streams wait until both sides have agreed. If the peer is refused, they fail and the connection is closed. Only libp2p's
+// identify protocol is open to everybody. Pings wait too, because the overlay adds any peer that answers one to its routing table.
 //
-// Admission only opens the streams. A peer has a say in this node's id and settings when it takes part (`enrol`, votes.ts).
+// Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe (`enrol`,
+// votes.ts).
 //
-// Nodes of the first release cannot meet. They are admitted unless this node requires a secret.
+// Nodes of the first release have no handshake. They are admitted unless this node requires a secret.
 //
-// When the id of this node's cluster changes, it meets its peers again. So the nodes of a new cluster agree, in whatever order they start.
+// When this node's cluster id changes, it repeats the handshake with its peers. So the nodes of a new cluster converge on one id, in
+// whatever order they start.
 import { randomBytes } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
@@ -54,7 +57,7 @@ import { outvotedBy, type Vote } from './votes.ts'
 
 export type GateEvents = Required<Pick<NetworkEvents, 'onClash' | 'onMisfit'>>
 
-/** A network without options of a cluster is like one of the first release. */
+/** A network without cluster options behaves like one of the first release. */
 const ANY_CLUSTER: ClusterOptions = {
   kept: { id: NO_ID, former: [], isShared: true },
   placement: 'any',
@@ -76,13 +79,13 @@ const GUARDED = [
 ]
 /** Earlier ids that a node remembers. */
 const FORMER_AT_MOST = 8
-/** A clash is told again if it has not occurred for so long. */
+/** A cluster mismatch is reported again if it recurs after this long. */
 const TELL_AGAIN_MS = 600_000
-/** Most clashes that are remembered. Beyond that, further ones are not told. */
+/** The most mismatches that are remembered. Further ones are not reported. */
 const CLASHES_AT_MOST = 100
-/** How long a refused peer has to read why, before the connection is closed. */
+/** The time for a refused peer to read the reason, before the connection is closed. */
 const LAST_WORDS_MS = 1_000
-/** How long a new node at least waits for the id of its cluster, before it makes one up. */
+/** The minimum time that a new node waits to learn its cluster's id before it generates one. */
 const EXPECT_ID_MS = 1_000
 const LOOK_MS = 100
 
@@ -91,15 +94,15 @@ interface Acquaintance {
   /** Resolves when there is a verdict, or the connection is closed. */
   readonly decided: Promise<void>
   readonly decide: (isAdmitted: boolean) => void
-  /** Resolves to whether the peer speaks the node protocol, when it has told its protocols. False if the connection is closed first. */
+  /** Resolves to whether the peer speaks the node protocol, once identify has completed. False if the connection is closed first. */
   readonly speaksHalley: PromiseWithResolvers<boolean>
   /** Whether the peer is admitted. */
   verdict?: boolean
-  /** What the peer said. Undefined: it runs the first release, or has not said anything yet. */
+  /** The peer's greeting. Undefined if it runs the first release, or has not sent one yet. */
   greeting?: Greeting
   /** Whether the peer has proved that it knows the secret. */
   knowsSecret: boolean
-  /** Whether a meeting has begun: the peer can be met again. */
+  /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
   canMeet: boolean
   /** Whether it is a node of the first release. */
   isOld: boolean
@@ -121,12 +124,12 @@ export class Gate {
   readonly #named = new Map<string, NodeId>()
   #kept: Kept
   #founding: NodeJS.Timeout | undefined
-  /** While this node has no id: who makes it up, and since when nothing new was heard of that. */
+  /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
   #founder: NodeId
   #calmSince = steadyMs()
   /** Whether another node has taken part since the start. */
   #hasCompany = false
-  /** Why the cluster that this node wants to be in has refused it. */
+  /** Why the cluster that this node wants to join has refused it. */
   #refusal: ClusterClash | undefined
   #misfit: string | undefined
   #stopped = false
@@ -170,7 +173,7 @@ export class Gate {
   }
 
   /**
-   * Resolves to whether the peer is admitted, when that is decided. Rejects if the meeting broke off, and should be called again then.
+   * Resolves to whether the peer is admitted, when that is decided. Rejects if the meeting was interrupted; the caller should then retry.
    * @param protocols those that the peer speaks
    */
   async admits(connection: Connection, protocols: readonly string[]): Promise<boolean> {
@@ -179,7 +182,7 @@ export class Gate {
     if (!protocols.includes(MEETING_PROTOCOL))
       this.#meetFirstRelease(connection, protocols.includes(HALLEY_PROTOCOL))
     else {
-      // The node that has dialled begins. Its meeting may break off at this end only, and then this node begins another one.
+      // The dialler starts the handshake. If that handshake fails at this end only, this node starts another.
       const isPatient = connection.direction === 'inbound'
       if (isPatient)
         await Promise.race([
@@ -192,7 +195,7 @@ export class Gate {
     return (await this.verdictOn(connection)) === true
   }
 
-  /** The operator has named this address, and the peer has answered there. */
+  /** Records that the peer answered at a bootstrap address, which the operator configured. */
   named(address: string, peer: NodeId): void {
     this.#named.set(address, peer)
     this.#checkFit()
@@ -210,9 +213,9 @@ export class Gate {
   }
 
   /**
-   * Makes up an id if this node has none. A node that joins others waits for theirs. If they wait as well, because all of them are new,
-   * they tell each other the smallest peer id among them, and that node makes it up. Two nodes that did so would found two clusters.
-   * @param hasTriedAll whether every node to join was dialled once; undefined if there are none
+   * Generates a cluster id if this node has none. A node that joins others waits for their id. If all of them are new, they elect the one
+   * with the smallest peer id to generate it, because two nodes that did so would found two clusters.
+   * @param hasTriedAll whether every bootstrap node was dialled once; undefined if there are none
    */
   expectId(hasTriedAll?: () => boolean): void {
     if (this.#kept.id !== undefined) return
@@ -253,7 +256,7 @@ export class Gate {
     clearInterval(this.#founding)
   }
 
-  // ── a meeting ──
+  // ── the handshake ──
 
   async #begin(connection: Connection): Promise<void> {
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
@@ -286,9 +289,10 @@ export class Gate {
       if (isSecretCommon && !knowsSecret && [own.secret, other.secret].includes('required'))
         return this.#refuse(connection, side, 'secret', own, other)
       const isRelated = areRelated(own, other)
-      // Another program is let in like one that does not greet, but this node neither takes its id nor waits for one from it.
+      // A peer that is not a Halley node is admitted like one without a greeting. This node neither adopts its id nor waits for one from
+      // it.
       if (!isRelated && !(await acquaintance.speaksHalley.promise)) return acquaintance.decide(true)
-      // Another meeting has changed this node's cluster meanwhile. Then it has begun a new meeting here as well, and that one decides.
+      // A concurrent handshake has changed this node's cluster. That also started a new handshake on this connection, which will decide.
       if (this.#kept !== before) return
       acquaintance.greeting = other
       acquaintance.knowsSecret = knowsSecret
@@ -309,8 +313,8 @@ export class Gate {
   #greeting({ direction, remotePeer }: Connection): Greeting {
     const { name, placement, quorum, secretOptional, known, isEmpty } = this.#options
     const { id, former, isShared } = this.#kept
-    // A node that was alone until now joins another cluster if it was told to, or if it has nothing to lose. Otherwise a wrong address at
-    // some other node would be enough to merge its objects with those of that node's cluster.
+    // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
+    // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
     // A node that was upgraded from the first release has no id, and follows a node that it knew before.
     const isFollowing = id === NO_ID && known.has(remotePeer.toString())
@@ -354,8 +358,8 @@ export class Gate {
     other: Greeting | undefined
   ): void {
     const told = this.#tell(connection, clash, own, other)
-    // Only a trusted peer that this node has dialled speaks for the cluster that it wants to join, or is in already. A stranger can get
-    // itself dialled, through the overlay.
+    // A refusal counts as the verdict of this node's cluster only if it comes from a trusted peer that this node dialled. Dialling alone is
+    // not enough: a stranger can get itself dialled through the overlay.
     const isOurs = own.isFree || (other !== undefined && areRelated(own, other))
     const isBelieved = connection.direction === 'outbound' && this.#isTrusted(told.peer)
     if (isOurs && isBelieved && !this.#hasCompany) this.#refusal = told
@@ -363,7 +367,7 @@ export class Gate {
     this.#checkFit()
   }
 
-  /** Closes the connection. The side that began the meeting does it first, when it has heard everything. */
+  /** Closes the connection. The side that started the handshake closes first, once it has received everything. */
   #dismiss(connection: Connection, side: 0 | 1): void {
     this.#acquaintance(connection).decide(false)
     const close = (): void =>
@@ -374,7 +378,7 @@ export class Gate {
 
   // ── the id ──
 
-  /** This node and a peer wait for an id. */
+  /** Records that this node and a peer are both waiting for a cluster id. */
   #wait(founder: NodeId = this.#self): void {
     this.#calmSince = steadyMs()
     if (founder >= this.#founder) return
@@ -385,14 +389,14 @@ export class Gate {
   #found(): void {
     clearInterval(this.#founding)
     if (this.#kept.id !== undefined || this.#stopped) return
-    // Nodes of the first release have no id that this node could take over.
+    // Nodes of the first release have no id that this node could adopt.
     const isOld = this.#connections().some((one) => one[1].isOld)
     this.#keep({ ...this.#kept, id: isOld ? NO_ID : randomBytes(8).toString('hex') })
   }
 
   /**
-   * Follows a node of this cluster that has a newer id. The peer may be taking over the id of a third node at this moment. So an id counts
-   * as shared only when the peer says that it has it.
+   * Adopts the id of a node of this cluster if it is newer. That peer may itself be adopting a third node's id right now, so an id counts
+   * as shared only once the peer reports having it.
    */
   #agreeOnId(connection: Connection, other: Greeting): void {
     const own = this.#greeting(connection)
@@ -401,7 +405,7 @@ export class Gate {
     else if (!this.#kept.isShared) this.#keep({ ...this.#kept, isShared: true })
   }
 
-  /** Takes over the id of a peer, and meets it again to say so. */
+  /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
   #takeOver(id: string, from: Acquaintance): void {
     clearInterval(this.#founding)
     const { id: before, former } = this.#kept
@@ -411,7 +415,7 @@ export class Gate {
     this.#meetAgain((peer) => peer === from)
   }
 
-  /** Remembers a change. Peers that may decide otherwise now are met again. */
+  /** Persists a change, and repeats the handshake with peers whose verdict may now differ. */
   #keep(kept: Kept): void {
     const isNewId = kept.id !== this.#kept.id
     this.#kept = kept
@@ -427,12 +431,12 @@ export class Gate {
         this.#begin(connection).catch((error: Error) => hangUp(connection, error.message))
   }
 
-  // ── what operators are told ──
+  // ── reports to operators ──
 
   #tell(connection: Connection, clash: Clash, own: Greeting, other: Greeting | undefined): ClusterClash {
     const { remotePeer, remoteAddr, direction } = connection
     const peer = remotePeer.toString()
-    // The port of a peer that has dialled is a passing one. If it came through a relay, only that is known.
+    // An inbound peer's port is ephemeral, so it is omitted. For a relayed peer, only the relay's address is known.
     const rest = direction === 'outbound' ? /\/p2p\/.*/ : /\/(tcp|p2p-circuit)\/.*/
     const at = remoteAddr.toString().replace(rest, '')
     const told = { peer, clash, ...explain(clash, own, other, `${peer} at ${at}`) }

@@ -1,25 +1,25 @@
-// Proves to another node that this one knows the secret of the cluster, without telling it.
+// Proves to another node that this one knows the cluster secret, without revealing it.
 //
-// A proof is an HMAC over all that makes the meeting this one: the peer ids, which the encrypted connection has verified, and both
-// greetings with their random nonces. So a proof is worth nothing on another connection, at another node, or from the other side. The node
-// that dialled proves its knowledge first. Strangers who dial a node get nothing from it by which they could try out secrets.
+// A proof is an HMAC over the handshake's transcript: the peer ids, which the encrypted connection has verified, and both greetings with
+// their random nonces. So it cannot be replayed on another connection or to another node, or be reflected. The dialler sends its proof
+// first, so a stranger who dials a node gets nothing against which to guess secrets offline.
 import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto'
 
 /** Most secrets that a node has at a time: an old one and a new one, while it is replaced. */
 export const SECRETS_AT_MOST = 4
 
-/** What a meeting consists of: the node that began comes first. */
+/** The transcript of a handshake. The initiator comes first. */
 export interface Meeting {
   readonly ids: readonly [string, string]
   readonly greetings: readonly [string, string]
 }
 
-/** To make a key takes some 50 ms, so a short secret cannot be found by trying many. */
+/** Deriving a key takes about 50 ms, which slows down brute-force guessing of a short secret. */
 export function keyOf(secret: string): Uint8Array {
   return scryptSync(secret, 'secret of a halley cluster', 32)
 }
 
-/** A proof for each key. @param side of the node that proves: 0 if it began the meeting */
+/** A proof for each key. @param side the prover's side: 0 if it started the handshake */
 export function prove(keys: readonly Uint8Array[], meeting: Meeting, side: 0 | 1): string[] {
   const said = JSON.stringify(['halley meeting 1', side, meeting.ids, meeting.greetings])
   return keys.map((key) => createHmac('sha256', key).update(said).digest('hex'))

@@ -1,13 +1,13 @@
-// Decides whether two nodes belong to one cluster, from what they tell each other when they meet (gate.ts). Both nodes compare the same two
+// Decides whether two nodes belong to one cluster, from the greetings of their handshake (gate.ts). Both nodes compare the same two
 // greetings, so they come to the same result.
 //
 //   their ids                                              result
 //   equal, or one is an earlier id of the other's          one cluster
-//   one node has none, or was always alone with its id     that node takes over the other's id, if it wants to join
+//   one node has none, or was always alone with its id     that node adopts the other's id, if it wants to join
 //   neither has one                                        both wait until another node, or one of them, has one
 //   otherwise                                              refused: these are two clusters
 //
-// A node is also refused if its name, placement or secret does not fit.
+// A node is also refused if its name, placement or secret does not match.
 
 /** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
 export const NO_ID = 'none'
@@ -22,7 +22,7 @@ export interface Kept {
   readonly isShared: boolean
 }
 
-/** N, R and W for objects without their own, and whether stand-ins do not count towards them. */
+/** N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not count. */
 export type QuorumTerms = readonly [n: number, r: number, w: number, strict?: 'strict']
 
 /** See peers/probe.ts. */
@@ -39,7 +39,7 @@ export interface ClusterOptions {
   readonly name?: string
   /** Secrets of the cluster. A peer has to know one of them. */
   readonly secrets?: readonly string[]
-  /** Whether peers without a secret are admitted all the same. */
+  /** Whether peers without a secret are admitted anyway. */
   readonly secretOptional?: boolean
   /** How keys are assigned to nodes: the same text at all nodes of a cluster. */
   readonly placement: string
@@ -55,11 +55,11 @@ export interface ClusterOptions {
   readonly keep: (kept: Kept) => void
 }
 
-/** What a node says of its cluster. */
+/** A node's description of its cluster, sent in the handshake. */
 export interface Greeting {
   readonly id?: string
   readonly former: readonly string[]
-  /** Whether the node would take over the other one's id. */
+  /** Whether the node is willing to adopt the peer's id. */
   readonly isFree: boolean
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
@@ -69,15 +69,15 @@ export interface Greeting {
   readonly secret?: 'optional' | 'required'
   /** Without an id: the smallest peer id of all nodes that wait for one together, as far as the node knows. */
   readonly founder?: string
-  /** Random text, so that a proof is worth nothing in another meeting. */
+  /** A random nonce, so that a proof cannot be replayed in another handshake. */
   readonly nonce: string
 }
 
-/** What does not fit. */
+/** The kind of a cluster mismatch. */
 export type Clash = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
 
 export type Judgement =
-  /** One cluster. With `takes`, this node takes over the other one's id. */
+  /** The same cluster. With `takes`, this node adopts the peer's id. */
   | { readonly is: 'one'; readonly takes: boolean }
   | { readonly is: 'waiting' }
   | { readonly is: 'refused'; readonly clash: Clash }
@@ -86,7 +86,7 @@ export function judge(own: Greeting, other: Greeting): Judgement {
   const isOne = areRelated(own, other)
   const isEitherFree = own.isFree || other.isFree
   if (!isOne && !isEitherFree) return { is: 'refused', clash: 'cluster' }
-  // While a cluster gets its name, some of its nodes have none yet. A node that joins has the name of the others.
+  // While a cluster is being given a name, some of its nodes have none yet. A joining node must have the same name as the others.
   const isNameKnown = own.name !== undefined && other.name !== undefined
   if (own.name !== other.name && (isNameKnown || !isOne)) return { is: 'refused', clash: 'name' }
   if (own.placement !== other.placement) return { is: 'refused', clash: 'placement' }
@@ -95,7 +95,7 @@ export function judge(own: Greeting, other: Greeting): Judgement {
   return { is: 'one', takes: isOne ? isBehind(own, other) : takesOver(own, other) }
 }
 
-/** Whether two greetings are of one cluster already, before anybody takes over an id. */
+/** Whether two greetings already belong to one cluster, before any id is adopted. */
 export function areRelated(own: Greeting, other: Greeting): boolean {
   if (own.id === undefined || other.id === undefined) return false
   return own.id === other.id || isFormer(own.id, other) || isFormer(other.id, own)
@@ -121,7 +121,7 @@ function lacksSecret(node: Greeting, other: Greeting): boolean {
   return node.secret === undefined && other.secret === 'required'
 }
 
-/** What operators read about a clash. */
+/** The description of a mismatch for operators. */
 export interface Explained {
   readonly message: string
   readonly remedy: string
@@ -130,7 +130,7 @@ export interface Explained {
 }
 
 /**
- * The same at both nodes, apart from who is who.
+ * Describes a mismatch. Both nodes get the same text, with the roles swapped.
  * @param peer the id and the address of the other node
  */
 export function explain(clash: Clash, own: Greeting, other: Greeting | undefined, peer: string): Explained {
@@ -193,7 +193,7 @@ export function showQuorum([n, r, w, ...strict]: QuorumTerms = [0, 0, 0]): strin
 export const NAME_CHARACTERS = 100
 const FORMER_AT_MOST = 16
 
-/** Reads a greeting. Another node wrote it, so nothing in it is taken for granted. @throws Error if it is none */
+/** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
   const said = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
   const { former, quorum, secret } = said

@@ -3,7 +3,7 @@
 //
 //   - One write for each message. Noise writes an encrypted message in several pieces: length, contents, tag.
 //   - Fewer window updates. After every chunk that it receives, yamux tells the sender that there is room for more. Updates of one stream
-//     are added up, and sent when they reach an eighth of the smallest window. The sender can always go on, since it still has the rest.
+//     are added up, and sent when they reach an eighth of the smallest window. The sender can always continue, since it still has the rest.
 //   - Cheaper reading. Noise's own reader throws an error at the end of each chunk, because no further message is there. That costs as much
 //     as decrypting a small message, so our frame decoder does this work.
 //
@@ -15,16 +15,19 @@ import { FrameDecoder } from '../links/frames.ts'
 /** The header of a frame of yamux: version, type, two bytes of flags, stream, length. In bytes. */
 const HEADER_BYTES = 12
 const WINDOW_UPDATE = 1
-/** A window update is held back until it announces so many bytes: an eighth of the window that a stream begins with. */
+/** A window update is held back until it announces this many bytes: an eighth of the window that a stream begins with. */
 const HELD_BACK_BYTES = 32 * 1024
-/** Window updates are held back for so many streams of a connection. There is a limit because we do not notice when a stream ends. */
+/** Window updates are held back for this many streams of a connection. There is a limit because we do not notice when a stream ends. */
 const HELD_BACK_STREAMS = 16
 
 /** A message of Noise: its length has two bytes. */
 const LENGTH_BYTES = 2
 const MESSAGE_BYTES = 0xffff
 
-/** Streams wait for a slow peer, but yamux's own answers do not. They would pile up for a peer that sends pings and never reads. */
+/**
+ * Streams apply backpressure to a slow peer, but yamux's control frames do not. They would pile up for a peer that sends pings and never
+ * reads.
+ */
 const UNSENT_BYTES = 2 ** 25
 
 /** The encrypter, with these improvements for all of its connections. */

@@ -53,10 +53,10 @@ export type Host = Libp2p<{
 export interface HostSettings {
   readonly privateKey: PrivateKey
   readonly listen: readonly string[]
-  /** Ports of the last time, to be tried first; replaced by those of this time. See `withLastPorts`. */
+  /** The ports of the previous run, which are tried first and then replaced by the current ones. See `withLastPorts`. */
   readonly ports: number[]
   readonly announce: readonly string[]
-  /** Changes the addresses that others are told. */
+  /** Transforms the addresses that are advertised to peers. */
   readonly announced?: (addresses: Multiaddr[]) => Multiaddr[]
   readonly gater?: ConnectionGater
   readonly agent: string
@@ -66,13 +66,13 @@ export interface HostSettings {
   readonly tuning: NetworkTuning
 }
 
-/** A dial has enough time to try so many addresses of a peer. */
+/** A dial has enough time to try this many addresses of a peer. */
 const ADDRESSES = 8
 
 const WINDOW_BYTES = 2 ** 21
 const PUSH_MS = 50
 
-/** Questions of the overlay to one peer at a time. By default kad-dht asks 64, and drops those of a peer beyond 32. */
+/** Concurrent Kademlia RPCs to one peer. By default kad-dht sends up to 64, but drops incoming ones beyond 32. */
 const KAD_STREAMS = 64
 /** Streams of a connection besides the relayed ones, of which there may be one for each connection of the node. */
 const OTHER_STREAMS = 2 * KAD_STREAMS
@@ -82,8 +82,8 @@ const PARALLEL_DIALS = 512
 const PING_BYTES = 4_096
 
 /**
- * In which order the addresses of a peer are dialled. Those that the peer has told come first, because anybody can name others. Only a node
- * that cannot be dialled has addresses behind relays. Its others are those of its own network, where nobody may answer, so they come last.
+ * The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. Relay
+ * addresses come before direct ones: only an unreachable node has any, so its direct addresses are private and may not answer.
  */
 function inOrder(first: Address, second: Address): -1 | 0 | 1 {
   if (first.isCertified !== second.isCertified) return first.isCertified ? -1 : 1
@@ -103,7 +103,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
   const discovery = []
   // With `timeout: 0` libp2p learns the addresses of the bootstrap nodes at once, and not after a second.
   if (settings.bootstrap.length > 0) discovery.push(bootstrap({ list: [...settings.bootstrap], timeout: 0 }))
-  // Loaded only for those who want it.
+  // Loaded only if mDNS is enabled.
   if (settings.mdns) discovery.push((await import('@libp2p/mdns')).mdns())
   const host = await createLibp2p({
     start: false,
@@ -147,13 +147,13 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       addressFilter: (_peer, address) => isUsable(address)
     },
     services: {
-      // `Presence` sends the question, and repeats it until there is an answer.
+      // `Presence` sends the identify request, and repeats it until there is an answer.
       identify: identify({ ...few, runOnConnectionOpen: false, timeout: tuning.dialTimeoutMs }),
       // Tells the peers when the addresses of this node have changed. By default a second push is dropped while the first is in flight.
       push: identifyPush({ ...few, runOnSelfUpdate: false, debounce: PUSH_MS }),
       // kad-dht pings, too. If a heartbeat found the only stream in use, libp2p would close the connection.
       ping: ping(few),
-      // Makes connections of what no transport of libp2p knows (reach/punch.ts).
+      // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
       dht: kadDHT({
         protocol: KAD_PROTOCOL,
@@ -200,15 +200,15 @@ export async function startHost(host: Host, listen: readonly string[]): Promise<
 }
 
 /**
- * Connects to a peer. libp2p tries the peer's addresses one after the other, and the first ones may be dead: internal or old addresses.
- * Therefore the dial goes on after `options.signal` aborts, and the next call joins it.
+ * Connects to a peer. libp2p tries the peer's addresses one at a time, and the first ones may be dead: internal or old addresses. Therefore
+ * the dial continues after `options.signal` aborts, and the next call joins it.
  */
 export function dialPeer(
   libp2p: Pick<Libp2p, 'dial'>,
   peer: PeerId,
   options: AbortOptions
 ): Promise<Connection> {
-  // libp2p makes one dial of these two. The first call keeps it going, and the second one reports its failure.
+  // libp2p merges these two dials. The first keeps it running after an abort, and the second reports its result.
   libp2p.dial(peer).catch(() => {})
   return libp2p.dial(peer, options)
 }
@@ -230,12 +230,12 @@ async function refuseRecord(): Promise<void> {
 }
 
 /**
- * A transport that listens on the same ports as the last time, where the operator leaves the choice to the system (port 0). So other nodes
- * find this one again after a restart, even if all nodes were down.
+ * A transport that reuses the previous run's ports where the operator specified port 0. So other nodes find this one again after a restart,
+ * even if all nodes were down.
  *
- * Another program may have taken such a port in the meantime. Then the system chooses one. To listen is the only test whether a port is
- * free: a separate test could be outdated a moment later.
- * @param ports the ports of the last time, in the order of the listen addresses; they are replaced by the ports of this time
+ * If another program has taken such a port, the system chooses a new one. The port is tested by listening on it, because a separate check
+ * would be a race.
+ * @param ports the previous run's ports, in the order of the listen addresses; replaced by the current ones
  */
 function withLastPorts<Components>(
   create: (components: Components) => Transport,

@@ -18,14 +18,14 @@ const PENDING_BYTES = 2 ** 20
 interface Pending {
   readonly socket: MultiaddrConnection
   readonly source: Holder
-  /** What ends the limits of a pending connection. */
+  /** Callbacks that lift the limits of a pending connection. */
   readonly ends: (() => void)[]
 }
 
 export class Inbound {
   readonly #pendingShares: Shares
   readonly #connections: Shares
-  /** Oldest first. The timeline is the one thing that libp2p shows of both a socket and its connection. */
+  /** Oldest first. Keyed by timeline, the only object that libp2p shares between a socket and its connection. */
   readonly #pending = new Map<Connection['timeline'], Pending>()
 
   constructor({ maxHalfOpen, maxConnections }: NetworkTuning) {

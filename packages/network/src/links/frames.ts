@@ -1,4 +1,4 @@
-// Frames on a byte stream: four bytes of length, the highest first, then that many bytes.
+// Length-prefixed framing: a four-byte big-endian length, then that many bytes.
 //
 //     00 00 00 05 68 65 6c 6c 6f        the frame "hello"
 //
@@ -109,11 +109,11 @@ function decodeFrames(decoder: FrameDecoder): (parts: Iterable<Uint8Array>) => G
 export class FrameDecoder {
   readonly #maxFrameBytes: number
   readonly #headerBytes: number
-  /** The bytes of an unfinished frame, in the pieces in which they arrived. */
+  /** The bytes of an unfinished frame, as they arrived. */
   #parts: Uint8Array[] = []
   /** How many bytes these pieces have together. */
   #kept = 0
-  /** How many bytes are needed to go on: a header, or a header and its frame. */
+  /** How many bytes are needed to continue: a header, or a header and its frame. */
   #wanted: number
 
   /** @param headerBytes how many bytes a length has */

@@ -1,5 +1,6 @@
-// Two links to each peer, over the same connection: one for large frames, and one for all others. A large frame is written in pieces, and
-// only when no small frame waits. So the small ones do not wait until it has been sent, and may overtake it.
+// Avoids head-of-line blocking with two links to each peer over the same connection: one for large frames, and one for all others. A large
+// frame is written in pieces, and only when no small frame waits. So the small ones do not wait until it has been sent, and may overtake
+// it.
 //
 // Nodes of earlier versions have one link. They get everything there.
 import type { Connection, Stream } from '@libp2p/interface'
@@ -47,7 +48,7 @@ export class Lanes {
     links.accept(stream, connection)
   }
 
-  /** There is a better connection to the peer than this one. */
+  /** Moves traffic off this connection, because there is a better one to the peer. */
   leave(connection: Connection): void {
     for (const links of [this.#small, this.#large]) links.leave(connection)
   }

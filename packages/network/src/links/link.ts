@@ -26,12 +26,12 @@ export interface LinkOwner {
   readonly maxFrameBytes: number
   readonly maxQueuedBytes: number
   readonly settleTimeoutMs: number
-  /** Streams to the same peers with other owners go first. */
+  /** Whether this owner's streams have low priority: other streams to the same peer are written first. */
   readonly isPatient: boolean
   /** @throws NetworkError PROTOCOL_VIOLATED if the frame could not be handled */
   onFrame(from: NodeId, frame: Uint8Array): void
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
-  /** A patient owner is told when bytes were written to a stream of the peer, or have come from it. */
+  /** Called on a low-priority owner when bytes were written to, or received from, the peer's stream. */
   onProgress(peer: NodeId): void
   /** Frames wait, and there is no stream. The owner opens one and calls `adopt`, or else `giveUp`. */
   openStream(link: Link): void
@@ -196,7 +196,7 @@ export class Link {
     )
     const readLoser = newcomer === loser ? this.#read(loser) : this.#ended(loser)
     if (loser.ours) endWriting(loser)
-    // Rule 2: this node reads the winner already, and the peer may go on there as soon as we have ended our side of the loser.
+    // Rule 2: this node reads the winner already, and the peer may continue there as soon as we have ended our side of the loser.
     if (newcomer === loser && this.#held?.from !== winner) {
       this.#release()
       this.#held = { from: winner, frames: [], bytes: 0 }
@@ -331,7 +331,7 @@ function writeRest({ stream, unwritten }: Channel): void {
     stream.send(cut(unwritten, unwritten.byteLength))
 }
 
-/** Takes at most so many bytes from the beginning of the list. */
+/** Takes at most this many bytes from the beginning of the list. */
 function cut(list: Uint8ArrayList, most: number): Uint8ArrayList {
   const piece = list.sublist(0, Math.min(most, list.byteLength))
   list.consume(piece.byteLength)

@@ -18,7 +18,7 @@ import { HALLEY_PROTOCOL } from '../protocol.ts'
 import type { Frame } from './frames.ts'
 import { Link, type LinkOwner } from './link.ts'
 
-/** When there are so many links, those without a stream are dropped, and their backoff with them. */
+/** Beyond this many links, those without a stream are dropped, along with their backoff. */
 const MAX_IDLE_LINKS = 4096
 
 /** How long a stop waits until the frames that were sent before it are written, in milliseconds. */
@@ -113,7 +113,7 @@ export class Links implements LinkOwner {
     this.#backoffs.clear()
   }
 
-  /** There is a better connection to the peer than this one. */
+  /** Moves traffic off this connection, because there is a better one to the peer. */
   leave({ remotePeer, streams }: Connection): void {
     this.#links.get(remotePeer.toString())?.leave(streams)
   }
@@ -141,7 +141,7 @@ export class Links implements LinkOwner {
     try {
       this.#events.onFrame(from, frame)
     } catch (error) {
-      // A frame of this node itself has no connection to end, so the bug must not stay hidden.
+      // A frame that this node sent to itself has no connection to close, so rethrow rather than hide the bug.
       if (from === this.self) throw error
       throw violation(`a frame could not be handled: ${messageOf(error)}`, error)
     }

@@ -1,6 +1,6 @@
-// What Halley needs of kad-dht that the library does not offer: to ask one node a question, to decide who is in the routing table, to check
-// messages, and to refuse records. This is the only file that reaches into private parts of the library. Tests check each of these parts
-// with the real library, whose version is pinned.
+// Extends kad-dht with what Halley needs: a single RPC to one node, control of the routing table, validation of messages, and refusal of
+// records. This is the only file that reaches into private parts of the library. Tests check each of these parts with the real library,
+// whose version is pinned.
 import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromString } from '@libp2p/peer-id'
@@ -15,7 +15,7 @@ interface Answer {
   readonly providers: readonly unknown[]
 }
 
-/** kad-dht stores and dials each peer that it is told of by this event. */
+/** kad-dht stores and dials every peer that this event reports. */
 interface Discovery {
   safeDispatchEvent(name: 'peer', event: { readonly detail: PeerInfo }): void
 }
@@ -51,7 +51,7 @@ function internalsOf(dht: KadDHT): Internals {
  */
 export type AskNearest = (peer: NodeId, key: Uint8Array, signal: AbortSignal) => Promise<NodeId[] | undefined>
 
-/** kad-dht wants to know to which part of a lookup a question belongs. This one belongs to none. */
+/** kad-dht requires the lookup path that an RPC belongs to. This RPC belongs to none. */
 const NO_LOOKUP = { index: -1, queued: 0, running: 0, total: 0 }
 
 export function askNearestBy(dht: KadDHT): AskNearest {
@@ -63,13 +63,13 @@ export function askNearestBy(dht: KadDHT): AskNearest {
       for await (const event of events)
         if (event.name === 'PEER_RESPONSE') return (event.closer ?? []).map(({ id }) => id.toString())
     } catch {
-      // The caller treats a failure like any missing answer, and makes a whole lookup.
+      // The caller treats a failure like any missing answer, and falls back to a full lookup.
     }
     return undefined
   }
 }
 
-/** The nodes that kad-dht asks in lookups, and of which it tells others. */
+/** The nodes that kad-dht queries in lookups, and returns to others. */
 export interface RoutingTable {
   /** Rejects if the peer is not in the table afterwards. */
   add(peer: PeerId): Promise<void>
@@ -95,7 +95,7 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
 /** An honest answer names k peers, and perhaps the one whose id is the key. */
 const ANSWER_PEERS = 2 * BUCKET_SIZE
 const ANSWER_BYTES = 512 * 1024
-/** A question has one key, and a stream of its own. */
+/** A request has one key, and a stream of its own. */
 const QUESTION_BYTES = 16 * 1024
 
 /** kad-dht takes messages of 4 MB, and stores and dials every peer and address in an answer. This checks each message before it does. */

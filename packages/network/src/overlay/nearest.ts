@@ -7,7 +7,7 @@ import { hash } from 'node:crypto'
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { NodeId } from '../port.ts'
 
-/** To decode a peer id takes about 10 µs, so the positions of so many nodes are cached, with about 150 bytes each. */
+/** Decoding a peer id takes about 10 µs, so this many positions are cached, at about 150 bytes each. */
 const KNOWN_POSITIONS = 4096
 const positions = new Map<NodeId, Uint8Array>()
 

@@ -3,12 +3,12 @@
 // Usually no message is needed. The answer comes from the roster, and is exact if this node knows every node in a region around the key
 // (regions.ts):
 //
-//     closest('greeting', 3) → position 6a…; region 6 (4 bits), known since 20 s, 9 nodes inside → answer from the roster
+//     closest('greeting', 3) → position 6a…; region 6 (4 bits), known for 20 s, 9 nodes inside → answer from the roster
 //
 //   - Unknown region: a lookup through kad-dht finds the nodes near the key. This node then connects to them, because only nodes that can
 //     be dialled and speak Halley enter the roster. After that the region is known.
 //   - Stale region: the roster answers at once, and the region is renewed in the background. Three nodes near the position are asked whom
-//     they know there, which is much cheaper than a lookup. Only if one of them names an unknown node, a lookup follows.
+//     they know there, which is much cheaper than a lookup. A lookup follows only if one of them names an unknown node.
 //
 // A node that joins the network looks up its own position. So it becomes known to its neighbours, and these are the nodes that will be
 // asked for the keys around it.
@@ -28,29 +28,29 @@ import { type Knowledge, Regions } from './regions.ts'
 const MAX_LOOKUPS = 4
 /** Most lookups that renew stale regions at the same time, so that they do not delay the lookups that a caller waits for. */
 const BACKGROUND_LOOKUPS = 2
-/** So many of the nearest nodes must be exact. Those behind them are the best that are known: a lookup is not sure about them either. */
+/** This many of the nearest nodes must be exact. The rest are the best that are known: a lookup is not sure about them either. */
 const EXACT = BUCKET_SIZE / 2
 /** Most lookups that one call of `closest` waits for. */
 const LOOKUPS_PER_CALL = 4
 /** Most lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
 const MAX_WAITING = 1_000
 
-/** So many nodes must agree that there is no unknown node in a stale region. */
+/** This many nodes must agree that there is no unknown node in a stale region. */
 const WITNESSES = 3
-/** Unreachable nodes of which other nodes still tell: how many are remembered, and for how many refresh intervals. */
+/** Unreachable nodes that other nodes still return: how many are remembered, and for how many refresh intervals. */
 const MAX_UNREACHABLE = 1_000
 const UNREACHABLE_REFRESHES = 2
 
 /** When a node that joined looks itself up again, in milliseconds after joining. */
 const JOIN_AGAIN_MS = [1_000, 4_000, 16_000]
 
-/** kad-dht delays queries until its first self-query has run. It does not delay self-queries, so ours pretend to be some. */
+/** kad-dht delays queries until its first self-query has run. It does not delay self-queries, so ours are marked as such. */
 const AT_ONCE = { isSelfQuery: true }
 
 export interface Contact {
-  /** The connected nodes, without other programs. */
+  /** The connected Halley nodes. */
   connected(): readonly NodeId[]
-  /** Resolves when the peer is connected and has told its protocols. Rejects if that fails. */
+  /** Resolves when the peer is connected and identified. Rejects if that fails. */
   reach(peer: PeerId, options: AbortOptions): Promise<void>
 }
 
@@ -98,7 +98,7 @@ export class Overlay {
     const position = keyPosition(key)
     const exact = Math.min(count, EXACT)
     const knowledge = this.#knowledge(position, exact)
-    // With only strangers connected, kad-dht would wait for a node to ask until the time is up.
+    // If only non-Halley peers are connected, kad-dht would wait for a usable node until its timeout.
     if (knowledge !== 'fresh' && this.#contact.connected().length > 0) {
       if (knowledge === 'none') await this.#lookupUntilKnown(key, position, exact)
       // One lookup renews a region for all its keys, so a few in the background are enough.
@@ -107,7 +107,7 @@ export class Overlay {
     return this.#roster.nearest(position, count)
   }
 
-  /** A node entered the roster. If that was not the work of a lookup, other new nodes may have come with it: its regions become stale. */
+  /** A node entered the roster. Unless a lookup found it, other new nodes may have joined with it, so its regions become stale. */
   onNewNode(id: NodeId): void {
     if (this.#lookups.size === 0) this.#regions.markStale(nodePosition(id), this.#nowMs())
   }
@@ -131,7 +131,7 @@ export class Overlay {
     for (const start of this.#waiting.splice(0)) start()
   }
 
-  // The first one has to be a whole lookup: it makes this node known. For the later ones it is enough to ask the neighbours for new nodes.
+  // The first must be a full lookup, which announces this node. Later ones only need to ask the neighbours for new nodes.
   async #lookupSelf(isFirst: boolean): Promise<void> {
     await this.#lookup(
       this.#libp2p.peerId.toMultihash().bytes,
@@ -173,9 +173,9 @@ export class Overlay {
   }
 
   /**
-   * Makes a lookup when its turn comes. Resolves to whether it was made. Never rejects.
-   * @param isNeeded is asked when the turn comes, because an earlier lookup may have found the same
-   * @param isWhole whether a whole lookup is needed, even if the neighbours say that there are no new nodes
+   * Queues a lookup, and resolves to whether it was performed. Never rejects.
+   * @param isNeeded checked when the lookup leaves the queue, because an earlier one may have made it unnecessary
+   * @param isWhole forces a full lookup, even if the neighbours report no new nodes
    */
   #lookup(key: Uint8Array, position: Uint8Array, isNeeded: () => boolean, isWhole = false): Promise<boolean> {
     const name = Buffer.from(key).toString('base64')

@@ -25,19 +25,19 @@ import { BUCKET_SIZE } from '../protocol.ts'
 const MAX_BITS = 32
 /** Each region takes two numbers. Half of the regions are made of others. */
 const MAX_REGIONS = 8192
-/** A region is dropped after so many refresh intervals. */
+/** A region is dropped after this many refresh intervals. */
 const DROP_AFTER = 10
 /**
  * To look up something in a gap, we need bytes whose hash lies there. They are found by trying: 2^bits times on average, a microsecond
  * each. Gaps with longer prefixes than this are therefore left as they are.
  */
 const MAX_GAP_BITS = 12
-/** We try so many times the average. One gap in three thousand is missed. */
+/** The search gives up after this multiple of the average number of tries, and so misses one gap in three thousand. */
 const TRIES = 8
 
 export type Knowledge = 'fresh' | 'stale' | 'none'
 
-/** Something to look up: bytes without a meaning, and their position. */
+/** A lookup target: arbitrary bytes, and their position. */
 export interface Target {
   readonly bytes: Uint8Array
   readonly position: Uint8Array
@@ -80,7 +80,7 @@ export class Regions {
 
   /**
    * Whether the `count` nodes nearest to `position` are known.
-   * @param countWithin how many known nodes share so many bits with the position
+   * @param countWithin how many known nodes share `bits` bits with the position
    */
   knowledge(
     position: Uint8Array,

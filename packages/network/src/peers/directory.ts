@@ -21,7 +21,7 @@ export class Directory {
   readonly #isNeeded: (peer: NodeId) => boolean
   /** The peers in the store. Those that were added or found to be needed last are at the end. */
   readonly #peers = new Map<NodeId, PeerId>()
-  /** The peers that `learn` was told of, the latest at the end. */
+  /** The peers passed to `learn`, most recent last. */
   readonly #learned = new Set<NodeId>()
 
   /** @param isNeeded whether a peer must stay in the store, even if there are too many */
@@ -58,9 +58,9 @@ export class Directory {
   }
 
   /**
-   * The addresses that a connected peer tells of itself replace those that were known. libp2p does this, too, but only if the peer's record
-   * has a higher number than the last one. The number is the time of the peer's wall clock, so libp2p would keep old addresses after that
-   * clock was set back.
+   * The addresses that a connected peer reports for itself replace those that were known. libp2p does this, too, but only if the peer's
+   * record has a higher number than the last one. The number is the time of the peer's wall clock, so libp2p would keep old addresses after
+   * that clock was set back.
    */
   async #confirm({ peerId, listenAddrs, protocols }: IdentifyResult): Promise<void> {
     const addresses = usable(listenAddrs).map((multiaddr) => ({ multiaddr, isCertified: true }))
@@ -77,7 +77,7 @@ export class Directory {
     })
   }
 
-  /** Every answer in the overlay can add addresses to a peer. If there are too many, only those that the peer itself has told stay. */
+  /** Every answer in the overlay can add addresses to a peer. If there are too many, only those that the peer itself reported stay. */
   async #trim({ id, addresses }: Peer): Promise<void> {
     if (addresses.length <= 2 * PEER_ADDRESSES || id.equals(this.#libp2p.peerId)) return
     const own = addresses.filter(({ isCertified }) => isCertified)

@@ -1,6 +1,6 @@
 // Keeps track of which peers are connected and which of them speak Halley, and tells the other parts when that changes.
 //
-// A new peer counts as connected when it has told its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
+// A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
 // (cluster/gate.ts), and has answered the probe (probe.ts). A peer without addresses can send and receive frames, but it does not enter the
 // roster, because nobody could dial it.
 //
@@ -36,9 +36,9 @@ export interface PresenceOwner {
   onJoined(): void
 }
 
-/** How long it may take to reach a peer on another way. */
+/** The time allowed for reaching a peer by another route. */
 const NEXT_WAY_MS = 2_000
-/** So much is kept of what a peer says about its program. */
+/** A peer's agent string is truncated to this length. */
 const AGENT_CHARACTERS = 128
 
 export class Presence {
@@ -49,9 +49,9 @@ export class Presence {
   readonly #owner: PresenceOwner
   readonly #tuning: NetworkTuning
   readonly #redialer: Redialer
-  /** Connected peers that have told their protocols. The value is the name of their program, or undefined if they do not speak Halley. */
+  /** Connected, identified peers. The value is the agent string, or undefined if the peer does not speak Halley. */
   readonly #identified = new Map<NodeId, string | undefined>()
-  /** The addresses that the peer of each connection has told last. */
+  /** The addresses that the peer of each connection last reported. */
   readonly #addresses = new WeakMap<Connection, readonly string[]>()
   readonly #awaitingIdentify = new Map<NodeId, Set<() => void>>()
   /** Peers that are probably still there if their connection ends: it goes through a relay, or this machine has moved. */
@@ -120,7 +120,7 @@ export class Presence {
     this.#expected.add(peer)
   }
 
-  /** This machine has moved to another network: what could not be dialled before may answer there. */
+  /** Redials at once after this machine has moved to another network, where unreachable peers may now answer. */
   hurry(): void {
     this.#redialer.hurry()
   }
@@ -137,7 +137,7 @@ export class Presence {
     }
   }
 
-  /** A peer could not be dialled. The roster decides whether it is forgotten; then other nodes are no longer told of it either. */
+  /** A peer could not be dialled. The roster decides whether it is forgotten; if so, it also leaves the routing table. */
   dialFailed(id: NodeId): void {
     if (this.#roster.dialFailed(id, steadyMs())) void this.#routingTable.remove(peerIdFromString(id))
   }
@@ -158,7 +158,7 @@ export class Presence {
     const { protocols, agentVersion = '' } = told
     const listenAddrs = usable(told.listenAddrs)
     if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols)))) {
-      // Other nodes are no longer told of a peer that now belongs to another cluster.
+      // Stop advertising a peer that now belongs to another cluster.
       await this.#routingTable.remove(remotePeer)
       return
     }
@@ -177,7 +177,7 @@ export class Presence {
     const id = connection.remotePeer.toString()
     if (this.#roster.has(id) || this.#identified.get(id) !== undefined || (await this.#owner.probe(id)))
       return true
-    // Until it answers it counts as another program, so that lookups do not wait for it.
+    // Until it answers it counts as a non-Halley peer, so that lookups do not wait for it.
     if (!this.#identified.has(id)) this.#onIdentified(connection, undefined)
     throw new Error('the peer has not answered the probe')
   }
@@ -196,7 +196,7 @@ export class Presence {
     return undefined
   }
 
-  /** @param agent the program of the node; undefined if the peer is no node */
+  /** @param agent the node's agent string; undefined if the peer is not a Halley node */
   #onIdentified(connection: Connection, agent: string | undefined): void {
     // The connection may have closed before the answer was handled. `#onLost` has run then, and does not run again.
     if (this.#stopped || connection.status !== 'open') return
@@ -210,13 +210,13 @@ export class Presence {
     const wasAlone = this.#roster.size === 0
     this.#enterRoster(connection)
     this.#redialer.found(id)
-    // Another program under the same id: the peer's process was replaced, before we noticed that the old connection is dead.
+    // A different agent under the same id: the peer's process was replaced before we noticed that the old connection was dead.
     if (before !== undefined && before !== agent) this.#owner.events.onDisconnected(id)
     if (before !== agent) this.#owner.events.onConnected(id, agent)
     if (wasAlone && this.#roster.size > 0) this.#owner.onJoined()
   }
 
-  /** A peer tells its addresses. It may have found its first relay, and can be dialled from now on. */
+  /** A peer has pushed new addresses. It may have found its first relay, and can be dialled from now on. */
   #onNewAddresses({ connection, peerId, listenAddrs }: IdentifyResult): void {
     if (listenAddrs.length > 0) this.#addresses.set(connection, usable(listenAddrs).map(String))
     if (this.#identified.get(peerId.toString()) !== undefined && this.#enterRoster(connection))
@@ -240,7 +240,7 @@ export class Presence {
     if ((await this.#gate.verdictOn(relayed)) === false) this.#expected.delete(id)
   }
 
-  /** If only the way to a peer is gone, as with a relay, the peer counts as connected while it is dialled on another way. */
+  /** If only the route to a peer is gone, as when a relay fails, the peer counts as connected while another route is dialled. */
   async #onDisconnect(id: NodeId): Promise<void> {
     if (!this.#expected.delete(id) || this.#stopped) return this.#onLost(id)
     const peer = peerIdFromString(id)
@@ -248,7 +248,7 @@ export class Presence {
     const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0
     this.#redialer.pursue(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
     await pause(NEXT_WAY_MS, undefined, { ref: false })
-    // On a busy machine that takes longer. This joins a dial that is under way.
+    // On a busy machine that takes longer. This joins a dial that is in progress.
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     if (isGone() && !this.#stopped) await this.#libp2p.dial(peer, { signal }).catch(() => {})
     if (isGone()) this.#onLost(id)
@@ -263,7 +263,7 @@ export class Presence {
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
     if (bootstrap !== undefined) this.#redialer.pursue(bootstrap, true, delayMs)
-    // Near the limit libp2p closes connections on purpose. To redial these peers would only make it close others.
+    // Near the limit libp2p closes connections on purpose. Redialling these peers would only make it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
     if (known !== undefined && !isNearLimit) this.#redialer.pursue(id, false, delayMs, known.source)
@@ -284,7 +284,7 @@ export class Presence {
     if (this.#identified.get(id) !== undefined) this.#owner.onJoined()
   }
 
-  /** Resolves when the peer has told its protocols. */
+  /** Resolves when the peer is identified. */
   async #awaitIdentity(connection: Connection, options: AbortOptions): Promise<void> {
     const id = connection.remotePeer.toString()
     if (this.#identified.has(id)) return

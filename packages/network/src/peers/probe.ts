@@ -1,8 +1,8 @@
 // Finds out whether a peer takes part in storing objects. Listing the node protocol costs a stranger nothing, and would make it a home of
 // keys and give it a vote on settings and clocks. So a new peer is asked for a copy first, and is a node only once it has answered.
 //
-// The owner of the network supplies the frames, because the network does not read messages. The question is answered here, not by the
-// owner: nodes that start together would otherwise wait for each other.
+// The owner of the network supplies the frames, because the network does not read messages. The probe is answered here, not by the owner:
+// nodes that start together would otherwise wait for each other.
 import type { ProbeFrames } from '../cluster/terms.ts'
 import type { NodeId } from '../port.ts'
 

@@ -3,7 +3,7 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered the probe, and has told where it can be dialled.
+//   1. A node enters when it is connected, has answered the probe, and has reported where it can be dialled.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
 //      this.
@@ -30,7 +30,7 @@ export interface KnownPeer {
   failingSinceMs: number | undefined
 }
 
-/** So many nodes take about 4 MB, and finding the nearest among them takes less than 100 µs. */
+/** This many nodes take about 4 MB, and finding the nearest among them takes less than 100 µs. */
 const MAX_KNOWN_PEERS = 4096
 
 export class Roster {
@@ -96,7 +96,7 @@ export class Roster {
     known.lastSeenMs = nowMs
   }
 
-  /** A dial to the node failed. Returns whether the node is forgotten therefore. */
+  /** A dial to the node failed. Returns whether the node is now forgotten. */
   dialFailed(id: NodeId, nowMs: number): boolean {
     const known = this.#peers.get(id)
     if (known === undefined || known.connected) return false

@@ -1,10 +1,10 @@
-// Finds out whether others can dial a node: it asks them to.
+// Tests whether a node is reachable by asking a peer to dial it back, like libp2p's AutoNAT.
 //
-//     node ── { port: 4001 } ──► peer      the peer dials the address from which the question came, at this port
+//     node ── { port: 4001 } ──► peer      the peer dials the request's source address, at this port
 //     node ◄── { at, isOpen } ── peer
 //
-// A peer never dials another address, and each node only once at a time, so nobody can send it against a third machine. The dial ends as
-// soon as the machine behind the address has proved that it is the node: a router may forward the port to another one.
+// A peer dials only the requester's own address, and only once at a time per node, so it cannot be aimed at a third machine. The dial ends
+// as soon as the other end has proved its peer id. That proof is needed because a router may forward the port to another machine.
 import type { Connection, ConnectionGater, Libp2p, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import type { NodeId } from '../port.ts'
@@ -13,7 +13,7 @@ import { holdersOf, Shares } from '../shares.ts'
 import { type DialledBack, readDialBackAnswer, readDialBackRequest } from './messages.ts'
 import { Talk } from './talk.ts'
 
-/** A router that lets nobody in usually does not say so. */
+/** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
 /** Most nodes that are dialled back at a time. */
 const DIALS = 16

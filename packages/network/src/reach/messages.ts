@@ -28,10 +28,10 @@ export interface PunchOffer {
   readonly at: readonly Endpoint[]
 }
 
-/** So few addresses of a peer are knocked at, because it could name those of others. */
+/** The most addresses of a peer that a punch sends to. It is small because the peer could name a victim's addresses. */
 export const PUNCH_ADDRESSES = 4
 
-/** A message whose arrival is all that it says. */
+/** A message without content. */
 export function readSignal(): void {}
 
 /** The reason for a refusal, or undefined for yes. */
@@ -76,7 +76,7 @@ export function readPunchOffer({ token, id, at }: Fields): PunchOffer {
   return { token, id, at: endpoints.slice(0, PUNCH_ADDRESSES) }
 }
 
-/** Whether the peer's knocking was answered. */
+/** Whether the peer's probes were answered. */
 export function readPunchResult({ isFound }: Fields): boolean {
   if (typeof isFound === 'boolean') return isFound
   throw invalid('isFound', 'true or false')

@@ -1,8 +1,8 @@
-// Finds connections that are dead, though nobody says so: TCP would wait for minutes. That is so when the machine has moved to another
-// network, as a laptop does, or when a relay has lost its power.
+// Detects dead connections quickly, where TCP would take minutes. Connections die silently when the machine moves to another network, as a
+// laptop does, or when a relay loses power.
 //
-// This node asks the peer for a sign of life, and gives up the connection if it is silent. The peers are dialled again at once, and told to
-// give up the old connection, too.
+// This node pings the peer, and closes the connection if there is no reply. It then redials the peer at once, and tells it to close the old
+// connection too.
 import { setTimeout as pause } from 'node:timers/promises'
 import { every } from '@halley/clock'
 import type { Connection, Libp2p, Stream } from '@libp2p/interface'
@@ -15,10 +15,10 @@ import { isBehind } from './relayed-transport.ts'
 
 const LOOK_MS = 2_000
 const VITAL_MS = 5_000
-/** How long a peer may take for a sign of life after a move. If an address of this machine is gone, most connections are dead. */
+/** The ping timeouts after a move. GONE_MS applies if this machine has lost an address, because most connections are then dead. */
 const MOVED_MS = 2_500
 const GONE_MS = 1_000
-/** At other times the peer may just be busy. To give it up then would make an overloaded network busier. */
+/** The ping timeout at other times. The peer may just be busy, and dropping it would add to the load of an overloaded network. */
 const BUSY_MS = 15_000
 const TELL_MS = 5_000
 const PING_BYTES = 32
@@ -28,15 +28,15 @@ export class Moves {
   readonly #onMove: () => void
   readonly #onGivenUp: (peer: NodeId) => void
   readonly #ends: readonly (() => void)[]
-  /** Connections whose peers have been asked for a sign of life. */
+  /** Connections with a ping in flight. */
   readonly #checked = new Set<Connection>()
-  /** Peers that have not been told yet. */
+  /** Peers that have not been notified of the move yet. */
   readonly #untold = new Set<NodeId>()
   #networks = new OwnNetworks()
 
   /**
    * @param onMove called when the addresses of this machine have changed
-   * @param onGivenUp called before a connection is given up after a move: not the peer is gone, but the way to it
+   * @param onGivenUp called before a connection is closed after a move; the route is gone, not the peer
    * @param vital the connections on which others depend, and which are therefore checked all the time
    */
   constructor(
@@ -80,21 +80,21 @@ export class Moves {
       .catch(() => {})
   }
 
-  /** A peer has given up its older connections, and says so on its new one. */
+  /** A peer has closed its older connections, and says so on its new one. */
   async accept(stream: Stream, { id, remotePeer }: Connection): Promise<void> {
     for (const other of this.#libp2p.getConnections(remotePeer))
       if (other.id !== id) hangUp(other, 'the peer has given up this connection')
     await stream.close()
   }
 
-  /** Gives up the connection if the peer is silent. */
+  /** Pings the peer, and closes the connection if it does not reply. */
   async #check(connection: Connection, ms: number): Promise<void> {
     this.#checked.add(connection)
     const isFine = await Promise.race([isAlive(connection, ms), pause(ms, false, { ref: false })])
     this.#checked.delete(connection)
     if (isFine) return
     const { remotePeer } = connection
-    // If the peer is a relay, those behind it are not reached any more, either.
+    // If the peer is a relay, the peers behind it are unreachable too.
     for (const { remotePeer: peer, remoteAddr } of this.#libp2p.getConnections())
       if (peer.equals(remotePeer) || isBehind(remoteAddr, remotePeer)) {
         this.#untold.add(peer.toString())

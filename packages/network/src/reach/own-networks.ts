@@ -1,11 +1,11 @@
-// The addresses of this machine, and which others are in the same networks.
+// This machine's IP addresses and their subnets.
 import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Endpoint } from './messages.ts'
 
 export class OwnNetworks {
-  /** For each address of this machine, those of its neighbours. */
+  /** The subnet of each address of this machine. */
   readonly #networks = new Map<string, BlockList>()
   #name = ''
 

@@ -1,11 +1,11 @@
-// Opens a direct way between two nodes behind routers, which are connected through a relay. Over that connection they agree:
+// UDP hole punching: opens a direct connection between two nodes behind NAT. They coordinate over their relayed connection:
 //
-//     A ◄── { token, id, at } ──► B      at: the addresses at which others see the UDP socket of the node
-//     A ◄── {} ──► B                     A measures how long a message takes
-//     A ── {} ──► B                      both knock at each other's addresses (udp-socket.ts), at the same moment
-//     A ◄── { isFound } ──► B            then the stream between the two sockets becomes a connection like any other
+//     A ◄── { token, id, at } ──► B      at: the public addresses of the node's UDP socket
+//     A ◄── {} ──► B                     A measures the round-trip time
+//     A ── {} ──► B                      both send probes to each other's addresses (udp-socket.ts), at the same moment
+//     A ◄── { isFound } ──► B            the stream between the two sockets then becomes an ordinary connection
 //
-// It fails if both routers give a machine another port for each destination. Then the relay stays.
+// Punching fails if both NATs are symmetric, using a different port for each destination. The relay then stays in use.
 import { randomBytes, randomInt } from 'node:crypto'
 import { isIP } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -33,7 +33,7 @@ export class Punch {
   readonly #shares = new Shares(PUNCHES)
   #socket: UdpSocket | undefined
 
-  /** @param observers nodes that can say at which address they see this one */
+  /** @param observers nodes that can report this node's public address */
   constructor(host: Host, observers: () => readonly Endpoint[]) {
     this.#host = host
     this.#observers = observers
@@ -105,7 +105,7 @@ export class Punch {
     }
   }
 
-  /** Both nodes leave this at about the same moment, so that each router lets a packet out before the first one comes in. */
+  /** Synchronises the two nodes, so that each NAT sees an outgoing packet before the first incoming one. */
   async #begin(talk: Talk, isFirst: boolean): Promise<void> {
     if (isFirst) {
       const from = steadyMs()
@@ -121,7 +121,7 @@ export class Punch {
     }
   }
 
-  /** Where others see the socket, and where neighbours find it. */
+  /** The socket's public and local addresses. */
   async #addresses(socket: UdpSocket): Promise<Endpoint[]> {
     const seen = await Promise.all(
       this.#observers().map((node) => socket.seenBy(node, randomBytes(8).toString('hex'), SEEN_MS))

@@ -1,12 +1,12 @@
-// Finds out whether others can dial this node, and finds relays for it if they cannot.
+// Determines whether this node is reachable, and finds relays for it if not.
 //
-//   1. Whoever has dialled it proves that it can be dialled. Besides, a few peers are asked to dial it back (dial-back.ts). If there are
-//      peers in other networks, only they count, because a neighbour behind the same router can always dial it.
-//   2. If a router has forwarded the port, the node tells others the address at which it was dialled.
-//   3. If nobody can dial it, it becomes the client of a few relays, and tells others the addresses behind them. It does so at once if its
-//      peers see another address than its own, because then it is behind NAT.
+//   1. An inbound connection proves reachability. A few peers are also asked to dial back (dial-back.ts). If there are peers in other
+//      networks, only they count, because a neighbour behind the same router can always connect.
+//   2. If a router has forwarded the port, the node advertises the address at which it was dialled.
+//   3. An unreachable node becomes a client of a few relays, and advertises its relay addresses. It does so at once if its peers see an
+//      address that is not its own, because it is then behind NAT.
 //
-// All of this is repeated now and then, and when the machine has moved to another network.
+// The test is repeated periodically, and when the machine moves to another network.
 import { every, steadyMs } from '@halley/clock'
 import type { Connection } from '@libp2p/interface'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
@@ -20,7 +20,7 @@ import { RELAY_ANSWER_MS } from './relay.ts'
 import { behindRelay, isRelayed } from './relayed-transport.ts'
 import { Talk } from './talk.ts'
 
-/** So many peers are asked, and so many relays are used: one of them may be gone, and another one lie. */
+/** The number of peers asked to dial back, and of relays used. With three, one may be gone and another may lie. */
 const PEERS = 3
 const RELAYS = 3
 /** How long an answer counts. A node that cannot be dialled asks again sooner, because its operator may be forwarding a port. */
@@ -36,7 +36,7 @@ export interface Witness {
   readonly atMs: number
 }
 
-/** What a peer says of itself when it is connected. */
+/** What a peer reports in identify. */
 export interface Told {
   readonly protocols: readonly string[]
   /** Where it can be dialled. */
@@ -66,13 +66,13 @@ export class Reachability {
   #isBehindNat = false
   /** The port of the router that leads to this node (upnp.ts). */
   #forwardedPort: number | undefined
-  /** Counts how often what was known did not count any more. */
+  /** Incremented whenever earlier results are invalidated. */
   #epoch = 0
   #isSeeking = false
   #isAsking = false
   readonly #endLooks: () => void
 
-  /** @param announced the addresses that the operator wants others to be told */
+  /** @param announced the addresses that the operator has configured for advertising */
   constructor(host: Host, dialBack: DialBack, announced: readonly string[]) {
     this.#host = host
     this.#dialBack = dialBack
@@ -86,12 +86,12 @@ export class Reachability {
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
-  /** Whether relays are needed, and relaying would be of no use. Until there is an answer, a node behind NAT is taken for such a one. */
+  /** Whether this node needs relays, and is useless as one. Until there is a verdict, a node behind NAT is assumed to be unreachable. */
   get isClosed(): boolean {
     return (this.isOpen ?? !this.#isBehindNat) === false
   }
 
-  /** Where peers elsewhere listen. They can say at which address they see this node. */
+  /** The endpoints of peers in other networks, which can report this node's public address. */
   get observers(): Endpoint[] {
     const dialled = [...this.#peers].filter(
       ([{ direction, remoteAddr }, { protocols }]) =>
@@ -115,7 +115,7 @@ export class Reachability {
     }
   }
 
-  /** What others are told, besides the addresses that this node listens on. */
+  /** The addresses to advertise, besides those that this node listens on. */
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
     const forwarded = [...this.#witnesses.values()].flatMap(({ isOpen, at }) =>
       isOpen && at !== undefined && !this.#networks.isOwn(ipOf(at) ?? '') ? [at] : []
@@ -142,7 +142,7 @@ export class Reachability {
     this.#look()
   }
 
-  /** The machine has moved to another network: what was known does not count any more. */
+  /** Discards all results, because the machine has moved to another network. */
   moved(): void {
     this.#networks = new OwnNetworks()
     this.#refusedAt.clear()
@@ -151,7 +151,7 @@ export class Reachability {
     this.#beginAnew()
   }
 
-  /** The router forwards this port of its own to the node. */
+  /** Records the external port that the router forwards to this node. */
   forwarded(port: number): void {
     if (port === this.#forwardedPort) return
     this.#forwardedPort = port
@@ -205,7 +205,7 @@ export class Reachability {
             if (epoch === this.#epoch)
               this.#witnesses.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
           } catch {
-            // The peer is busy or gone. Another one is asked at the next look.
+            // The peer is busy or gone. Another one is asked at the next check.
           }
         })
       )
@@ -272,7 +272,7 @@ export class Reachability {
     }
   }
 
-  /** Undefined: the peer has not answered. If it is merely busy, it is asked again at the next look. */
+  /** Undefined: the peer has not answered. If it is merely busy, it is asked again at the next check. */
   async #becomeClient(connection: Connection): Promise<boolean | undefined> {
     try {
       const stream = await connection.newStream(RELAY_PROTOCOL, {
@@ -298,7 +298,7 @@ export class Reachability {
     return this.announce([]).join()
   }
 
-  /** Tells all peers the addresses of this node. */
+  /** Pushes this node's addresses to all peers. */
   #tell(): void {
     void this.#host.services.push.push()
   }

@@ -2,11 +2,11 @@
 //
 //     A ── { to: B } ──► relay ── { from: A } ──► B        then the two streams carry one connection between A and B
 //
-// That connection is encrypted from A to B, and its two ends meet at their gates like all others (cluster/gate.ts). The relay reads nothing.
+// That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/gate.ts). The relay reads nothing.
 //
-// Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`, or beyond
-// the share of one peer or address (shares.ts). If more bytes arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays
-// frames and never loses them. Each connection then still gets its equal part of the bytes.
+// Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`, or beyond the
+// share of one peer or address (shares.ts). If more bytes arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays frames
+// and never loses them. Each connection then still gets an equal share of the bandwidth.
 //
 // libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
 // throttle all connections to one rate.
@@ -184,7 +184,7 @@ async function handOver(client: Connection, from: NodeId): Promise<Stream | unde
   }
 }
 
-/** Bytes that may pass in a second. Whoever spends more has to wait until the overdraft is paid back. */
+/** A token bucket of bytes per second. A sender that overdraws it waits until the overdraft is repaid. */
 export class Budget {
   readonly #bytesPerSecond: number
   #left: number
@@ -196,8 +196,8 @@ export class Budget {
   }
 
   /**
-   * For one of several senders: a function like `spend`, which is told how many there are. A sender that stays within its equal part does
-   * not wait for the overdraft of others.
+   * Creates a `spend` function for one of several senders. A sender that stays within its equal share does not wait for the overdraft of
+   * others.
    */
   pacer(): (bytes: number, senders: number, nowMs: number) => number {
     const own = new Budget(this.#bytesPerSecond)

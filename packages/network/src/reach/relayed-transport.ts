@@ -83,7 +83,7 @@ class RelayedTransport implements Transport {
     const connection = await this.#reach(relay as Multiaddr, options.signal)
     const stream = await connection.newStream(RELAY_PROTOCOL, {
       signal: options.signal,
-      // Counts only at a node that does not relay, and so has no handler.
+      // Only applies at a node that does not relay, and so has no handler for the protocol.
       maxOutboundStreams: this.#connections
     })
     try {
@@ -116,8 +116,9 @@ class RelayedTransport implements Transport {
     const talk = new Talk(stream, RELAY_ANSWER_MS)
     const from = await talk.hear(readHandover)
     await talk.say({})
-    // Not the address at which this node would dial the peer. If both dial at once, libp2p would take the two connections for the same one,
-    // and end the first while the peer already uses it. It begins with the relay's IP address, which is charged for it (shares.ts).
+    // This deliberately differs from the address at which this node would dial the peer. If both dialled at once, libp2p would treat the
+    // two connections as duplicates, and close the first while the peer is using it. The address begins with the relay's IP address, which
+    // is charged for the connection (shares.ts).
     const source = relay.remoteAddr.toString().split('/').slice(0, 3).join('/')
     const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
     const signal = AbortSignal.timeout(RELAY_ANSWER_MS)

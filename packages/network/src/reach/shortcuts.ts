@@ -1,5 +1,5 @@
-// Replaces relayed connections by direct ones. A node behind a relay dials its peer itself where it can: a peer that anybody can dial, or a
-// neighbour in the same network. Otherwise the two nodes open a way through their routers (punch.ts).
+// Replaces relayed connections with direct ones. A node dials its peer directly if the peer is publicly reachable or in the same local
+// network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -10,7 +10,7 @@ import { ipOf, OwnNetworks } from './own-networks.ts'
 import type { Told } from './reachability.ts'
 import { isRelayed } from './relayed-transport.ts'
 
-/** A replaced connection is closed when nothing was sent there for so long. */
+/** A replaced connection is closed when nothing was sent there for this long. */
 const CLOSE_MS = 2_000
 const DIAL_MS = 5_000
 /** A router or a busy machine may lose the first packets. */
@@ -23,8 +23,8 @@ export class Shortcuts {
   readonly #punch: (relayed: Connection) => Promise<boolean>
 
   /**
-   * @param leave makes the frames that go through a connection go through a better one
-   * @param punch opens a way through the routers of both nodes
+   * @param leave moves traffic from a connection to a better one
+   * @param punch attempts hole punching
    */
   constructor(
     host: Host,
@@ -45,7 +45,7 @@ export class Shortcuts {
     else if (this.#isLeader(connection)) for (const one of relayed) this.#replace(one)
   }
 
-  /** Of two nodes one opens the way, and moves the frames there. If both did it at the same moment, they would come into conflict. */
+  /** Only the node with the smaller id opens the direct connection and moves the traffic, so that the two do not race. */
   #isLeader({ remotePeer }: Connection): boolean {
     return this.#host.peerId.toString() < remotePeer.toString()
   }
@@ -85,7 +85,7 @@ export class Shortcuts {
   }
 }
 
-/** Of a peer that is connected through a relay: where it may be dialled directly. */
+/** The addresses at which a relayed peer might be dialled directly. */
 export function addressesToTry(addresses: readonly Multiaddr[], own: OwnNetworks): Multiaddr[] {
   const direct = addresses.filter((address) => !isRelayed(address))
   if (direct.length === addresses.length) return direct

@@ -1,4 +1,4 @@
-// Makes a connection out of a stream: the bytes of libp2p's encrypted connection travel through it as they would over TCP.
+// Wraps a relayed stream as a libp2p connection. The encrypted connection's bytes travel through it as they would over TCP.
 import type { AbortOptions, Stream } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -1,13 +1,12 @@
-// The UDP socket of a node, for connections through two routers.
+// A node's UDP socket for hole punching.
 //
-// A router lets packets in that answer packets which it let out. So both nodes send to each other at the same time, each to the address at
-// which others see the other one, and the first packets that arrive show the way. Over TCP this would not work in Node.js, which cannot
-// dial from the port that it listens on.
+// A NAT admits packets that answer outgoing ones. So both nodes send probes ("knocks") to each other's public address at the same time, and
+// the first packets that arrive show which route works. TCP cannot do this in Node.js, which cannot dial from its listening port.
 //
 //     see TOKEN    →   seen TOKEN HOST PORT     what is my address?
-//     knock TOKEN  →   heard TOKEN              does this way work, in both directions?
+//     knock TOKEN  →   heard TOKEN              does this route work, in both directions?
 //
-// A question is as long as its answer, so nobody can use a node to send more to a third one than they have to send themselves.
+// A request is as long as its response, so a node cannot be used for amplification attacks.
 /// <reference path="./udx-native.d.ts" />
 import type { UdxSocket, UdxStream } from 'udx-native'
 import { type Endpoint, isEndpoint, isToken } from './messages.ts'
@@ -23,7 +22,7 @@ const WAYS = 8
 export class UdpSocket {
   readonly #socket: UdxSocket
   readonly #createStream: (id: number) => UdxStream
-  /** What waits for packets, by their first two words. */
+  /** Handlers for expected packets, keyed by the packet's first two words. */
   readonly #awaited = new Map<string, (from: Endpoint, rest: readonly string[]) => void>()
   readonly #streams = new Set<UdxStream>()
 
@@ -42,7 +41,7 @@ export class UdpSocket {
       socket.bind(port, host)
       return new UdpSocket(socket, (id) => udx.createStream(id))
     } catch {
-      // The node then does without: others reach it through relays.
+      // The node runs without hole punching, and others reach it through relays.
       return undefined
     }
   }
@@ -76,7 +75,7 @@ export class UdpSocket {
     ms: number
   ): Promise<Endpoint | undefined> {
     const ways = new Map(addresses.map((address) => [`${address.host} ${address.port}`, address]))
-    // The router of the peer may have given it another port than others see.
+    // The peer's NAT may use a different port towards this node than towards others.
     this.#awaited.set(`knock ${itsToken}`, (from) => {
       if (ways.size < WAYS) ways.set(`${from.host} ${from.port}`, from)
       this.#send(`heard ${itsToken}`, from)
@@ -87,7 +86,7 @@ export class UdpSocket {
     return this.#repeat(`heard ${token}`, ms, KNOCK_MS, knockAtAll, (from) => from)
   }
 
-  /** Ends the answers to a peer's knocking. */
+  /** Stops answering a peer's probes. */
   forget(itsToken: string): void {
     this.#awaited.delete(`knock ${itsToken}`)
   }

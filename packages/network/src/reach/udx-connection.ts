@@ -1,4 +1,4 @@
-// Makes a connection of libp2p out of a stream over UDP.
+// Wraps a UDX stream, a reliable stream over UDP, as a libp2p connection.
 import { once } from 'node:events'
 import type { AbortOptions, Logger } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
@@ -6,7 +6,7 @@ import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
 import type { UdxStream } from './udp-socket.ts'
 
-/** A router forgets a way that is not used, at the earliest after half a minute. */
+/** A NAT may drop an idle mapping after as little as half a minute. */
 const KEEP_ALIVE_MS = 10_000
 
 export class UdxConnection extends AbstractMultiaddrConnection {

@@ -1,16 +1,14 @@
 // Asks the router to forward a port to this machine (UPnP), on request only.
 //
-//   1. A packet to everybody in the local network asks for routers, which answer with the address of their description (SSDP).
+//   1. A multicast packet on the local network asks for routers, which answer with the address of their description (SSDP).
 //   2. The description names the service that forwards ports, and its address.
 //   3. That service is asked to forward the port (SOAP). Where the port belongs to another machine, the next ones are tried.
 //
-// The router forgets the port after an hour, so it is asked again in time. Every mapping that may exist is noted before it is asked for, and
-// removed when it is not needed any more: at a stop, if only one of TCP and UDP was granted, or if the node has got another port.
+// The router forgets the port after an hour, so it is asked again in time. Every mapping that may exist is noted before it is asked for,
+// and removed when it is not needed any more: at a stop, if only one of TCP and UDP was granted, or if the node has got another port.
 //
 // libp2p's UPnP module is not used. It finds only routers that implement version 2 of the standard, and forwards only the ports of libp2p's
 // listeners, not the UDP port for hole punching.
-//
-// libp2p's module is not used, because it finds only routers of version 2 of the standard, and does not forward the UDP port of punch.ts.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -23,12 +21,12 @@ const DEVICES = [1, 2].map((version) => `urn:schemas-upnp-org:device:InternetGat
 const ROUTER_MS = 3_000
 const LEASE_S = 3_600
 const PROTOCOLS = ['TCP', 'UDP']
-/** So many ports are tried, if other machines have the first ones. */
+/** This many ports are tried, if other machines have the first ones. */
 const PORTS = 10
-/** Any machine of the local network can answer. So many descriptions are fetched, and so much of an answer is read. */
+/** Any machine of the local network can answer. This many descriptions are fetched, and this much of an answer is read. */
 const LOCATIONS = 8
 const ANSWER_BYTES = 256 * 1024
-/** Codes by which routers say that another machine has the port, and that they forward ports for ever only. */
+/** UPnP error codes: another machine has the port, and the router supports only permanent leases. */
 const TAKEN = '718'
 const PERMANENT = '725'
 
@@ -55,7 +53,7 @@ export class Upnp {
   /** The mappings that may exist at a router. */
   readonly #mappings = new Map<string, Mapping>()
   readonly #closing = new AbortController()
-  /** The last `open`. They run one after the other. */
+  /** The last `open`. They run one at a time. */
   #opening = Promise.resolve()
   #forwarded: number | undefined
   #renewing: NodeJS.Timeout | undefined
@@ -72,7 +70,7 @@ export class Upnp {
     this.#search = search
   }
 
-  /** What came of it, for the operator. */
+  /** The current status, for the operator. */
   get state(): string {
     return this.#state
   }
@@ -146,7 +144,7 @@ export class Upnp {
       if (code === TAKEN || (code !== undefined && !isRenewal)) this.#mappings.delete(name)
       return code
     } catch (error) {
-      // The router may have made the mapping all the same.
+      // The router may have made the mapping anyway.
       return `(${messageOf(error)})`
     }
   }
@@ -186,7 +184,7 @@ async function findForwarder(search: Endpoint, signal: AbortSignal): Promise<For
     socket.on('error', reject)
     socket.on('message', (bytes, { address }) => {
       const location = URL.parse(/^location: *(\S+)/im.exec(bytes.toString('latin1'))?.[1] ?? '')
-      // Whoever answers can send this node only to their own machine.
+      // Accept only a URL on the responder's own address, so that it cannot direct this node elsewhere.
       if (location?.protocol !== 'http:' || location.hostname !== address) return
       if (tried.has(location.href) || tried.size >= LOCATIONS) return
       tried.add(location.href)
