@@ -1,5 +1,5 @@
-// Lays out an earlier commit of this repository, so that nodes of both can be measured side by side. It uses the dependencies that are
-// installed here, so it needs no installation of its own.
+// Checks out an earlier commit of this repository, so that its nodes can be measured beside the current ones. It shares the installed
+// dependencies, so it needs no installation of its own.
 import { spawnSync } from 'node:child_process'
 import { mkdir, mkdtemp, readdir, readlink, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

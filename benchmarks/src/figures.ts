@@ -1,4 +1,4 @@
-// Statistics, and how numbers and tables are written in reports.
+// Statistics, and the formatting of numbers and tables in benchmark reports.
 
 /** The value below which `share` of the samples lie; 0.5 is the median. NaN if there are no samples. */
 export function quantile(samples: ArrayLike<number>, share: number): number {

@@ -1,4 +1,4 @@
-// `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and renews docs/performance.md.
+// `npm run bench`: runs suites, prints their results, keeps them in benchmarks/results, and regenerates docs/performance.md.
 import { spawnSync } from 'node:child_process'
 import { cpus, totalmem } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
@@ -13,9 +13,9 @@ const BUSY_SECONDS = 3
 /** What runs if no suite is named. */
 const USUAL = 'peers'
 
-const words = process.argv.slice(2).map((word) => word.trim())
-const isShort = words.includes('--short')
-const named = words.filter((word) => word !== '--short')
+const args = process.argv.slice(2).map((word) => word.trim())
+const isShort = args.includes('--short')
+const named = args.filter((word) => word !== '--short')
 const wanted = (named.length === 0 ? [USUAL] : named).map((word) => {
   const [name = '', ...input] = word.split('=')
   return { name: name.toLowerCase(), input: input.length === 0 ? undefined : input.join('=') }
@@ -26,7 +26,7 @@ const moved = wanted.filter(({ name }) => Object.hasOwn(EXPERIMENTS, name))
 const unknown = wanted.filter(({ name }) => !Object.hasOwn(SUITES, name))
 const needless = wanted.filter(({ name, input }) => input !== undefined && SUITES[name]?.input === undefined)
 
-// An orderly exit lets the networks go on that wait for their turn. Then they notice that they are alone, and end.
+// An orderly exit resumes the paused networks. Their workers then notice that the parent is gone, and exit.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 
 if (isHelp) process.stdout.write(help())
@@ -43,7 +43,7 @@ function refuse(why: string): void {
   process.exitCode = 2
 }
 
-/** Carries out the experiment that has taken the suite's place. */
+/** Runs the lab experiment that has replaced this suite. */
 function runInLab(name: string, input: string | undefined): void {
   const experiment = EXPERIMENTS[name] as string
   const command = `${name} is an experiment of the lab: npx halley lab run ${experiment}`
@@ -65,7 +65,7 @@ async function run(name: string, input: string | undefined): Promise<void> {
   try {
     result = await suite.bench(input, isShort)
   } catch (error) {
-    // Suites throw these where an input is wrong. Other errors end the program with their stack.
+    // Suites throw these errors for invalid input. Other errors end the program with a stack trace.
     if (!(error instanceof RangeError) && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     return refuse((error as Error).message)
   }

@@ -1,5 +1,5 @@
-// Renews the measured parts of docs/performance.md from the results in benchmarks/results. A part with another heading than those of the
-// suites is written by hand, and stays as it is.
+// Regenerates the measured sections of docs/performance.md from benchmarks/results. A section whose heading belongs to no suite is
+// hand-written, and is left unchanged.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { percent } from './figures.ts'

@@ -1,4 +1,4 @@
-// Results of suites, as files in benchmarks/results.
+// Reads and writes the results of suites, as JSON files in benchmarks/results.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
 export interface Written<Result = unknown> {
@@ -15,7 +15,7 @@ export interface Written<Result = unknown> {
   readonly result: Result
 }
 
-/** The share of all cores that other programs may use during a measurement. With more, the figures are too bad. */
+/** The share of all cores that other programs may use during a measurement. With more, the results are unreliable. */
 export const BUSY = 0.1
 
 const FOLDER = new URL('../results/', import.meta.url)

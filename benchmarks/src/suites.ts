@@ -16,7 +16,7 @@ export interface Entry {
   readonly takes: string
   /** The meaning of its input, if it takes one. */
   readonly input?: string
-  /** Whether the result with this input is only a part of what the page shows. Then it is printed, and not kept. */
+  /** Whether the result with this input is only a part of what the page shows. If so, it is printed but not saved. */
   isPart?(input: string | undefined): boolean
   /** The heading of the suite's part of docs/performance.md. Suites without one are not on the page. */
   readonly heading?: string

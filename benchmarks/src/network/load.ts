@@ -1,8 +1,8 @@
-// The generator of load: asks one system for objects that exist, and notes how long each request takes.
+// The load generator: sends requests to one system, and records their latencies.
 //
-// A load has a fixed number of requests in flight, or a fixed rate. With a fixed number, the rate is the result, and a latency is
-// what the caller waits. With a fixed rate, each request is due at its own moment, and its latency counts from that moment. So a
-// system that stalls is not asked less for it (no coordinated omission).
+// A load is either closed-loop, with a fixed number of requests in flight, or open-loop, with a fixed rate. A closed loop measures
+// throughput, and a latency is the caller's wait. In an open loop, each request has a scheduled time from which its latency counts, so a
+// system that stalls is not rewarded with fewer requests (no coordinated omission).
 import { setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '../../../packages/model/src/prng.ts'
 import type { System } from '../systems/system.ts'
@@ -36,7 +36,7 @@ export type Pace =
   | { readonly perSecond: number; readonly seconds: number }
 
 export interface Loaded {
-  /** Milliseconds of each request that succeeded. */
+  /** The latency of each successful request, in milliseconds. */
   readonly latencies: Float64Array
   /** From the first request to the last answer. */
   readonly seconds: number
@@ -90,7 +90,7 @@ async function atRate(
     const due = start + (at * 1_000) / perSecond
     while (performance.now() < due) await setTimeout(1)
     open.push(begin(due))
-    // A generator that is behind must still let answers in.
+    // A generator that falls behind must still yield, so that responses are processed.
     if (at % 64 === 0) await new Promise((resolve) => setImmediate(resolve))
   }
   await Promise.all(open)
@@ -123,8 +123,8 @@ function put(system: System, key: string, { valueBytes, code }: Objects): Promis
 const SKEW = 0.99
 
 /**
- * Draws whole numbers from 0 to count - 1. The zipfian draw is the one of the Yahoo cloud serving benchmark, after Gray and others
- * (SIGMOD 1994). Systems hash their keys, so popular ones need not be scattered.
+ * Draws whole numbers from 0 to count - 1. The zipfian draw is the one of YCSB, after Gray and others (SIGMOD 1994). Systems hash their
+ * keys, so popular ones need not be scattered.
  */
 export function drawing(popularity: Popularity, count: number, prng: Prng): () => number {
   if (popularity === 'uniform') return () => prng.below(count)
@@ -148,7 +148,7 @@ const LONGEST_PAUSE_MS = 10_000
 
 /**
  * Creates objects before something is measured. A put that a busy machine refuses is tried again, with pauses that double.
- * @throws what a put failed with last, after some twenty seconds
+ * @throws the last error of a put, after about twenty seconds
  */
 export async function fill(system: System, objects: Objects, from = 0, inFlight = 16): Promise<void> {
   let next = from

@@ -1,4 +1,4 @@
-// A network of one system on this machine. Each node has a process of its own (worker.ts).
+// Starts and controls a network of one system's nodes on this machine. Each node has a process of its own (worker.ts).
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { cp, mkdtemp, rm } from 'node:fs/promises'
@@ -12,7 +12,7 @@ import type { Load } from './load.ts'
 import { usageOf, watch } from './usage.ts'
 import type { Answer, Call, Worker } from './worker.ts'
 
-/** Nodes that start at the same time. If all did, they would not find each other until they look again. */
+/** The number of nodes that start concurrently. If all started at once, they would not find each other until their next lookup. */
 const TOGETHER = 4
 
 /** The file of a node's identity, in its folder. */
@@ -30,7 +30,8 @@ export class Network implements AsyncDisposable {
   /**
    * Starts a network of `size` nodes. Each node but the first joins through the first, a few at a time.
    *
-   * @param like a network of Halley whose identities the nodes get. Then each key has the same homes in both, and requests take the same ways.
+   * @param like a Halley network whose node identities to reuse. Then each key has the same homes in both, and requests take the same
+   * routes.
    */
   static async start(
     system: string,
@@ -73,7 +74,7 @@ export class Network implements AsyncDisposable {
   async call<Name extends keyof Worker>(
     node: number,
     name: Name,
-    ...words: Parameters<Worker[Name]>
+    ...args: Parameters<Worker[Name]>
   ): Promise<Awaited<ReturnType<Worker[Name]>>> {
     const child = this.#nodes[node]
     if (child === undefined) throw new Error(`there is no node ${node}`)
@@ -85,7 +86,7 @@ export class Network implements AsyncDisposable {
       })
       // The one that loses the race is aborted below.
       for (const pending of [answered, ended]) pending.catch(() => {})
-      child.send({ name, words } satisfies Call)
+      child.send({ name, args } satisfies Call)
       const [answer] = (await Promise.race([answered, ended])) as [Answer]
       if ('failure' in answer) throw new Error(answer.failure)
       return answer.result as Awaited<ReturnType<Worker[Name]>>
@@ -94,13 +95,13 @@ export class Network implements AsyncDisposable {
     }
   }
 
-  /** Stops all processes, so that they take no CPU time while other networks are measured. Not on Windows, which cannot do that. */
+  /** Suspends all processes, so that they take no CPU time while other networks are measured. Not on Windows, which cannot do that. */
   pause(): void {
     process.once('exit', this.#wake)
     this.#signal('SIGSTOP')
   }
 
-  /** Lets the processes continue. They first catch up on what was due meanwhile. */
+  /** Resumes the processes, and waits until they have caught up on overdue work. */
   async resume(): Promise<void> {
     this.#wake()
     await settle(this, 1)
@@ -142,17 +143,17 @@ export class Network implements AsyncDisposable {
 }
 
 const LOOK_MS = 1_000
-/** The share of a core below which a process is at rest. It is a few times what an idle node uses. */
+/** The share of a core below which a process counts as idle. It is a few times what an idle node uses. */
 const AT_REST = 0.03
-/** A new node looks itself up again after 1 and 4 seconds, so one quiet look is not enough. */
+/** A new node looks itself up again after 1 and 4 seconds, so one quiet sample is not enough. */
 const QUIET_LOOKS = 3
-/** After this many looks, or LOOKS_A_NODE for each node of a large network, the nodes are measured as they are. */
+/** After this many samples, or LOOKS_A_NODE per node in a large network, measuring starts even if the nodes are not idle. */
 const LEAST_LOOKS = 30
 const LOOKS_A_NODE = 2
 
 /**
- * Waits until the nodes of a new network are at rest. Nodes that have just been started find each other and compare their data, which
- * would count as the cost of requests.
+ * Waits until the nodes of a new network are idle. Nodes that have just been started find each other and compare their data, which would
+ * count as the cost of requests.
  */
 export async function settle({ pids, size }: Network, quietLooks = QUIET_LOOKS): Promise<void> {
   const most = Math.max(LEAST_LOOKS, LOOKS_A_NODE * size)
@@ -173,7 +174,7 @@ export interface Measured {
   readonly cpuMs: number
 }
 
-/** @param client where the worker that sends the requests is, if no node of the network does it itself */
+/** @param client the network of the worker that sends the requests, if that is not one of the nodes */
 export async function measure(network: Network, load: Load, node = 0, client = network): Promise<Measured> {
   const pids = client === network ? network.pids : [...network.pids, ...client.pids]
   const { result, cpuSeconds } = await watch(pids, () => client.call(node, 'load', load))

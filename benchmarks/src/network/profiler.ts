@@ -1,14 +1,14 @@
-// Finds out which part of Halley or its dependencies uses the CPU time of a process.
+// A sampling profiler that finds out which part of Halley or its dependencies uses the CPU time of a process.
 //
-// Sampling slows the thread that is sampled. So the suite `where` takes times from a run without sampling, and shares from a second
-// run with it.
+// Sampling slows the thread that is sampled. So the suite `where` takes times from a run without sampling, and shares from a second run
+// with it.
 import { type Profiler, Session } from 'node:inspector/promises'
 
 export interface Profiled {
   /** Microseconds of CPU: of the main thread, and of all threads together. */
   readonly mainMicros: number
   readonly allMicros: number
-  /** Of the main thread's time, from 0 to 1, by part. Empty if the run was not sampled. */
+  /** Each part's share of the main thread's time, from 0 to 1. Empty if the run was not sampled. */
   readonly shares: Readonly<Record<string, number>>
 }
 

@@ -32,7 +32,7 @@ export function usageOf(pids: readonly number[]): Usage {
 
 function usage(pid: number): Usage {
   const stat = read(`/proc/${pid}/stat`)
-  // The program's name stands in parentheses and may hold spaces. The fields after it are numbers, from the third on.
+  // The program's name is in parentheses and may hold spaces. The fields after it are numbers, from the third on.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const status = read(`/proc/${pid}/status`)
   return {
@@ -84,7 +84,7 @@ export async function watch<Result>(
     seconds: (ended - begun) / 1_000,
     cpuSeconds: after.cpuSeconds - before.cpuSeconds,
     sentBytes,
-    // What the processes wrote, but did not send, has gone to disks.
+    // Bytes that were written but not sent went to disk.
     diskBytes: Math.max(0, after.writtenBytes - before.writtenBytes - sentBytes)
   }
 }

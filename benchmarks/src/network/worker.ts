@@ -1,5 +1,5 @@
-// The process of one node of one system, and of the client that asks it. The parent process calls the functions of `worker` by
-// name over IPC (network.ts), one at a time.
+// A child process that hosts one node of a system and its client. The parent calls the functions of `worker` by name over IPC (network.ts),
+// one at a time.
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import type { Start, StartOptions, System } from '../systems/system.ts'
@@ -78,13 +78,13 @@ export type Worker = typeof worker
 
 export interface Call {
   readonly name: keyof Worker
-  readonly words: readonly unknown[]
+  readonly args: readonly unknown[]
 }
 
 export type Answer = { readonly result: unknown } | { readonly failure: string }
 
-process.on('message', ({ name, words }: Call) => {
-  const called = (worker[name] as (...words: readonly unknown[]) => Promise<unknown>)(...words)
+process.on('message', ({ name, args }: Call) => {
+  const called = (worker[name] as (...args: readonly unknown[]) => Promise<unknown>)(...args)
   called.then(
     (result) => process.send?.({ result } satisfies Answer),
     (error: Error) => process.send?.({ failure: error.stack ?? error.message } satisfies Answer)

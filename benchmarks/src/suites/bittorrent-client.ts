@@ -1,19 +1,19 @@
-// BitTorrent clients as one program: many questions are in flight at a gateway all the time, sent from a few sockets. Packets are written
-// by hand, so that the client takes little of the machine that it shares with the gateway.
+// A load generator that simulates BitTorrent clients: it keeps many requests in flight to a gateway, from a few sockets. Packets are built
+// by hand, so that it uses little of the CPU that it shares with the gateway.
 import { randomBytes } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 
-/** A kind of question. Each question has a transaction number of 32 bits, which the answer repeats. */
+/** A kind of request. Each request has a 32-bit transaction id, which the response echoes. */
 export interface Question {
-  /** Of the gateway. */
+  /** The gateway's port. */
   readonly port: number
   /** The packet to send from the socket with this number. */
   ask(transaction: number, socket: number): Buffer
   /** The transaction that a packet answers, and its fault if it has one. Undefined if the packet is not an answer. */
   read(packet: Buffer): { readonly transaction: number; readonly fault?: string } | undefined
-  /** The answer to a question that the gateway asks itself. */
+  /** Answers a query that the gateway sends to the client. */
   reply?(packet: Buffer): Buffer | undefined
 }
 
@@ -29,11 +29,14 @@ export interface Answered {
 const HOST = '127.0.0.1'
 const SOCKETS = 32
 /**
- * After this time, a packet counts as lost. Clients of UDP trackers wait for 15 seconds, but a gateway has dropped what is older than this.
+ * After this time, a packet counts as lost. Clients of UDP trackers wait for 15 seconds, but a gateway will have dropped a request this
+ * old.
  */
 const LOST_MS = 4_000
 const LOOK_MS = 250
-/** Transaction numbers of `askAll` begin here. Those of `flood` are lower, so that neither takes late answers for its own. */
+/**
+ * Transaction numbers of `askAll` begin here. Those of `flood` are lower, so that neither mistakes the other's late responses for its own.
+ */
 const FIRST_OF_ALL = 0xffff_0000
 
 export class Client {
@@ -79,12 +82,12 @@ export class Client {
     return this.#sockets.map((_, at) => answers.get(at) as Buffer)
   }
 
-  /** Keeps a fixed number of questions in flight for a while. */
+  /** Keeps a fixed number of requests in flight for a while. */
   async flood(question: Question, inFlight: number, seconds: number): Promise<Answered> {
     const latencies: number[] = []
     const faults: Record<string, number> = {}
     let lost = 0
-    // Each question in flight has a slot, and a number that grows, so that a late answer is not taken for the next one.
+    // Each request in flight has a slot and a sequence number, so that a late response is not mistaken for the next one.
     const askedAt = new Float64Array(inFlight)
     const times = new Uint16Array(inFlight)
     const ask = (slot: number): void => {
@@ -118,7 +121,7 @@ export class Client {
         ask(slot)
       }
     }, LOOK_MS)
-    // No socket has room for all questions at once.
+    // Start gradually, because no socket buffer holds all requests at once.
     for (let slot = 0; slot < inFlight; slot++) {
       ask(slot)
       if (slot % 16 === 15) await pause(1)
@@ -132,7 +135,7 @@ export class Client {
 
 export interface Swarms {
   readonly hashes: readonly Buffer[]
-  /** Peers of each swarm: one address with so many ports. */
+  /** Peers per swarm: one address with this many ports. */
   readonly peers: number
 }
 
@@ -200,7 +203,7 @@ const ANSWER = '1:y1:re'
 const FAULT = '1:y1:ee'
 const QUESTION = '1:y1:qe'
 
-/** `get_peers` of random swarms. An answer without peers is a fault: an address gets it that has not proven itself. */
+/** `get_peers` of random swarms. An answer without peers is a fault: it is what an unproven address gets. */
 export function peerQuestions(port: number, { hashes }: Swarms): Question {
   const id = randomBytes(20).toString('latin1')
   const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')

@@ -14,7 +14,7 @@ import { announcements, Client, connections, peerQuestions, type Question } from
 const NODES = 3
 const SWARMS = 4
 const PEERS = 400
-/** Until all nodes know each other. */
+/** The time for all nodes to find each other. */
 const SETTLE_MS = 4_000
 
 export interface BittorrentCase {
@@ -23,7 +23,7 @@ export interface BittorrentCase {
   readonly perSecond: number
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Share of the questions that were not answered in time. */
+  /** Share of the requests that were not answered in time. */
   readonly lostShare: number
   readonly faults: Readonly<Record<string, number>>
   /** Microseconds of the gateway's CPU for each answer. */

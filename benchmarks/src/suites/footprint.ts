@@ -13,9 +13,9 @@ import { httpClient, whenItAnswers } from '../systems/program.ts'
 import { HANDLERS } from './peers.ts'
 
 const STARTS = 5
-/** From the start of a node until it is at rest. */
+/** The time from a node's start until it is idle. */
 const SETTLE_SECONDS = 15
-/** Until V8 has compiled what a node does at rest. */
+/** The time until V8 has optimised an idle node's code. */
 const COMPILE_SECONDS = 60
 /** Longer than the time between two pings on a connection, which are the rarest regular messages. */
 const WATCH_SECONDS = 40

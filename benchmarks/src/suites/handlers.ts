@@ -1,6 +1,6 @@
 // What a handler costs without a network: in Halley's sandbox, and in plain QuickJS with a new context for each call.
 //
-// Plain QuickJS also isolates objects from each other then, and bounds memory and stack, but not the time that built-ins take. The sandbox
+// A new context also isolates objects from each other, and bounds memory and stack, but not the time that built-ins take. The sandbox
 // counts every instruction and bounds built-ins, too.
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { getQuickJS, type QuickJSWASMModule } from 'quickjs-emscripten'
@@ -18,7 +18,7 @@ const PLAIN = 'plain QuickJS'
 export interface HandlersRow {
   readonly engine: string
   readonly handler: Handler
-  /** Of one call. */
+  /** Per call. */
   readonly microseconds: number
 }
 
@@ -41,7 +41,7 @@ export async function bench(_input?: string, isShort = false): Promise<HandlersR
     const rows = engines.flatMap((engine) =>
       engine.handlers.map((handler) => ({ engine, handler, times: [] as number[] }))
     )
-    // Engines take turns, so that other work on the machine disturbs all of them. The first round warms up.
+    // Engines alternate, so that other work on the machine disturbs all of them. The first round warms up.
     for (let round = 0; round <= (isShort ? 1 : ROUNDS); round++)
       for (const { engine, handler, times } of rows) {
         const each = await microsecondsEach(engine, handler)

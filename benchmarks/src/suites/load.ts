@@ -1,4 +1,4 @@
-// Halley alone under different loads: more requests in flight, larger values, more puts, popular keys, and fixed rates.
+// Measures Halley alone under different loads: more requests in flight, larger values, more puts, hot keys, and fixed rates.
 import { count, failed, percent, table } from '../figures.ts'
 import type { Load, Pace, Popularity } from '../network/load.ts'
 import { failuresOf, type Measured, measure, Network, settle } from '../network/network.ts'

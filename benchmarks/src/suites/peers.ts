@@ -1,16 +1,16 @@
-// Halley beside other distributed stores: latencies, rates and memory of networks of the same size, on this machine.
+// Compares Halley with other distributed stores: latency, throughput and memory of equally large networks on this machine.
 //
-// The systems take turns, several times, so that what disturbs the machine disturbs all alike. Meanwhile the processes of all others are
-// stopped, because idle nodes of all systems together would take most of a core.
+// The systems run in alternating rounds, so that noise affects all alike. The processes of the other systems are suspended meanwhile,
+// because their idle nodes together would use most of a core.
 import { existsSync, readFileSync } from 'node:fs'
 import { count, failed, median, sum, table } from '../figures.ts'
 import { failuresOf, type Measured, measure, Network, residentMbOf, settle } from '../network/network.ts'
 import { isInstalled } from '../systems/program.ts'
 
 export interface Peer {
-  /** As worker.ts knows the system. */
+  /** The system's name in worker.ts. */
   readonly name: string
-  /** What has happened when a put is acknowledged. */
+  /** The guarantee of an acknowledged put. */
   readonly acknowledged: string
   /** How else the system differs from Halley, or how it is asked. */
   readonly differs: string

@@ -1,5 +1,5 @@
-// For developers: whether a change makes requests slower. Nodes of this checkout and of an earlier commit run side by side and are asked in
-// turn, so that what disturbs the machine disturbs both.
+// A quick regression check: does a change make requests slower? Nodes of this checkout and of an earlier commit run side by side and are
+// measured alternately, so that noise affects both.
 import { checkOut } from '../checkout.ts'
 import { count, figure, median, table } from '../figures.ts'
 import type { Load } from '../network/load.ts'
@@ -11,7 +11,7 @@ const IN_FLIGHT = 32
 const PLAN = { rounds: 5, seconds: 0.6, secondsAlone: 0.3 }
 const SHORT = { rounds: 1, seconds: 0.2, secondsAlone: 0.1 }
 
-/** Of an object whose handler runs for each get: its answer can not be cached. */
+/** Code whose handler runs for each get, because its result cannot be cached. */
 const RUNS = 'export default { onGet () { return Date.now() } }'
 const COUNTS_LOCALLY = 'export default { onGet () { return local.gets = (local.gets ?? 0) + 1 } }'
 const COUNTS = 'export default { gets: 0, onGet () { return ++this.gets } }'
@@ -19,7 +19,7 @@ const COUNTS = 'export default { gets: 0, onGet () { return ++this.gets } }'
 /** How the requests of a step reach the node. */
 type Way = 'library' | 'http' | 'socket' | 'nothing'
 
-/** It has nothing of Halley, so its change is chance. */
+/** A control that contains no Halley code, so any change in it is noise. */
 const EMPTY = 'an empty HTTP server'
 
 interface Step {
@@ -40,7 +40,7 @@ const STEPS: readonly Step[] = [
   { step: EMPTY, way: 'nothing' }
 ]
 
-/** What is measured of a step: the median of all rounds, here and there. */
+/** A step's result for one checkout: the medians over all rounds. */
 interface Side {
   readonly aloneMs: number
   readonly perSecond: number
@@ -53,12 +53,12 @@ export interface QuickResult {
     readonly step: string
     readonly before: Side
     readonly now: Side
-    /** CPU time of a request, as a multiple of what it was, in each round. */
+    /** The ratio of the new CPU time per request to the old, in each round. */
     readonly times: readonly number[]
   }[]
 }
 
-/** The nodes of one checkout, and who asks them. */
+/** The nodes of one checkout, and their clients. */
 interface Asked extends AsyncDisposable {
   readonly nodes: Network
   readonly clients: Readonly<Record<Way, Network>>
@@ -143,10 +143,10 @@ function sideOf(rounds: readonly Round[]): Side {
   return { aloneMs: alone.p50Ms, perSecond: many.perSecond, cpuMicros: figure(1_000 * many.cpuMs) }
 }
 
-/** A step is slower if it took so many times the CPU time, in all rounds but one. */
+/** A step counts as slower if its CPU time grew by more than this factor in all rounds but one. */
 const SLOWER = 1.05
 
-/** If the empty server changed by so much, other programs disturb the machine too much. */
+/** If the empty server's time changes by this fraction, the machine is too noisy. */
 const CHANCE = 0.1
 
 function isSlower({ times }: QuickResult['rows'][number]): boolean {

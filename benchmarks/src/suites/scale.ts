@@ -1,8 +1,8 @@
-// Measures what one request costs as the network, its clients and its objects grow: CPU time of all processes, bytes sent, and bytes written
-// to disks. If ten times as much costs ten times as much, one request costs the same.
+// Measures what one request costs as the network, its clients and its objects grow: CPU time of all processes, bytes sent, and bytes
+// written to disks. A system scales if the cost per request stays the same.
 //
-// All nodes share this machine, so a rate says little about a network of many machines, and the cost of a request says much. What idle nodes
-// take is subtracted.
+// All nodes share this machine, so throughput says little about a network of many machines, whereas the cost per request carries over. The
+// usage of idle nodes is subtracted.
 import { setTimeout } from 'node:timers/promises'
 import { count, figure, median, sum, table } from '../figures.ts'
 import type { Objects } from '../network/load.ts'
@@ -20,7 +20,7 @@ interface Cost {
   readonly p50Ms: number
   readonly answered?: number
   readonly failed: number
-  /** Of one request. */
+  /** Per request. */
   readonly cpuMs: number
   readonly networkBytes: number
   readonly diskBytes: number
@@ -49,7 +49,7 @@ type Varied = keyof typeof VARIED
 
 interface Plan {
   readonly seconds: number
-  /** A short run has so many times fewer objects. */
+  /** The factor by which a short run reduces the number of objects. */
   readonly fewer: number
   /** The first values of a list, if the run is short. */
   some<Value>(all: readonly Value[]): readonly Value[]
@@ -142,8 +142,8 @@ async function start(size: number, { seconds }: Plan, quorum?: StartOptions['quo
 }
 
 /**
- * Of gets, and of puts, through the first node.
- * @param isFresh whether the puts create objects. Otherwise they replace one, and none is made to warm up
+ * The costs of gets and of puts, through the first node.
+ * @param isFresh whether the puts create objects. If not, they replace one, and there are no warm-up puts
  */
 async function costsOf(
   network: Network,

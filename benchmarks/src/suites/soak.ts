@@ -1,7 +1,7 @@
 // Runs a network at half of its highest load for a long time. Memory, open files and latencies must not grow, and no request may fail.
 //
-// Other programs on the machine change latencies as well. So at the end, the old nodes and those of a new network are asked in turn, under the
-// same load: only what differs then is due to age.
+// Other programs on the machine change latencies as well. So at the end, the old nodes and those of a new network are measured alternately,
+// under the same load: only what differs then is due to age.
 //
 // The first node receives gets and puts of passive objects, and the second one gets that a handler answers. Each kind runs at a quarter of
 // its highest rate.
@@ -14,7 +14,7 @@ import { HANDLERS } from './peers.ts'
 const NODES = 3
 const IN_FLIGHT = 32
 const SHARE = 0.25
-/** How often the old and the new nodes take turns, and for how long each time. */
+/** The number and length of the rounds in which old and new nodes alternate. */
 const TURNS = 5
 const TURN_SECONDS = 8
 
@@ -122,7 +122,7 @@ async function besideNew(
       ask(network, perSecond, seconds, `turn ${turn}`)
     )
     const { latencies } = result
-    // The first turns compile the code of the new nodes.
+    // The first round warms up the new nodes.
     if (turn < 0) return
     found[name].push({
       p50Ms: quantile(latencies, 0.5),

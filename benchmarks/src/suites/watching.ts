@@ -1,4 +1,4 @@
-// How soon many watchers of one object see a write, and what that costs the nodes.
+// Measures how soon many watchers of one object see a write, and what that costs the nodes.
 //
 // The object is written every few seconds through one node. The delay counts from the moment when the write is acknowledged there.
 import { setTimeout } from 'node:timers/promises'
@@ -25,7 +25,7 @@ interface Row {
   readonly what: string
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Share of the states that were written and shown: watchers may miss those between. */
+  /** The share of written states that watchers saw. They may skip intermediate ones. */
   readonly shown: number
   /** For one write: messages of the node that sent the most, and CPU time of all nodes. */
   readonly messages: number

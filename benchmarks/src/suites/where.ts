@@ -20,7 +20,7 @@ const OTHER_THREADS = 'other threads: disk, compiler, garbage'
 export interface WhereRow {
   readonly step: string
   readonly perSecond: number
-  /** Of one request. */
+  /** Per request. */
   readonly cpuMicros: number
   /** The largest first. */
   readonly parts: readonly { readonly part: string; readonly micros: number }[]

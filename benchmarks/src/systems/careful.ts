@@ -40,7 +40,7 @@ export function careful<What, Found>(store: Store<What, Found>): Client<What, Fo
       const after = await putOver(store, key, what, before)
       known.context = alone && known.begun === mine ? after : undefined
     } catch (error) {
-      // The put may have succeeded all the same.
+      // The put may have succeeded anyway.
       known.context = undefined
       throw error
     } finally {

@@ -1,5 +1,5 @@
-// Halley as a program, `halley start`, asked through its HTTP gateway by a client in another process. Values are texts, because the
-// gateway takes JSON.
+// Benchmark adapter for Halley as a server: `halley start`, with a client in another process that uses the HTTP gateway. Values are
+// strings, because the gateway takes JSON.
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { careful } from './careful.ts'
@@ -8,7 +8,7 @@ import { absent, type Start } from './system.ts'
 
 export interface HalleyProgram extends Program {
   readonly addresses: readonly string[]
-  /** Of its gateway: `http://127.0.0.1:…`. */
+  /** The gateway's URL: `http://127.0.0.1:…`. */
   readonly http: string
   /** HOST:PORT at which it serves BitTorrent clients, if it was told to. */
   readonly bittorrent?: { readonly mainline: readonly string[]; readonly tracker?: string }

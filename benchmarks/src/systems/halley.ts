@@ -1,4 +1,5 @@
-// Halley as a library, asked in the process of one of its nodes. The nodes can be those of another checkout.
+// Benchmark adapter for Halley as a library: requests are made in the process of one of the nodes. The nodes can run another checkout's
+// code.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -53,5 +54,5 @@ export const start: Start = async ({ bootstrap, data, quorum, checkout }) => {
   }
 }
 
-/** What a get of a value of 128 bytes is answered with, without the version. */
+/** The response to a get of a 128-byte value, without the version. */
 const NOTHING = JSON.stringify({ value: { $bytes: Buffer.alloc(128).toString('base64') } })

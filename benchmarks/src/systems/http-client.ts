@@ -1,5 +1,5 @@
-// A client of a node's HTTP gateway, in a process of its own. It reads answers by hand: Node's own client takes more CPU time for a request
-// than the node does, and would be what is measured.
+// A minimal HTTP client for a node's gateway, in a process of its own. It parses responses by hand, because Node's own client uses more CPU
+// per request than the node does, and would dominate the measurement.
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { absent, type Start } from './system.ts'

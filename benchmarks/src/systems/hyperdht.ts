@@ -1,5 +1,5 @@
-// hyperdht with signed mutable values: they live in memory, at the nodes nearest to the public key's hash. The network's own
-// first node is the bootstrap node.
+// Benchmark adapter for hyperdht, using signed mutable values. They live in memory, at the nodes nearest to the public key's hash. The
+// network's own first node is the bootstrap node.
 import HyperDht from 'hyperdht'
 import { createPairs, createSequence } from './signer.ts'
 import { absent, type Start } from './system.ts'

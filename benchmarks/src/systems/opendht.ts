@@ -1,4 +1,4 @@
-// OpenDHT's node program, `dhtnode`, asked through its REST proxy by a client in another process. A put adds a value to the key. A get
+// Benchmark adapter for OpenDHT: `dhtnode`, with a client in another process that uses its REST proxy. A put adds a value to the key. A get
 // ends when all nodes near the key have answered.
 import { createHash } from 'node:crypto'
 import { freePort, httpClient, startProgram, whenItAnswers } from './program.ts'

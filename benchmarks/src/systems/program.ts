@@ -1,4 +1,4 @@
-// Programs that are measured: how they are started, ended, and asked over HTTP.
+// Starts and stops the external programs that are measured, and sends them HTTP requests.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { Agent, request } from 'node:http'
@@ -12,13 +12,13 @@ export interface Program {
   stop(): Promise<void>
 }
 
-/** Starts a program. Resolves to the program and to what `ready` resolves to: that it serves. */
+/** Starts a program, and waits until it is ready. Resolves to the program and the result of `ready`. */
 export async function startProgram<Ready>(
   name: string,
-  words: readonly string[],
+  args: readonly string[],
   ready: (output: Readable) => Promise<Ready>
 ): Promise<[Program, Ready]> {
-  const child = spawn(name, words, { stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(name, args, { stdio: ['ignore', 'pipe', 'inherit'] })
   const kill = (): void => void child.kill('SIGKILL')
   process.once('exit', kill)
   const stop = async (): Promise<void> => {
@@ -29,7 +29,7 @@ export async function startProgram<Ready>(
     await ended
   }
   const served = await Promise.race([ready(child.stdout), failure(child, name)])
-  // A program whose pipe is full would stop.
+  // Drain the output, because a program blocks when its pipe is full.
   child.stdout.resume()
   return [{ pid: child.pid as number, stop }, served]
 }
@@ -41,7 +41,7 @@ function failure(child: ChildProcess, name: string): Promise<never> {
   })
 }
 
-/** Asks again and again until there is an answer. */
+/** Polls until there is an answer. */
 export async function whenItAnswers(ask: () => Promise<unknown>): Promise<void> {
   for (;;) {
     const isAnswered = await ask().then(

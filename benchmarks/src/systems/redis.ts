@@ -1,4 +1,5 @@
-// One Redis server, asked over one connection by a client in another process. Its log is synced before a put is acknowledged.
+// Benchmark adapter for Redis: one server, and a client in another process with one connection. The append-only file is synced before a put
+// is acknowledged.
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { connect } from 'node:net'
@@ -36,7 +37,7 @@ interface Waiting {
   reject(error: Error): void
 }
 
-/** Sends commands as they come. Replies arrive in the same order. */
+/** A pipelined connection: commands are sent at once, and replies arrive in the same order. */
 async function connectRedis(port: number) {
   const socket = connect({ host: '127.0.0.1', port, noDelay: true })
   await once(socket, 'connect')

@@ -25,7 +25,7 @@ export interface System {
   watch?(key: string, shown: (value: unknown) => void): void
   /** Starts an HTTP gateway to the node, and resolves to its URL. */
   serve?(): Promise<string>
-  /** The same with an HTTP server that answers at once, and does nothing else. */
+  /** Like `serve`, but starts an HTTP server that answers at once and does nothing else. */
   serveNothing?(): Promise<string>
   /** Messages sent to other nodes since the start. */
   messagesSent?(): number

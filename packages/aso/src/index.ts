@@ -1,3 +1,4 @@
+// @halley/aso: the types for writing active objects in TypeScript, and the reader of their source files.
 export type {
   Comet,
   Coordinates,

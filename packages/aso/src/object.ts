@@ -39,20 +39,20 @@ export interface Caller<Payload = unknown> {
   readonly id: string
   /** IP address of the client, if it is known. */
   readonly address?: string
-  /** Public key of the user who signed the request (`halley-dht/client`). It is proven, whatever the nodes on the way do. */
+  /** Public key of the user who signed the request (`halley-dht/client`). The signature proves it, so forwarding nodes cannot forge it. */
   readonly user?: string
-  /** For a put or delete of that user: its id. If the client sends it again, because the answer was lost, the id is the same. */
+  /** The id of that user's put or delete. A retry has the same id. */
   readonly request?: string
   /**
-   * Where that node is, by its own word; absent until it has measured a round trip. Read it by name: a copy of the caller is without it,
-   * and so is a reply that holds the caller.
+   * The network coordinates that the node reports; absent until it has measured a round trip. Access the property directly: it is not
+   * included when the caller is copied or returned in a reply.
    */
   readonly coordinates?: Coordinates
   /** The payload of the get or the delete. */
   readonly payload?: Payload
   /** If a handler of another object sent the request: the key of that object, as the node with this id reports it. */
   readonly object?: string
-  /** The client watches the object, and has had an answer before: `onGet` runs, and what it changes is discarded. */
+  /** Set if the client is watching the object and has already had an answer. `onGet` runs, but its changes are discarded. */
   readonly watching?: true
   /** For a get that waits: `comet.reply` can answer it later with this, once. */
   readonly capability?: string

@@ -1,4 +1,4 @@
-// @halley/console: the pages at /console. Other packages use how it tries an event of an object.
+// @halley/console: the web console at /console. It exports the code that runs one event of an object, which `halley try` uses too.
 export type { Answered } from './trial/network.ts'
 export {
   EVENTS,

@@ -1,3 +1,3 @@
-// @halley/drawing: how the console and the reports of the lab draw the key space.
+// @halley/drawing: draws the key space as SVG, for the console and the lab's reports.
 export { drawKeySpace, type KeySpace, type Place, pointAt } from './key-space.ts'
 export { type Drawn, element, escaped, svgText } from './svg.ts'

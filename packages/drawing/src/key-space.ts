@@ -27,7 +27,7 @@ export interface KeySpace {
     /** Ids of the nodes that hold a copy. */
     readonly holders: readonly string[]
   }
-  /** Ways of a request, each from one node to another, in the order of time. */
+  /** The hops of a request, in order. */
   readonly hops?: readonly { readonly from: string; readonly to: string }[]
 }
 
@@ -41,13 +41,13 @@ const KEY_RADIUS = 0.7 * RADIUS
 /** With more nodes, only those with a copy have names. */
 const NAMED_NODES = 24
 
-/** Names are at least so far apart, as a share of the circle. */
+/** The minimum distance between labels, as a fraction of the circle. */
 const NAME_GAP = 0.04
 
 /** Large enough for a drawing on a phone. */
 const FONT = 15
 
-/** The page can set these colours; a report needs nothing. */
+/** CSS variables let the page override these colours. A report uses the fallbacks. */
 const COLOURS = {
   text: 'var(--text, #1c2430)',
   line: 'var(--line, #d5dae1)',
@@ -125,10 +125,10 @@ function drawKey({ name, position, holders }: NonNullable<KeySpace['key']>, at: 
   ]
 }
 
-/** Of the key, that are shown. */
+/** The most characters of the key that are shown. */
 const KEY_CHARACTERS = 22
 
-/** A line that bends towards the middle, the more the longer it is. So lines between neighbours can be told from the circle. */
+/** A line that bends towards the centre, more so the longer it is. The bend distinguishes lines between neighbours from the circle. */
 function curve([x, y]: Point, [toX, toY]: Point): string {
   const share = Math.hypot(toX - x, toY - y) / (3 * RADIUS)
   const bend = (from: number, to: number, middle: number) =>
@@ -141,7 +141,7 @@ function round(length: number): number {
   return Math.round(10 * length) / 10
 }
 
-/** The page lets the dot travel, one hop after the other. */
+/** The page animates a dot along the hops, in order. */
 function drawHop(from: Point | undefined, to: Point | undefined, order: number): Drawn {
   if (from === undefined || to === undefined) return element('g', {})
   const way = curve(from, to)

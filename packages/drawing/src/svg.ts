@@ -1,4 +1,4 @@
-// Drawings as plain data: a page shows them as elements, and a report has them as text.
+// SVG as plain data. The console renders it as DOM elements, and a report serialises it as text.
 
 /** An element of SVG. */
 export interface Drawn {

@@ -19,7 +19,7 @@ export interface TestNode
   crash(options?: { readonly forGood?: boolean }): void
   /** Starts the node again from its disk. */
   restart(): void
-  /** Stops the node for some milliseconds of simulated time, like a machine that sleeps. Messages to it wait. */
+  /** Pauses the node for some milliseconds of simulated time, like a machine that sleeps. Messages to it wait. */
   pause(ms: number): void
 }
 

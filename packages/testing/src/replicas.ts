@@ -1,4 +1,4 @@
-// Shows a test what the disks of the simulated nodes hold of an object. Objects and applications have no such view.
+// Lets a test inspect the replicas of an object on the simulated disks. Real applications have no such view.
 import {
   decodeValue,
   type ObjectRecord,

@@ -1,4 +1,4 @@
-// The requests of the console to the node that serves it, by the routes that everybody has.
+// The console's requests to the node that serves it. They use only the public HTTP API.
 import { type Client, createClient } from '@halley/client'
 
 // biome-ignore lint/suspicious/noExplicitAny: docs/http-api.md says what each route answers
@@ -6,7 +6,7 @@ export type Json = any
 
 export interface Answer {
   readonly body: Json
-  /** Names the versions in the answer, for the write that follows from it. */
+  /** Identifies the versions in the answer, for a later write. */
   readonly context: string | undefined
 }
 
@@ -47,7 +47,7 @@ export function hasToken(): boolean {
   return token !== undefined
 }
 
-/** For watching. Its connection is made when it is needed. */
+/** The client for watches. It connects on first use. */
 export function watcher(): Client {
   client ??= createClient({ nodes: NODE, ...(token !== undefined && { token }) })
   return client
@@ -64,7 +64,7 @@ export async function ask(method: string, path: string, { headers, json }: Sent 
     },
     ...(json !== undefined && { body: json })
   }).catch(unreachable)
-  // A proxy without its node answers with a page of its own.
+  // A proxy whose node is down answers with its own error page, which is not JSON.
   const body = await response.json().catch(unreachable)
   if (response.status >= 400) throw new ApiError(body.error)
   return { body, context: response.headers.get('halley-context') ?? undefined }
@@ -74,7 +74,7 @@ function unreachable(): never {
   throw new ApiError({ code: 'NODE_UNREACHABLE', message: `the node at ${location.host} does not answer` })
 }
 
-/** @throws ApiError for the two keys that browsers take for steps to another path */
+/** @throws ApiError for the keys `.` and `..`, which browsers treat as path segments */
 export function objectPath(key: string, rest = ''): string {
   if (key === '.' || key === '..') {
     const message = `a browser cannot ask for the key "${key}"; halley get can`
@@ -93,7 +93,7 @@ export interface Access {
   readonly isPublic: boolean
 }
 
-/** Listing keys takes the greatest right, and its error names the right that the token gives. */
+/** Listing keys needs the highest right, and its error names the right that the token has. */
 export async function findAccess(): Promise<Access> {
   try {
     await ask('GET', '/v1/keys?limit=1')
@@ -107,7 +107,7 @@ export async function findAccess(): Promise<Access> {
   }
 }
 
-/** The right that a token gives is checked before the address. So this asks for what each of them may see. */
+/** The node checks the token's right before the address. So this requests a route that even the lowest right may use. */
 async function isOnlyForObjects(): Promise<boolean> {
   try {
     await ask('GET', '/v1/status')

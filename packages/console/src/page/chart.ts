@@ -1,4 +1,4 @@
-// Draws figures over time with uPlot, in the colours of the page.
+// Draws time series with uPlot, in the page's colours.
 import UPlot from 'uplot'
 
 type Columns = Readonly<Record<string, readonly (number | null)[]>>
@@ -6,10 +6,10 @@ type Columns = Readonly<Record<string, readonly (number | null)[]>>
 const HEIGHT = 150
 const COLOURS = ['--accent', '--warn']
 
-/** Begins again when the page turns light or dark, because a canvas has no variables. */
+/** Charts are redrawn when the colour scheme changes, because a canvas cannot use CSS variables. */
 const SCHEME = matchMedia('(prefers-color-scheme: dark)')
 
-/** @param lines the names of the figures, and what the legend calls them */
+/** @param lines the legend label of each metric */
 export function drawChart(
   place: HTMLElement,
   lines: Readonly<Record<string, string>>,

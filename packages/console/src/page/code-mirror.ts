@@ -1,6 +1,6 @@
-// An editor for the code of objects: CodeMirror with JavaScript, and completions for what handlers have.
+// An editor for the code of objects: CodeMirror with JavaScript, and completions for the handler API.
 //
-// It lives in a shadow tree. There it styles itself without a `<style>` element, which the policy of the page forbids.
+// It lives in a shadow tree, where it can style itself without a `<style>` element, which the Content Security Policy forbids.
 import { autocompletion, type Completion, type CompletionContext } from '@codemirror/autocomplete'
 import { javascript } from '@codemirror/lang-javascript'
 import { HighlightStyle, syntaxHighlighting } from '@codemirror/language'
@@ -10,7 +10,7 @@ import { EditorView } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { basicSetup } from 'codemirror'
 
-/** A place in the code, from line 1 and column 1 on, and what is wrong there. */
+/** An error in the code, with its position. Lines and columns start at 1. */
 export interface Fault {
   readonly line: number
   readonly column?: number
@@ -25,7 +25,7 @@ export interface CodeEditor {
 
 interface Options {
   readonly label: string
-  /** Absent: the text can only be read. */
+  /** If absent, the editor is read-only. */
   readonly onChange?: (text: string) => void
 }
 
@@ -68,7 +68,7 @@ function markOf({ state: { doc } }: EditorView, { line, column = 1, message }: F
   return { from: start, to, severity: 'error', message } as const
 }
 
-/** The colours of the page, which change with its light and dark. */
+/** Uses the page's colours, which follow light and dark mode. */
 const LOOK = EditorView.theme({
   '&': { backgroundColor: 'var(--card)', color: 'var(--text)', fontSize: '13px' },
   '&.cm-focused': { outline: '2px solid var(--accent)', outlineOffset: '-2px' },
@@ -86,7 +86,7 @@ const LOOK = EditorView.theme({
     color: 'var(--on-accent)'
   },
   '.cm-completionInfo': { maxWidth: '340px', whiteSpace: 'pre-wrap' },
-  // Instead of a picture in the style, which the policy of the page forbids.
+  // Replaces the default background image, which the Content Security Policy forbids.
   '.cm-lintRange-error': { backgroundImage: 'none', textDecoration: 'underline wavy var(--bad)' },
   '.cm-panels': { backgroundColor: 'var(--back)', color: 'var(--text)' }
 })

@@ -1,6 +1,6 @@
-// The section Code: an editor for the code of an object, a sandbox to try each of its events in, and the button that deploys it.
+// The console's Code section: an editor for an object's code, a sandbox in which to try its events, and the deploy button.
 //
-// The object that is tried lives in this page: each event leaves it with the state that the next one finds.
+// The trial object lives in this page. Each event starts from the state that the previous one left.
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
 import { type Access, type ApiError, ask, type Json, may, objectPath } from './api.ts'
@@ -15,7 +15,7 @@ const sandbox = new Courier<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
 
 let limits: Promise<TrialRequest['limits']> | undefined
 
-/** Undefined where the node does not tell its status, as at an address that serves only objects. Trials then have the defaults. */
+/** The node's limits. Undefined if its status is not available, as at an address that serves only objects; trials then use the defaults. */
 function limitsOfNode(): Promise<TrialRequest['limits']> {
   limits ??= ask('GET', '/v1/status').then(
     ({ body }) => body.limits,
@@ -24,7 +24,7 @@ function limitsOfNode(): Promise<TrialRequest['limits']> {
   return limits
 }
 
-/** Of each event: its handler, what can be given, and what happens without the handler. */
+/** For each event: its handler, its input, and what happens without the handler. */
 const EVENTS: Readonly<
   Record<string, { handler: string; takes?: readonly [string, string]; without: string }>
 > = {
@@ -47,10 +47,10 @@ const DECISIONS: Readonly<Record<string, string>> = {
   refuse: 'The object refuses, and nothing changes.'
 }
 
-/** The text that is edited outlives a look at another section, and the reload of the page. */
+/** The draft is saved, so that it survives switching sections and reloading the page. */
 const DRAFT = 'halley-draft'
 
-/** After this many milliseconds without a key, the code is checked. */
+/** The code is checked after this many milliseconds without a keystroke. */
 const CHECK_MS = 300
 
 interface Draft {
@@ -59,7 +59,7 @@ interface Draft {
   readonly code: string
 }
 
-/** The object as the events have left it. Undefined: as in its code. */
+/** The trial object after the events so far. Undefined means the initial data in its code. */
 interface Tried {
   readonly state?: string
   readonly local?: string
@@ -69,7 +69,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
   const [draft, setDraft] = useState<Draft>(readDraft)
   const [error, setError] = useState<ApiError>()
   const [checked, setChecked] = useState<TrialAnswer>()
-  /** The object that is tried at first. Another one when other code is loaded. */
+  /** The initial trial object. It is replaced when other code is loaded. */
   const [begin, setBegin] = useState<Tried>({})
   const change = (next: Partial<Draft>) => setDraft((before) => ({ ...before, ...next }))
   useEffect(() => {
@@ -164,7 +164,7 @@ function readDraft(): Draft {
   return { key: name, code, ...JSON.parse(sessionStorage.getItem(DRAFT) ?? '{}') }
 }
 
-/** The code of an object, and its state, if the token shows that. @throws ApiError */
+/** The code of an object, and its state, if the token permits it. @throws ApiError */
 async function readObject(key: string, access: Access): Promise<{ readonly code: string } & Tried> {
   if (!may(access, 'operate'))
     return { code: (await ask('GET', objectPath(key, '/source'))).body.sources.at(-1).source }
@@ -178,13 +178,13 @@ async function readObject(key: string, access: Access): Promise<{ readonly code:
 interface Run {
   readonly event: string
   readonly answer: TrialAnswer
-  /** The state before it. */
+  /** The state before the event. */
   readonly before: Json
 }
 
 function Trials(props: {
   readonly code: string
-  /** What loading the code came to. */
+  /** The result of loading the code. */
   readonly loaded: Json
   readonly begin: Tried
   readonly onFailed: (error: TrialAnswer['error']) => void
@@ -200,7 +200,7 @@ function Trials(props: {
   }, [begin])
   useEffect(startAnew, [startAnew])
   const { handler, takes, without } = EVENTS[event] as (typeof EVENTS)[string]
-  // Until the sandbox has loaded the code, nobody knows.
+  // Until the code is loaded, assume that every handler exists.
   const has = (name: string): boolean => loaded?.handlers.includes(name) ?? true
   const run = async () => {
     const values = {
@@ -363,7 +363,7 @@ const LIMITS: Readonly<Record<string, string>> = {
   code: 'Size of the code'
 }
 
-/** The limit that binds first is at the top. */
+/** Shows the usage of each limit, the nearest to exhaustion first. */
 function Used({ shares }: { readonly shares: NonNullable<TrialAnswer['shares']> }) {
   return (
     <>

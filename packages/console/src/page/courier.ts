@@ -1,4 +1,4 @@
-// Asks a web worker of the page, and matches its answers with the questions.
+// RPC to a web worker of the page: sends requests, and matches responses by id.
 
 interface Answered {
   readonly id: number
@@ -7,7 +7,7 @@ interface Answered {
   readonly more?: true
 }
 
-/** @typeParam Q a question, without its number */
+/** @typeParam Q a request, without its id */
 export class Courier<Q extends object, A extends Answered> {
   readonly #script: string
   readonly #waiting = new Map<number, { done(answer: A): void; part(answer: A): void }>()
@@ -42,7 +42,7 @@ export class Courier<Q extends object, A extends Answered> {
     return worker
   }
 
-  /** @param part is called with each answer that others follow */
+  /** @param part called with each partial response */
   ask(question: Q, part: (answer: A) => void = () => {}): Promise<A> {
     const id = ++this.#last
     return new Promise((done) => {

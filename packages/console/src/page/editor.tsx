@@ -4,12 +4,12 @@ import type { CodeEditor, Fault } from './code-mirror.ts'
 
 interface EditorProps {
   readonly text: string
-  /** Another one when the text is to replace what the user has typed. Without `onChange`, each new text is shown. */
+  /** Change this to replace what the user has typed with `text`. Without `onChange`, every new text is shown. */
   readonly version?: unknown
   readonly label: string
-  /** Absent: the code can only be read. */
+  /** If absent, the editor is read-only. */
   readonly onChange?: (text: string) => void
-  /** Where the code is wrong. */
+  /** The error to mark in the code. */
   readonly fault?: Fault | undefined
 }
 
@@ -37,7 +37,7 @@ export function Editor({ text, version, label, onChange, fault }: EditorProps) {
       editor.current?.destroy()
     }
   }, [label])
-  // What the user types comes back as `text`, but late. To show it then would undo the next characters.
+  // What the user types comes back as `text`, but late. Showing it then would undo the next characters.
   const shown = onChange === undefined ? text : version
   useEffect(() => editor.current?.setText(given.current.text), [shown])
   useEffect(() => editor.current?.mark(fault), [fault])

@@ -1,4 +1,4 @@
-// The section Figures: how the node did in the last hour.
+// The console's Figures section: charts of the node's metrics over the last hour.
 import { useEffect, useRef } from 'preact/hooks'
 import { ask } from './api.ts'
 import { useLoaded } from './hooks.ts'
@@ -12,7 +12,7 @@ const REFRESH_MS = 10_000
 interface Drawn {
   readonly title: string
   readonly show: (figure: number) => string
-  /** The names of the figures, and how they are called here. */
+  /** The legend label of each metric. */
   readonly lines: Readonly<Record<string, string>>
 }
 

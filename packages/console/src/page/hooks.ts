@@ -1,4 +1,4 @@
-// Hooks that several sections use: where the page is, and what it has loaded.
+// Hooks shared by the console's sections: the current route, and data loading.
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { ApiError } from './api.ts'
 
@@ -14,7 +14,7 @@ export function useRoute(): readonly [section: string, rest: string] {
   try {
     return [section, decodeURIComponent(rest)]
   } catch {
-    // Somebody has typed a lone `%`.
+    // The URL has invalid percent-encoding, such as a lone `%`.
     return [section, rest]
   }
 }
@@ -33,8 +33,8 @@ export interface Loaded<T> {
 }
 
 /**
- * Loads something when the page shows it, whenever `inputs` change, and after each interval while somebody looks.
- * @param inputs all that `load` depends on
+ * Loads data on mount, whenever `inputs` change, and at an interval while the page is visible.
+ * @param inputs everything that `load` depends on
  */
 export function useLoaded<T>(
   load: () => Promise<T>,
@@ -43,11 +43,11 @@ export function useLoaded<T>(
 ): Loaded<T> {
   const [state, setState] = useState<{ value?: T; error?: ApiError; inputs?: string }>({})
   const current = useRef(0)
-  const underWay = useRef(0)
+  const inFlight = useRef(0)
   const name = JSON.stringify(inputs)
   const reload = useCallback(async () => {
     const mine = ++current.current
-    underWay.current++
+    inFlight.current++
     try {
       const value = await load()
       if (mine === current.current) setState({ value, inputs: name })
@@ -59,14 +59,14 @@ export function useLoaded<T>(
           inputs: name
         }))
     } finally {
-      underWay.current--
+      inFlight.current--
     }
   }, [name])
   useEffect(() => {
     void reload()
     // A slow node is not asked again before it has answered.
     const again = () => {
-      if (!document.hidden && underWay.current === 0) void reload()
+      if (!document.hidden && inFlight.current === 0) void reload()
     }
     const timer = everyMs === undefined ? undefined : setInterval(again, everyMs)
     return () => {

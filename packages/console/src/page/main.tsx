@@ -1,4 +1,4 @@
-// The page of the console: its sections, and the token if the node wants one.
+// The console's entry point: the menu of sections, and the token prompt if the node requires a token.
 import { render } from 'preact'
 import { useState } from 'preact/hooks'
 import { ask, findAccess, hasToken, may, setToken } from './api.ts'

@@ -1,4 +1,4 @@
-// The section Network: whether all copies are where they belong, the nodes in the key space, and the way of a request.
+// The console's Network section: the health of replicas, the nodes in the key space, and the route of a request.
 
 import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
@@ -28,7 +28,7 @@ interface Seen {
   readonly members: readonly Member[]
 }
 
-/** What became of a get that the user followed. */
+/** The result of a get that the user traced. */
 interface Followed {
   readonly coordinator: string
   readonly ms: number
@@ -46,7 +46,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   )
   const [followed, setFollowed] = useState<Followed>()
   const [error, setError] = useState<ApiError>()
-  // What is known of one key says nothing about the next.
+  // Clear the result when the key changes.
   useEffect(() => {
     setFollowed(undefined)
     setError(undefined)
@@ -156,7 +156,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   )
 }
 
-/** The key in the address, or else the object that was written last. */
+/** The key in the URL, or else the object that was written last. */
 function useChosenKey(access: Access, chosen: string): string {
   const { value } = useLoaded(async () => {
     if (chosen !== '' || !may(access, 'operate')) return ''
@@ -174,7 +174,7 @@ async function loadNodes(): Promise<Seen> {
     const joined = members.filter(({ status }: Json) => status === 'joined')
     return {
       status,
-      // Each member has partitions everywhere, so they are only spread over the circle.
+      // A ring member owns partitions everywhere and has no single position, so members are spaced evenly around the circle.
       members: joined.map(({ id, up, version, self }: Json, at: number) => ({
         ...peers.get(id),
         id,

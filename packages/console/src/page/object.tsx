@@ -1,7 +1,7 @@
-// One object: its state, its code, what clients get, its copies, timers, budgets and log, and how it changes while somebody looks.
+// The view of one object: its state, code, replies, copies, timers, budgets and log, updated live.
 //
-// Looking runs no handler, because a get may change the object, or use it up. So the state comes from an export, for which the token has
-// to give the right to operate. Otherwise the value is got, if no `onGet` answers for it.
+// Viewing runs no handler, because a get may change or consume the object. The state therefore comes from an export, which needs the
+// `operate` right. Without that right, the view falls back to a get if the object has no `onGet`.
 import { wallMs } from '@halley/clock'
 import { Fragment } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
@@ -12,7 +12,7 @@ import { Card, Dialog, Difference, Level, Meter, Name, NodeName, Problem, Value 
 import { PutDialog } from './put-dialog.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
 
-/** Of each concurrent version. */
+/** One concurrent version. */
 interface Version {
   readonly value: unknown
   readonly code?: string
@@ -22,13 +22,13 @@ interface Shown {
   /** As `GET …/inspect` answers it. */
   readonly inspection: Json
   readonly context: string | undefined
-  /** Undefined: the right to see them is missing. */
+  /** Undefined if the token may not read them. */
   readonly versions: readonly Version[] | undefined
   readonly handlers: readonly string[]
   readonly isActive: boolean
 }
 
-/** How often an object is looked at that answers gets itself. Others are watched. */
+/** The polling interval for an object with `onGet`. Other objects are watched. */
 const LOOK_MS = 2_000
 
 /** Changes that are kept while the page is open. */
@@ -148,7 +148,7 @@ function useChanges(name: string, shown: Shown | undefined, reload: () => Promis
       try {
         for await (const _ of watcher().watch(name, { signal: ended.signal })) await reload()
       } catch {
-        // What is wrong with the object or the node, the next request says.
+        // If the watch fails, the reload shows the error.
         void reload()
       }
     })()

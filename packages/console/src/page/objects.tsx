@@ -1,4 +1,4 @@
-// The section Objects: the keys that the node has copies of, and beside them the object that is chosen (object.tsx).
+// The console's Objects section: the keys that the node has copies of, and beside them the selected object (object.tsx).
 import { useState } from 'preact/hooks'
 import { type Access, ask, may, NODE } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
@@ -73,7 +73,7 @@ export function Objects({ access, chosen }: { readonly access: Access; readonly 
   )
 }
 
-/** Says what there is to see, with an active object of this node to begin with. */
+/** The introduction, which suggests one of this node's active objects to start with. */
 function Welcome({ access }: { readonly access: Access }) {
   const { value } = useLoaded(
     async () => (may(access, 'operate') ? (await listKeys('', PAGE)).keys : []),
@@ -116,7 +116,7 @@ function OpenKey() {
 function KeyList({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
   const [prefix, setPrefix] = useState('')
   const [pages, setPages] = useState(1)
-  // While the user types, the list stays until the next one is there.
+  // While the user types, the list stays until the next one has loaded.
   const { former: value, error } = useLoaded(
     () => listKeys(prefix, pages * PAGE),
     [prefix, pages],

@@ -1,11 +1,11 @@
-// The pieces that the sections of the console are made of.
+// UI components shared by the console's sections.
 import type { Drawn } from '@halley/drawing'
 import { type ComponentChildren, createContext, Fragment, h, type VNode } from 'preact'
 import { useContext, useEffect, useRef } from 'preact/hooks'
 import type { ApiError } from './api.ts'
 import { changedLines, grouped, jsonText, printable, shortId } from './text.ts'
 
-/** What happened, and what to do about it. */
+/** Shows an error, with advice on what to do. */
 export function Problem({ error }: { readonly error: ApiError | undefined }) {
   if (error === undefined) return null
   const remedy = REMEDIES[error.code]
@@ -32,7 +32,7 @@ function WithCode({ text }: { readonly text: string }) {
   )
 }
 
-/** Something that a user chose, such as a key: in its own writing direction. */
+/** User-supplied text, such as a key, isolated in its own writing direction. */
 export function Name({ text }: { readonly text: string }) {
   return <bdi class="name">{printable(text)}</bdi>
 }
@@ -50,7 +50,7 @@ export function NodeName({ id, self }: { readonly id: string; readonly self?: st
 const COLOURED = 60_000
 const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|\b(?:true|false|null)\b|-?\d[\d.eE+-]*/g
 
-/** A value as JSON. It is text in any case, whatever is in it. */
+/** A value as JSON. It is always rendered as text, never as markup. */
 export function Value({ value }: { readonly value: unknown }) {
   const text = jsonText(value)
   return (
@@ -115,7 +115,7 @@ export function Drawing({ drawn }: { readonly drawn: Drawn }): VNode {
   )
 }
 
-/** A window in front of the page. Escape closes it. */
+/** A modal dialog. Escape closes it. */
 export function Dialog(props: {
   readonly title: string
   readonly onClose: () => void
@@ -133,7 +133,7 @@ export function Dialog(props: {
   )
 }
 
-/** Of the headings of cards, which stand below the one of their section or object. */
+/** The heading level of cards: one below that of their section or object. */
 export const Level = createContext<'h2' | 'h3'>('h2')
 
 export function Card(props: {

@@ -1,4 +1,5 @@
-// The section Play: a network to break. Its nodes run the real code, in a web worker of this page (worker/world.ts).
+// The console's Play section: a simulated network that the user can partition and crash. Its nodes run the real code, in a web worker
+// (worker/world.ts).
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 import type { ApiError, Json } from './api.ts'
@@ -26,7 +27,7 @@ const MINUTE = 60_000
 
 type Step = Omit<PlayRequest, 'id'>
 
-/** What the button “Show me” does, a step after the other. */
+/** The steps that the “Show me” button plays. */
 const STORY: readonly Step[] = [
   { do: 'put', node: 'n0', value: '{"add": "apples"}' },
   { do: 'split' },
@@ -39,7 +40,7 @@ const STORY: readonly Step[] = [
   { do: 'pass', ms: 60 * MINUTE }
 ]
 
-/** Between two steps of the story, so that one can read. */
+/** The pause between two steps, so that the user can read. */
 const READING_MS = 1_400
 
 interface Happened {

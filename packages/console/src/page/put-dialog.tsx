@@ -1,18 +1,18 @@
-// The window in which a value is typed and put.
+// The dialog for editing and putting a value.
 import { useState } from 'preact/hooks'
 import { ApiError, ask, objectPath } from './api.ts'
 import { Dialog, Name, Problem } from './parts.tsx'
 
 interface PutDialogProps {
-  /** Absent: the user names it. */
+  /** The key. If absent, the user enters it. */
   readonly name?: string
-  /** What is there, as JSON. */
+  /** The current value, as JSON. */
   readonly text?: string
-  /** Of the versions that the put supersedes. */
+  /** The context of the versions that the put supersedes. */
   readonly context?: string | undefined
-  /** There are several, and the text is to replace them all. */
+  /** Whether the text replaces several siblings. */
   readonly isMerge?: boolean
-  /** The object has code, which decides. */
+  /** Whether the object has code, whose onUpdate decides about the put. */
   readonly isActive?: boolean
   readonly onClose: () => void
   readonly onDone: (key: string) => void
@@ -24,7 +24,7 @@ export function PutDialog(props: PutDialogProps) {
   const [text, setText] = useState(props.text ?? '')
   const [error, setError] = useState<ApiError>()
   const [isSending, setSending] = useState(false)
-  // Of what the text was taken from: the page goes on loading later versions.
+  // Fixed when the dialog opens, so that it matches the text. The page keeps loading later versions.
   const [condition] = useState(() => conditionOf(props))
   const put = async () => {
     setSending(true)
@@ -97,7 +97,7 @@ export function PutDialog(props: PutDialogProps) {
   )
 }
 
-/** So that no change is lost that somebody else has made meanwhile. An active object can tell by itself. */
+/** The precondition that prevents a lost update. An active object handles concurrent puts itself. */
 function conditionOf({ context, isActive }: PutDialogProps): Record<string, string> {
   if (isActive) return {}
   return context === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${context}"` }
@@ -105,7 +105,7 @@ function conditionOf({ context, isActive }: PutDialogProps): Record<string, stri
 
 /**
  * The text itself if it is JSON, because reading and writing it would round large numbers.
- * @throws ApiError if it begins like JSON and is none, which is a mistake
+ * @throws ApiError if it begins like JSON but is invalid
  */
 function jsonOf(text: string): string {
   try {

@@ -1,5 +1,4 @@
-// Writes what users and peers have stored as text that can do no harm. What cannot be seen, or turns the direction of the text around it,
-// is escaped.
+// Formats untrusted text from users and peers for display. Invisible characters and bidirectional overrides are escaped.
 import { wallMs } from '@halley/clock'
 
 /** Control characters, marks and overrides of the writing direction, and invisible characters that look like nothing. */
@@ -24,7 +23,7 @@ export function shortId(id: string): string {
   return id.slice(-5)
 }
 
-/** Text of the node, in which ids are as short as elsewhere on the page. */
+/** A message from the node, with peer ids shortened as elsewhere on the page. */
 export function withShortIds(text: string): string {
   return printable(text).replace(/\b12D3KooW\w{44}\b/g, (id) => `node ${shortId(id)}`)
 }

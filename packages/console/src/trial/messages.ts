@@ -1,4 +1,4 @@
-// What the page and its web worker say to each other about trials.
+// The messages between the page and its web workers, for trials and for the Play section.
 import type { ObjectLimits } from '@halley/model'
 
 export interface TrialRequest {
@@ -6,7 +6,7 @@ export interface TrialRequest {
   readonly code: string
   /** One of EVENTS, or `load`, which runs no handler. */
   readonly event: string
-  /** Those of the node. Absent: the defaults. */
+  /** The node's limits. If absent, the defaults apply. */
   readonly limits?: ObjectLimits | undefined
   /** The other properties of a trial, each as JSON. */
   readonly values: Readonly<Record<string, string>>
@@ -28,7 +28,7 @@ export interface TrialAnswer {
   readonly warnings?: readonly { readonly message: string; readonly line?: number }[]
 }
 
-/** Something that happens to the simulated network of the section Play. */
+/** A command to the simulated network of the Play section. */
 export interface PlayRequest {
   readonly id: number
   readonly do: 'begin' | 'put' | 'get' | 'split' | 'heal' | 'kill' | 'restart' | 'pass'
@@ -59,7 +59,7 @@ export interface World {
 export interface PlayAnswer {
   readonly id: number
   readonly world: World
-  /** What the client was told, as JSON. */
+  /** The response that the client got, as JSON. */
   readonly said?: unknown
   readonly error?: { readonly code: string; readonly message: string }
   /** Further answers follow. */

@@ -1,4 +1,4 @@
-// Answers the calls of a handler that is tried, like a network with a single node. The rules for calls are those of a real node
+// A stub network for `halley try` and the console: answers a handler's calls as a single node would. Calls are validated as at a real node
 // (objects/calls.ts). Other keys are empty until the handler puts something there.
 import type { Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'

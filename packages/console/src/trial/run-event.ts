@@ -1,6 +1,6 @@
 // Runs one event of an object for `halley try` and for the console, in the same sandbox and with the same limits as at a node.
 //
-// First the module is loaded, and the given state replaces properties of its own, as in a put with code and value. Then the handler runs.
+// First the module is loaded, and the given state overrides its initial data, as in a put with code and value. Then the handler runs.
 import { wallMs } from '@halley/clock'
 import {
   encodeValue,
@@ -100,7 +100,7 @@ export interface Share {
   readonly allowed: number
 }
 
-/** The share of each limit, the largest first: that limit binds first. */
+/** The share of each limit, the largest first. */
 export function sharesOf(outcome: Finished | Failed, code: string, limits: ObjectLimits): Share[] {
   const { instructions, steps, memory, extra = 0 } = outcome.usage
   const stored = (limit: 'state' | 'local', value: unknown): Share => ({
@@ -118,7 +118,7 @@ export function sharesOf(outcome: Finished | Failed, code: string, limits: Objec
   return shares.sort((a, b) => b.used / b.allowed - a.used / a.allowed)
 }
 
-/** What a trial came to, as JSON. */
+/** A trial's result, as JSON. */
 export function trialJson(
   { decision, state, local, reply, actions, handlers, usage }: Finished,
   calls: readonly Answered[],

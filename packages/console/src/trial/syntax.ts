@@ -1,6 +1,6 @@
-// What warnings.ts needs to know of a module's syntax: where names are declared, and what an expression changes.
+// Syntax analysis for warnings.ts: where names are declared, and what an expression mutates.
 //
-// The parser is that of the console's editor. It never fails: code with syntax errors gives a tree with gaps.
+// It uses the parser of the console's editor, which never fails: code with syntax errors gives a tree with gaps.
 import { parser } from '@lezer/javascript'
 
 export type Node = ReturnType<typeof parser.parse>['topNode']
@@ -105,7 +105,7 @@ export class Syntax {
   }
 }
 
-/** Nodes are made again for each access, so they are compared by this. */
+/** The parser creates a new node object on each access, so nodes are compared by this id. */
 export function idOf({ name, from, to }: Node): string {
   return `${name} ${from} ${to}`
 }
@@ -146,7 +146,7 @@ export function isReference(node: Node): boolean {
   return node.name === 'VariableName' || isShorthand
 }
 
-/** The function in whose body or parameters the node stands. */
+/** The function whose body or parameters contain the node. */
 export function functionOf(node: Node): Node | undefined {
   return ancestors(node).find(isFunction)
 }
@@ -156,7 +156,7 @@ export function receiverOf(node: Node): Node | undefined {
   return ancestors(node).find((parent) => isFunction(parent) && parent.name !== 'ArrowFunction')
 }
 
-/** What a declaration gives the variable, or takes it out of. */
+/** The expression that a declaration assigns to the variable, or destructures. */
 export function initialiserOf(definition: Node): Node | undefined {
   const { parent } = definition
   if (parent?.name === 'FunctionDeclaration' || parent?.name === 'ClassDeclaration') return parent
@@ -167,7 +167,7 @@ export function initialiserOf(definition: Node): Node | undefined {
     : undefined
 }
 
-/** What stands in parentheses, or is the value of a property. */
+/** The expression inside parentheses, or the value of a property. */
 function inner(node: Node): Node | undefined {
   if (node.name === 'ParenthesizedExpression') return node.getChild('Expression') ?? undefined
   return node.name === 'Property' && !isFunction(node) ? (node.lastChild ?? undefined) : undefined

@@ -1,7 +1,7 @@
-// Warnings about the code of an object: mistakes with which it runs, but does not do what it seems to do.
+// A linter for the code of objects: finds code that runs, but does not do what it seems to.
 //
-// They come from the syntax, so they cover all handlers, also those that were not tried. They miss what only a run can tell, such as a
-// module variable that a helper changes through its parameter. So they never refuse code.
+// The checks are static, so they cover all handlers, including untried ones. They miss what only a run can show, such as a module variable
+// that a helper changes through its parameter. So they only warn, and never refuse code.
 import {
   argumentsOf,
   childrenOf,
@@ -18,7 +18,7 @@ import {
 
 export interface Warning {
   readonly message: string
-  /** Where in the source: 1 is the first line and column. */
+  /** The position in the source. Lines and columns start at 1. */
   readonly line?: number
   readonly column?: number
 }
@@ -85,7 +85,7 @@ const HANDLERS = [
   'selectReplicas'
 ]
 
-/** Functions whose names look like that of a handler, but are none. */
+/** Functions whose names look like that of a handler, but are not. */
 function misnamed({ syntax, members }: Module, handlers: readonly string[]): Found[] {
   const functions = [...members]
     .filter(([, member]) => isFunction(syntax.resolve(member)))
@@ -135,7 +135,7 @@ function runByHandlers({ syntax, exported }: Module): ReadonlySet<string> {
     const initialiser = definition && initialiserOf(definition)
     if (initialiser !== undefined)
       open.push({ node: initialiser, isLoading: true, isCalled: isLoading && isCalled })
-    // A function that is passed to another one while the module loads is taken for a callback, as of `map`.
+    // A function that is passed to another one while the module loads is assumed to be called at once, as by `map`.
     const calls =
       ['CallExpression', 'ArgList'].includes(node.name) ||
       (isCalled && node.name === 'ParenthesizedExpression')
@@ -186,7 +186,7 @@ function arrowsWithThis({ syntax, members }: Module): Found[] {
   })
 }
 
-/** An onGet that changes the object, by itself or through the object's own methods, and never asks whether it runs for a watcher. */
+/** An onGet that changes the object, by itself or through the object's own methods, and never checks whether it runs for a watcher. */
 function changingGet(module: Module): Found[] {
   const { syntax, members } = module
   const isWord = (node: Node, word: string) =>

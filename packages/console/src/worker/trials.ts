@@ -1,11 +1,11 @@
-// The web worker of the section Code: runs events of objects in the sandbox of nodes. So no node runs code that is not saved, and the page
-// answers while a handler runs.
+// The web worker of the Code section: runs events in the same sandbox that nodes use. So unsaved code never runs on a node, and the page
+// stays responsive while a handler runs.
 import { ModelError, OBJECT_LIMITS, parseJson, sandboxLimits } from '@halley/model'
 import { createSandbox, DEFAULT_LIMITS, type Sandbox } from '@halley/sandbox'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
 import { runEvent, sharesOf, type Trial, trialJson, warningsAbout } from '../trial/run-event.ts'
 
-/** What a web worker has. */
+/** The web worker's global scope. */
 declare const self: {
   onmessage: (event: { readonly data: TrialRequest }) => Promise<void>
   postMessage(answer: TrialAnswer): void

@@ -1,11 +1,11 @@
-// The web worker of the section Play: a simulated network (packages/testing) with one object. Its nodes are the real code. The page says
-// what happens to it, and is shown the copies after each step.
+// The web worker of the Play section: a simulated network (packages/testing) with one object, whose nodes run the real code. The page sends
+// commands, and gets the replicas back after each step.
 import { ModelError, parseJson, toJson } from '@halley/model'
 import { createTestNetwork, type TestNetwork } from '@halley/testing'
 import { HalleyError } from 'halley'
 import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 
-/** What a web worker has. */
+/** The web worker's global scope. */
 declare const self: {
   onmessage: (event: { readonly data: PlayRequest }) => Promise<void>
   postMessage(answer: PlayAnswer): void
@@ -14,7 +14,7 @@ declare const self: {
 const KEY = 'object'
 const NODES = 5
 
-/** On one side of a split network, which has enough of them to write. */
+/** The nodes on the smaller side of a split, which are enough for a write quorum. */
 const FEW = 2
 
 /** How often the page is shown the copies while time passes. */
@@ -35,12 +35,12 @@ self.onmessage = async ({ data }) => {
   }
 }
 
-/** @returns what a client of the object is told, as JSON */
+/** @returns the response that the client gets, as JSON */
 async function obey(request: PlayRequest, show: (world: World) => void): Promise<unknown> {
   if (request.do === 'begin') {
     await network?.close()
     isSplit = false
-    // The events of hours would fill the memory.
+    // Recording hours of events would fill the memory.
     network = await createTestNetwork({ nodes: NODES, story: false })
     await network.nodes[0]?.put(KEY, { code: request.code ?? '' })
     return undefined

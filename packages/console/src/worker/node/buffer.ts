@@ -1,4 +1,4 @@
-// `Buffer` of Node.js in the browser: the package `buffer`, and what that lacks: the encoding base64url, and copies into plain bytes.
+// A browser shim for Node's `Buffer`: the package `buffer`, plus what it lacks, which is base64url and copying into a plain Uint8Array.
 import { Buffer } from 'buffer'
 
 const { from, prototype } = Buffer

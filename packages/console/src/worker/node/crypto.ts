@@ -1,4 +1,5 @@
-// What the cores and the sandbox take from `node:crypto`, in the browser. `crypto.subtle` would answer later, and handlers cannot wait.
+// A browser shim for the parts of `node:crypto` that the cores and the sandbox use. `crypto.subtle` is asynchronous, and handlers cannot
+// wait for it.
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { sha256 } from '@noble/hashes/sha2.js'
 import { Buffer } from './buffer.ts'
@@ -32,7 +33,7 @@ export function createPublicKey({ key }: { readonly key: { readonly x: string } 
 }
 
 export function verify(_: null, data: Data, publicKey: Uint8Array, signature: Uint8Array): boolean {
-  // Node.js follows the older rules (RFC 8032) for the few keys and signatures about which the two differ.
+  // Use RFC 8032 rules rather than ZIP 215, as Node.js does. They differ for a few keys and signatures.
   return ed25519.verify(signature, bytesOf(data), publicKey, { zip215: false })
 }
 

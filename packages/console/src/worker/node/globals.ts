@@ -1,4 +1,4 @@
-// The globals of Node.js that the cores and the sandbox use, in the browser. bin/build.js puts them where a module uses their names.
+// Browser shims for the Node.js globals that the cores and the sandbox use. bin/build.js injects them into the modules that use them.
 export { Buffer } from './buffer.ts'
 
 /** A timeout would wait for at least four milliseconds. */

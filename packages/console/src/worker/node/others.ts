@@ -1,4 +1,4 @@
-// The few functions that the sandbox takes from other modules of Node.js, in the browser. bin/build.js puts them in their place.
+// Browser shims for the few other Node.js functions that the sandbox imports. bin/build.js substitutes them.
 import { setImmediate as soon } from './globals.ts'
 
 /** `node:util`. No page can tell whether an object is a proxy. Only values that the console made itself get here. */
@@ -34,8 +34,8 @@ export function receiveMessageOnPort(): undefined {
 }
 
 /**
- * The threads of the sandbox (sandbox/src/pool/pool.ts), of which a page has none: handlers run in the web worker itself. What needs more
- * stack than that has is refused.
+ * Replaces the sandbox's worker pool (sandbox/src/pool/pool.ts). Handlers run in the web worker itself, and code that needs a larger stack
+ * is refused.
  */
 export class Pool {
   /** @param answer as for the threads of a node */

@@ -1,4 +1,4 @@
-// `crc32` of `node:zlib` in the browser.
+// A browser shim for `crc32` of `node:zlib`.
 const TABLE = Uint32Array.from({ length: 256 }, (_, byte) => {
   let rest = byte
   for (let bit = 0; bit < 8; bit++) rest = (rest >>> 1) ^ (rest & 1 ? 0xed_b8_83_20 : 0)
