@@ -1,4 +1,4 @@
-// The client of Halley for web pages and other programs: the methods of a node, over a connection to a gateway.
+// The Halley client for web pages and other programs. It offers the methods of a node over a connection to a gateway.
 //
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
@@ -31,9 +31,9 @@ export interface ClientOptions {
    * Default: the address that the client was loaded from, or else `http://127.0.0.1:7070`.
    */
   readonly nodes?: string | readonly string[]
-  /** Token of the nodes, if they want one. A page shows it to all its visitors. */
+  /** Access token, if the nodes require one. A token in a page is visible to all its visitors. */
   readonly token?: string
-  /** Signs all requests, so that handlers know who asks: see `createUser`. Default: nobody. */
+  /** Signs all requests, so that handlers know who is calling: see `createUser`. Default: nobody. */
   readonly user?: User
   /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node names. */
   readonly cluster?: string
@@ -41,13 +41,13 @@ export interface ClientOptions {
   readonly timeoutMs?: number
 }
 
-/** A watch is signed again after this long, in milliseconds. Signatures are good for five minutes. */
+/** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
 const SIGNED_MS = 240_000
 
 /** A node that names no cluster is asked again after this many milliseconds: it may have been updated. */
 const UNNAMED_MS = 60_000
 
-/** @throws HalleyError REQUEST_INVALID if a node is no address */
+/** @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address */
 export function createClient(options: ClientOptions = {}): Client {
   return new Client(options)
 }
@@ -57,9 +57,9 @@ export class Client {
   readonly #timeoutMs: number
   readonly #user: User | undefined
   readonly #cluster: string | undefined
-  /** The names of the cluster, as a node has given them, and until when they are used. */
+  /** The cluster's names as a node reported them, and how long they are cached. */
   #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
-  /** The ids of requests are this and a number. */
+  /** A request id is this prefix and a counter. */
   readonly #idPrefix = newId()
   #calls = 0
 
@@ -81,7 +81,7 @@ export class Client {
     const path = pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait })
     const http = { method: 'GET', path, headers: headersOf({ pin }) } as const
     const signed = { op: 'get', key, payload, pin } as const
-    // A node says itself when the time for a later reply is over.
+    // With `wait`, the node enforces the timeout.
     const endMs = wait === undefined ? steadyMs() + this.#timeoutMs : Infinity
     const ask = (isRepeatable: boolean) =>
       this.#ask(http, signed, {
@@ -94,7 +94,8 @@ export class Client {
     try {
       reply = await ask(repeatable)
     } catch (error) {
-      // The nodes cannot rule out a second effect, perhaps because they run an earlier version. Without an `onGet` there is none.
+      // The nodes cannot rule out a second effect, perhaps because they run an earlier version. A get of an object without `onGet` has no
+      // effect, so it can be repeated.
       const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
       if (!isInDoubt || steadyMs() >= endMs) throw error
       const { versions } = await this.#inspect(key, signal, endMs - steadyMs())
@@ -106,8 +107,8 @@ export class Client {
   }
 
   /**
-   * The present state of an object, and then each later one. The loop misses states if it is slow, but never the last one. It continues if
-   * the node fails, and ends when the signal is aborted or the client closed.
+   * Yields the current state of an object, and then each later one. A slow loop skips states, but never the last one. It continues if the
+   * node fails, and ends when the signal is aborted or the client is closed.
    */
   watch<T = Value, P = Value>(
     key: string,
@@ -186,19 +187,20 @@ export class Client {
     return this.#store(key, { ...options, value }, 'set')
   }
 
-  /** Gives an object new code, and keeps its state. If there is no object, it is made. The token needs the right `operate`. */
+  /** Gives an object new code, and keeps its state. If there is no object, it is created. The token needs the right `operate`. */
   deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
     return this.#store(key, options, dryRun ? 'rehearse' : 'deploy')
   }
 
   /**
-   * Changes a value: `change` gets the present one, or undefined if there is none, and returns the new one. If somebody else writes
-   * meanwhile, `change` runs again with what is there then. The lifetime and N, R and W stay as they are, unless the options give them.
+   * Changes a value: `change` gets the current one, or undefined if there is none, and returns the new one. If somebody else writes
+   * meanwhile, `change` runs again with the new value. The lifetime and N, R and W stay as they are, unless the options give them.
    * Nothing is written if nothing changes.
    *
    * For values without code. The handlers of an object make such changes themselves.
    * @param change gets all concurrent versions as its second argument, if there are several, and returns one value for them
-   * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if others are always faster, or if it is not
+   * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
+   * not
    * known whether the value was written
    */
   update<T = Value>(
@@ -231,7 +233,7 @@ export class Client {
       : { ...resultOf(reply), found: true }
   }
 
-  /** Ends the connection. Requests in flight fail with STOPPING. */
+  /** Closes the connection. Requests in flight fail with STOPPING. */
   close(): void {
     this.#connection.close()
   }
@@ -255,8 +257,8 @@ export class Client {
   }
 
   #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): Terms {
-    // A write that names the version which it replaces fails the second time. No other condition, and no context, keeps a handler from
-    // running again.
+    // A write that names the version it replaces is safe to repeat, because it fails the second time. No other condition, and no context,
+    // keeps a handler from running again.
     const isRepeatable = repeatable || ifMatch !== '*'
     const idempotencyKey = repeatable ? undefined : this.#nextId()
     return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }
@@ -320,7 +322,7 @@ function resultOf(reply: Reply): WriteResult {
   return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
 }
 
-/** A state as an answer has it. */
+/** Decodes the state in an answer. */
 function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
   const { siblings, value, found = true, ...rest } = body as unknown as GetResult<unknown>
   if (!found) return { found, context }
@@ -385,12 +387,15 @@ function checked(reply: Reply): Reply {
   return reply
 }
 
-/** @throws HalleyError if the answer is another error than NOT_FOUND */
+/** @throws HalleyError if the answer is an error other than NOT_FOUND */
 function foundOrNot(reply: Reply): Reply {
   return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
 }
 
-/** A node serves this module as client.js, perhaps under the path prefix of a proxy. The path of an application's bundle says nothing. */
+/**
+ * A node serves this module as client.js, perhaps under the path prefix of a proxy. The path of an application's bundle says nothing about
+ * the node.
+ */
 function ownServer(): string {
   const url = URL.parse(import.meta.url)
   if (url === null || !/^https?:$/.test(url.protocol)) return 'http://127.0.0.1:7070'

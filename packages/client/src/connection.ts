@@ -1,10 +1,10 @@
-// Carries requests to a node over a WebSocket (link.ts), and retries them. If the node fails, the next one that is known is asked.
+// Sends requests to a node over a WebSocket (link.ts), and retries them. If the node fails, the next one that is known is asked.
 //
 //   waiting ──── connection open ───▶ sent ──── answer ───▶ done
 //      ▲                               │
 //      └── not begun, or safe to retry ┴── connection lost, or a transient error
 //
-// A retry is safe if running the request twice does no harm, or if every attempt has carried its id: the nodes then give it at most one
+// A retry is safe if the request is idempotent, or if every attempt has carried its id: the nodes then give it at most one
 // effect (packages/node/src/request/repeats.ts). Any other request whose answer is lost ends with TIMEOUT.
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError } from './errors.ts'
@@ -21,28 +21,28 @@ export interface HttpRequest {
 }
 
 export interface Terms extends Pick<Carried, 'onPart'> {
-  /** Running the request twice does no harm. */
+  /** The request is idempotent. */
   readonly isRepeatable: boolean
   /** The id by which nodes recognize a retry. */
   readonly idempotencyKey?: string | undefined
-  /** Milliseconds until it fails, all attempts included. Infinity if the node says when. */
+  /** Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout. */
   readonly timeoutMs: number
   readonly signal: AbortSignal | undefined
 }
 
 interface Request extends Terms, Carried {
   readonly http: HttpRequest
-  /** The question as JSON, without its headers. */
+  /** The request as JSON, without its headers. */
   readonly text: string
   readonly done: (outcome: Reply | HalleyError) => void
-  /** Dropped when an attempt has to go without it. */
+  /** Dropped once an attempt has to be sent without it. */
   idempotencyKey?: string | undefined
   attempts: number
   /** When it may be sent again. */
   nextMs: number
-  /** When the last attempt was sent; once one may have been carried out, when that one was. */
+  /** When the last attempt was sent. Once an attempt may have been executed, this stays at that attempt's time. */
   sentMs: number
-  /** An earlier attempt may have been carried out. */
+  /** An earlier attempt may have been executed. */
   isPerhapsMade: boolean
   /** Why the last attempt failed. */
   error: HalleyError | undefined
@@ -50,9 +50,9 @@ interface Request extends Terms, Carried {
 
 /** The request was refused before anything was done. */
 const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL'])
-/** Transient errors before any handler has changed something. */
+/** Transient errors that occur before any handler has changed anything. */
 const UNREAD = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
-/** Errors that another attempt, at another node if there is one, may not meet. */
+/** Transient errors: a retry, at another node if there is one, may succeed. */
 const TRANSIENT = new Set([...UNREAD, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
 /** Refusals of a retry that say nothing about earlier attempts. */
 const UNHEARD = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
@@ -65,13 +65,13 @@ export class Connection {
   readonly #token: string | undefined
   readonly #times: typeof TIMES
   readonly #waiting = new Set<Request>()
-  /** The connection that new requests take. Earlier ones may still have requests in flight. */
+  /** The connection for new requests. Earlier ones may still have requests in flight. */
   #link: Link<Request> | undefined
   readonly #links = new Set<Link<Request>>()
   #lastId = 0
-  /** The place of the present node in the list. */
+  /** The index of the current node in the list. */
   #at: number
-  /** Connections that failed one at a time. */
+  /** Consecutive failed connections. */
   #failures = 0
   #connectMs = 0
   #lastError: HalleyError | undefined
@@ -88,8 +88,8 @@ export class Connection {
   }
 
   /**
-   * Resolves with the answer of a node, which may be an error.
-   * @throws HalleyError if there is none, or the reason of the signal
+   * Resolves with a node's answer, which may be an error.
+   * @throws HalleyError if no answer comes, or the signal's reason if it aborts
    */
   ask(http: HttpRequest, terms: Terms): Promise<Reply> {
     return new Promise((resolve, reject) => {
@@ -197,10 +197,10 @@ export class Connection {
       this.#waiting.add(request)
       return
     }
-    // A gateway that stops says with `retryAfterMs` that it did not begin.
+    // A gateway that is stopping sets `retryAfterMs` if it has not begun the request.
     const isRefused = REFUSED.has(code) || (code === 'STOPPING' && details.retryAfterMs !== undefined)
     const hasId = request.idempotencyKey !== undefined
-    // With the id, these two would be the answer to every retry.
+    // With an id, every retry would get the same answer in these two cases.
     const isRemembered = hasId && (code === 'WRITE_QUORUM_UNMET' || details.outcome !== undefined)
     const isTransient = TRANSIENT.has(code) && !isRemembered
     if (isTransient && this.#nodes.length > 1) this.#leave(link)
@@ -228,13 +228,13 @@ export class Connection {
     link.finish()
   }
 
-  /** @param isFinal another attempt would meet the same error */
+  /** @param isFinal a retry would fail with the same error */
   #closed(link: Link<Request>, error: HalleyError, isFinal: boolean): void {
     this.#links.delete(link)
     this.#lastError = error
     this.#leave(link)
     const nowMs = steadyMs()
-    // All nodes are tried at once, and then again after pauses that grow.
+    // All nodes are tried without delay, and then again with exponential backoff.
     this.#failures++
     const rounds = Math.floor(this.#failures / this.#nodes.length)
     if (this.#failures % this.#nodes.length === 0)
@@ -310,7 +310,7 @@ function unknownFate({ method, path }: HttpRequest): HalleyError {
   return new HalleyError('TIMEOUT', message, { outcome: 'unknown' })
 }
 
-/** Milliseconds until the next attempt. They grow, and differ between clients, so that many do not come back at the same moment. */
+/** Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all retry at the same moment. */
 function pauseOf(attempts: number): number {
   return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
 }

@@ -1,6 +1,7 @@
-// The error of the client. It has the codes and details of the library's HalleyError, which needs Node.js.
+// The client's error class. It has the same codes and details as the library's HalleyError, which it cannot import because that needs
+// Node.js.
 
-/** Codes that the client adds to those of nodes. docs/errors.md is made from this table. */
+/** Codes that the client adds to those of nodes. docs/errors.md is generated from this table. */
 export const CLIENT_ERRORS = {
   CRYPTO_MISSING: {
     means: 'the page may not use cryptography, or the browser has no Ed25519, so no user can sign',
@@ -24,7 +25,7 @@ type Details = Readonly<Record<string, string | number>>
 export class HalleyError extends Error {
   /** docs/errors.md lists them: what happened, what to do, and whether a retry helps. */
   readonly code: string
-  /** The figures and names in the message, for programs. */
+  /** The numbers and names in the message, for programs. */
   readonly details: Details
 
   constructor(code: string, message: string, details: Details = {}) {

@@ -16,7 +16,7 @@ const LIMITS = {
 
 /** @throws HalleyError KEY_INVALID, KEY_TOO_LARGE */
 export function checkKey(key: unknown): void {
-  // A whole number stands for its digits: programs without types pass ids as they are.
+  // An integer is accepted as its digits, because untyped programs pass numeric ids as keys.
   if (Number.isSafeInteger(key) || typeof key === 'bigint') return
   if (typeof key !== 'string')
     throw new HalleyError('KEY_INVALID', `a key is text, not ${key === null ? key : typeof key}`)
@@ -43,7 +43,10 @@ export function checkBytes(used: number, what: keyof typeof LIMITS, code: string
     })
 }
 
-/** Options that would restrict a request, in any spelling, and those of them that it has. Nodes check the options of puts. */
+/**
+ * For each operation: a pattern for options that would restrict a request, in any spelling, and those that the operation supports. Nodes
+ * check the options of puts.
+ */
 const GUARDS = {
   get: { like: /^(pin|user|idempotency.?key)$/i, own: ['pin'] },
   delete: {

@@ -1,5 +1,5 @@
-// One WebSocket to a node (packages/gateway/src/socket.ts). A node that stays silent is given up. A slow line is not silent: the node sends
-// long answers in pieces, and signs of progress while a long request arrives.
+// One WebSocket to a node (packages/gateway/src/socket.ts), with failure detection: the connection is abandoned if the node stays silent. A
+// slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long request arrives.
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError } from './errors.ts'
 
@@ -15,36 +15,36 @@ export interface Carried {
   readonly id: number
   /** Infinity if it waits for a later reply, or watches. */
   readonly endMs: number
-  /** Called with each answer that others follow. */
+  /** Called with each answer that is not the last. */
   readonly onPart?: (reply: Reply) => void
 }
 
 interface Events<Request> {
   opened(): void
   answered(request: Request, reply: Reply): void
-  /** @param isFinal another attempt would meet the same error */
+  /** @param isFinal a retry would fail with the same error */
   closed(error: HalleyError, isFinal: boolean): void
 }
 
 /** In milliseconds. With three ticks, `silent` and `sign` add up to less than the 5 s within which a watcher leaves a node that hangs. */
 export const TIMES = {
-  /** Interval at which the others are checked. */
+  /** Interval at which the timeouts below are checked. */
   tick: 250,
-  /** For a connection to open. */
+  /** Timeout for opening a connection. */
   connect: 4_000,
   /** A node that is silent for this long while requests are in flight is pinged. */
   silent: 1_500,
-  /** For its answer. */
+  /** Timeout for the answer to the ping. */
   sign: 2_000
 }
 
-/** Asks the node for pieces and signs of progress. Nodes of earlier versions accept it, and send neither. */
+/** The subprotocol that asks the node for pieces and progress reports. Nodes of earlier versions accept it, and send neither. */
 const PROTOCOL = 'halley.pieces'
 
 /** For such nodes, a request is expected to arrive at this rate at least: 128 kbit/s. */
 const CHARACTERS_PER_MS = 16
 
-/** While a long answer arrives, the node's pings wait behind it. So the client shows at this interval that it is still there. */
+/** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
 const STILL_HERE_MS = 10_000
 
 const PING = JSON.stringify({ id: 0, path: '/healthz' })
@@ -65,7 +65,7 @@ export class Link<Request extends Carried> {
   #heardMs = steadyMs()
   #pingedMs: number | undefined
   #stillHereMs = steadyMs()
-  /** Checks in a row at which the node was overdue. */
+  /** Consecutive checks at which the node was overdue. */
   #overdue = 0
   /** The pieces of an answer so far. Undefined until the node has shown that it sends pieces. */
   #pieces: string | undefined
@@ -116,7 +116,7 @@ export class Link<Request extends Carried> {
     this.#socket.close()
   }
 
-  /** Gives up a node that is silent: it may be paused, or the network may be cut. */
+  /** Abandons a node that is silent: it may be paused, or the network may be cut. */
   check(nowMs: number, { connect, silent, sign }: typeof TIMES): void {
     const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
     const dueMs = this.isOpen ? (this.#pingedMs ?? Infinity) + sign + uploadMs : this.#heardMs + connect
@@ -150,7 +150,7 @@ export class Link<Request extends Carried> {
     const reply = replyOf(text)
     if (reply === undefined) return this.#giveUp()
     if (reply.id === undefined) this.#reason = reply
-    // The answer to a ping comes after all that was sent before it has arrived.
+    // The answer to a ping proves that everything sent before the ping has arrived.
     if (reply.id === 0) this.#unconfirmed = 0
     const request = this.sent.get(reply.id ?? 0)
     if (request === undefined) return
@@ -165,7 +165,7 @@ export class Link<Request extends Carried> {
     if (request.endMs < Infinity && --this.load === 0) this.#unconfirmed = 0
   }
 
-  /** Closing takes as long as the other side is silent, so that is not waited for. */
+  /** Does not wait for the close handshake, which a silent node would never finish. */
   #giveUp(): void {
     this.#socket.close()
     this.#end()
@@ -185,7 +185,7 @@ export class Link<Request extends Carried> {
   }
 }
 
-/** Undefined if the text is not from a node: a proxy may have led the connection elsewhere. */
+/** Undefined if the text is not from a node: a proxy may have routed the connection elsewhere. */
 function replyOf(text: string): (Reply & { readonly id?: number }) | undefined {
   try {
     const reply = JSON.parse(text)

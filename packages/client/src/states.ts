@@ -1,4 +1,4 @@
-// The states of a watched object on their way to a loop. If the loop is slow, only the last state waits for it.
+// The async iterator of a watch. It buffers one state: if the consumer is slow, only the latest state is kept.
 
 export class States<T> implements AsyncIterableIterator<T, void> {
   readonly #left: () => void
@@ -6,7 +6,7 @@ export class States<T> implements AsyncIterableIterator<T, void> {
   #end: { readonly error?: unknown } | undefined
   #wake = () => {}
 
-  /** @param left is called when the loop ends by itself */
+  /** @param left called when the consumer leaves the loop */
   constructor(left: () => void) {
     this.#left = left
   }

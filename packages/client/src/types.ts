@@ -1,5 +1,5 @@
-// What the methods of the client take and give: the same as those of the library (packages/halley/src/api.ts), as far as it passes a
-// gateway.
+// The options and results of the client's methods. They are those of the library (packages/halley/src/api.ts), as far as a gateway supports
+// them.
 import type { Storable } from '@halley/aso'
 import type { HalleyError } from './errors.ts'
 import type { Value } from './values.ts'
@@ -13,17 +13,17 @@ interface Cancelled {
 }
 
 interface Retried extends Cancelled {
-  /** Carrying the request out twice does no harm, so it is [retried](client.md#retries) whatever has failed. Default: false. */
+  /** The request is idempotent, so it is [retried](client.md#retries) after any failure. Default: false. */
   readonly repeatable?: boolean
 }
 
-/** What has to hold for a write; otherwise nothing is written, and the error is PRECONDITION_FAILED. */
+/** Preconditions of a write. If one fails, nothing is written, and the error is PRECONDITION_FAILED. */
 interface Conditional extends Retried {
-  /** The object is still as an answer with this context, or one of these, showed it. `*`: there is an object. */
+  /** The object is unchanged since an answer with this context, or with one of these. `*`: the object exists. */
   readonly ifMatch?: string | readonly string[]
-  /** The object is not as an answer with one of these contexts showed it. `*`: there is none. */
+  /** The object matches none of these contexts. `*`: the object does not exist. */
   readonly ifNoneMatch?: string | readonly string[]
-  /** Of an earlier answer: the write supersedes only the versions that it showed. */
+  /** From an earlier answer: the write supersedes only the versions that it showed. */
   readonly context?: string
 }
 
@@ -41,7 +41,7 @@ export interface PutOptions<T = Value> extends Conditional {
   readonly value?: T
   /** JavaScript: a module whose default export is the object. */
   readonly code?: string
-  /** Of the code, as `halley sign` prints it. */
+  /** The signature of the code, as `halley sign` prints it. */
   readonly signature?: string
   /** Copies of the object. */
   readonly n?: number
@@ -49,13 +49,13 @@ export interface PutOptions<T = Value> extends Conditional {
   readonly r?: number
   /** Copies that a write waits for. */
   readonly w?: number
-  /** Lifetime: milliseconds, or text such as `8h`. Default: for ever. For `set`, `keep` leaves it as it is. */
+  /** Lifetime: milliseconds, or text such as `8h`. Default: forever. For `set`, `keep` leaves it as it is. */
   readonly ttl?: number | string
   /** SHA-256 of the code that the object must have. */
   readonly pin?: string
-  /** Only change an object that is there. Otherwise the error is NOT_FOUND. */
+  /** Only change an existing object. Otherwise the error is NOT_FOUND. */
   readonly update?: boolean
-  /** Only make a new object: the same as `ifNoneMatch: '*'`. */
+  /** Only create a new object: the same as `ifNoneMatch: '*'`. */
   readonly ifAbsent?: boolean
 }
 
@@ -76,13 +76,13 @@ export interface DeleteOptions<T = Value> extends Conditional {
   readonly payload?: T
 }
 
-/** What is not given stays as the object has it. */
+/** Options that are not given keep their current values. */
 export type UpdateOptions = Pick<PutOptions, 'ttl' | 'n' | 'r' | 'w' | 'signal'>
 
 export type WatchOptions<T = Value> = Pick<GetOptions<T>, 'payload' | 'pin' | 'signal'>
 
 interface Answer {
-  /** Names the versions in this answer, for the write that follows from it. */
+  /** Names the versions in this answer, for a write that is based on it. */
   readonly context: string
   /** What the handlers used. */
   readonly usage?: { readonly instructions: number; readonly steps: number; readonly memory: number }
@@ -95,13 +95,13 @@ export interface GetResult<T = Value> extends Answer {
   /** The answer of the object: of the only version, or of the latest. */
   readonly value?: T
   readonly version?: string
-  /** If there are concurrent versions, the answers of all. Put what you make of them with the context. */
+  /** If there are concurrent versions, the answers of all. Resolve them, and put the result with the context. */
   readonly siblings?: readonly { readonly value: T; readonly version: string }[]
 }
 
 /** A state of a watched object. `found: false`: there is none, or it was deleted, or has expired. */
 export interface Change<T = Value> extends GetResult<T> {
-  /** The object, or the network, answers with this error at present. The rest is the state before, and later ones follow. */
+  /** The current error of the object or the network. The other fields show the last good state, and the watch continues. */
   readonly error?: HalleyError
 }
 
@@ -112,17 +112,17 @@ export interface WriteResult extends Answer {
   readonly signed?: boolean
   /** What the object answered, with `comet.answer`. */
   readonly value?: Value
-  /** Of a put: SHA-256 of the code that the object has now, if it has any. */
+  /** For a put: SHA-256 of the code that the object has now, if it has any. */
   readonly code?: string
-  /** Of a put with code: the object has kept its former code. */
+  /** For a put with code: the object has kept its former code. */
   readonly codeKept?: true
-  /** Of a put: all versions that are there now, if there are several. */
+  /** For a put: all current versions, if there are several. */
   readonly concurrent?: readonly string[]
 }
 
 export interface Updated<T> {
   /** What is stored. */
   readonly value: T
-  /** Names the version with it. */
+  /** The context of the stored version. */
   readonly context: string
 }

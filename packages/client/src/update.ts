@@ -1,5 +1,6 @@
-// The client's `update`: reads a value, changes it, and writes it back on condition that nobody has written meanwhile. Nothing but the value
-// changes: no concurrent version is dropped unread, and the lifetime and N, R and W stay as they are.
+// The client's `update`: optimistic concurrency control. It reads a value, changes it, and writes it back on condition that nobody has
+// written meanwhile. Nothing but the value changes: no concurrent version is dropped unread, and the lifetime and N, R and W stay as they
+// are.
 import { steadyMs, wallMs } from '@halley/clock'
 import { pause } from './connection.ts'
 import { HalleyError } from './errors.ts'
@@ -35,7 +36,7 @@ export async function update<T>(
   const isValueOnly = ttl === 'keep' && (n ?? r ?? w) === undefined
   for (let attempts = 0; ; attempts++) {
     const { found, value: before, context, siblings = [] } = await object.get()
-    // `change` may change the value that it is given.
+    // Serialized first, because `change` may mutate its argument.
     const text = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
     const value = await changed(change, before, siblings)
     if (textOf(value) === text) return { value, context }
@@ -53,8 +54,8 @@ export async function update<T>(
 }
 
 /**
- * Runs `change`. Its result replaces all versions, so it has to have read them. The number of its parameters cannot tell: a default value
- * hides those after it.
+ * Runs `change`. Its result replaces all versions, so it must have read the siblings. Getters detect that; the number of its parameters
+ * cannot, because a default value hides the parameters after it.
  */
 async function changed<T>(
   change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
@@ -82,7 +83,7 @@ async function changed<T>(
   throw new HalleyError('CONFLICT', message, { siblings: versions.length })
 }
 
-/** A node would take those of N, R and W that are missing from its own defaults. */
+/** Completes N, R and W from the object, because a node would fill in missing ones from its own defaults. */
 async function quorumFor<T>(object: Storing<T>, { n, r, w }: UpdateOptions): Promise<SetOptions> {
   const given = [n, r, w].filter((number) => number !== undefined).length
   const { quorum } = given === 0 || given === 3 ? {} : await object.inspect()

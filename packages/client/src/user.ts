@@ -2,7 +2,7 @@
 import { wallMs } from '@halley/clock'
 import { HalleyError } from './errors.ts'
 
-/** What is signed of a request, besides its terms. */
+/** The signed parts of a request, besides its terms. */
 export interface Signed {
   readonly op: 'get' | 'put' | 'delete'
   readonly key: string
@@ -16,7 +16,7 @@ export interface Signed {
   readonly ifNoneMatch?: string | readonly string[] | undefined
   readonly pin?: string | undefined
   readonly update?: boolean | undefined
-  /** What becomes of the versions that are there. Absent: as for a put. */
+  /** How the write treats existing versions. Absent: as for a put. */
   readonly over?: 'set' | 'deploy' | 'rehearse' | undefined
 }
 
@@ -32,7 +32,7 @@ export interface Terms {
 export interface User {
   /** The public key, as handlers see it in `caller.user`. */
   readonly id: string
-  /** Whoever has this text is the user. Keep it, and pass it to `createUser` the next time. */
+  /** The private key: whoever has it is the user. Store it, and pass it to `createUser` the next time. */
   readonly secret: string
 }
 
@@ -42,8 +42,8 @@ type PrivateKey = Parameters<typeof crypto.subtle.sign>[1]
 const keys = new WeakMap<User, PrivateKey>()
 
 /**
- * Makes a user, or brings one back.
- * @param secret of a user that was made before
+ * Creates a user, or restores one from its secret.
+ * @param secret the secret of an existing user
  * @throws HalleyError CRYPTO_MISSING where a page may not use cryptography; SECRET_INVALID
  */
 export async function createUser(secret?: string): Promise<User> {
@@ -73,7 +73,7 @@ function missing(what: string): HalleyError {
   return new HalleyError('CRYPTO_MISSING', `browsers ${what}`)
 }
 
-/** Proves that the user makes the request. */
+/** Signs the request, and returns the proof (a JWT). */
 export async function prove(user: User, signed: Signed, terms: Terms = {}): Promise<string> {
   const key = keys.get(user)
   if (key === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
@@ -118,7 +118,7 @@ function bytesOf(text: string): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(text)
 }
 
-/** @param text of characters up to 255 */
+/** @param text a binary string: character codes up to 255 */
 function base64Url(text: string): string {
   return btoa(text).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '')
 }

@@ -1,6 +1,6 @@
-// Values as the JSON of the HTTP API, and back: bytes, big integers and a few numbers are written as objects with one property, such as
-// {"$bytes": "aGk="}. This is what packages/model/src/values/json.ts does in nodes, without Node.js, and it also finds what cannot be
-// stored.
+// Converts values to and from the JSON of the HTTP API. Bytes, big integers and a few numbers are written as objects with one property,
+// such as {"$bytes": "aGk="}. This does what packages/model/src/values/json.ts does in nodes, but without Node.js, and it also rejects what
+// cannot be stored.
 import { HalleyError } from './errors.ts'
 import { checkBytes } from './limits.ts'
 
@@ -27,7 +27,7 @@ export function toJson(value: unknown, place: string, limit: 'value' | 'payload'
   })
 }
 
-/** @param take is told the least number of bytes that each part takes at a node, before the part is converted */
+/** @param take called before each part is converted, with a lower bound of its encoded size */
 function written(value: unknown, place: string, depth: number, take: (bytes: number) => void): unknown {
   take(1 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0))
   if (value === null || typeof value === 'boolean') return value
@@ -83,7 +83,7 @@ function isPlainObject(thing: unknown): thing is Record<string, unknown> {
   return prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-/** This many bytes are arguments of one call: there is a limit to those. */
+/** Bytes per call of `String.fromCharCode`, because the number of arguments is limited. */
 const PIECE = 4_096
 
 function toBase64(bytes: Uint8Array): string {

@@ -1,4 +1,4 @@
-// The library: what an application sees of Halley.
+// The library's public API: the interface of a node, and the types of its options and results.
 import type { Storable } from '@halley/aso'
 import type { Coordinate, InspectedResponse, ObjectLimits, Quorum, Usage, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
@@ -13,41 +13,42 @@ import type { KeysOptions, KeysPage } from './keys.ts'
 export interface HalleyNode {
   /** libp2p peer id. */
   readonly id: string
-  /** Multiaddrs under which other nodes reach this one. */
+  /** Multiaddrs at which other nodes reach this one. */
   addresses(): string[]
   /**
    * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
-   * handlers, and `value`, if given, sets properties of the state. Without, `value` is stored as it is.
+   * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.
    * @throws HalleyError REFUSED (by onPut or onUpdate), PRECONDITION_FAILED, WRITE_QUORUM_UNMET, CODE_INVALID, …
    */
   put<_T = Value>(key: string, options: PutOptions): Promise<WriteResult>
-  /** The same for a value of your own type: a Date or a Map anywhere in it is an error that names the place. */
+  /** The same for a value of your own type. A Date or a Map anywhere in it is a compile error that names the place. */
   put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult>
   /**
-   * Sets a value, whatever was there before: it replaces all versions without code. Where there is an object with code, its onUpdate
-   * decides, as for a put.
-   * @throws HalleyError REFUSED also where the object has code but no onUpdate
+   * Sets a value, whatever was there before: it replaces all versions without code. If the object has code, its onUpdate decides, as for a
+   * put.
+   * @throws HalleyError REFUSED, also if the object has code but no onUpdate
    */
   set<_T = Value>(key: string, value: Value, options?: SetOptions): Promise<WriteResult>
   /** The same for a value of your own type. */
   set<T = Value>(key: string, value: Sent<T>, options?: SetOptions): Promise<WriteResult>
   /**
-   * Gives an object new code. Its state stays: the new code's onUpgrade(previous) may change it. Where there is none, the object is made.
-   * The node that has put the present code may always do so; through any other node the onUpdate of the object decides.
+   * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may migrate. If there is no object, it is
+   * created. The node that put the current code may always deploy. Through any other node, the object's onUpdate decides.
    */
   deploy(key: string, options: DeployOptions): Promise<WriteResult>
   /**
    * Reads an object: its onGet answers, or its state is the answer. An absent object is `found: false`, not an error.
-   * @typeParam T what the application expects, as in `node.get<Todo>('todo')`. Nobody checks it: other programs may have put something else
+   * @typeParam T what the application expects, as in `node.get<Todo>('todo')`. It is not checked: other programs may have put something
+   * else
    */
   get<T = Value, _P = unknown>(key: string, options?: GetOptions): Promise<GetResult<T>>
   /** The same with a payload of your own type. */
   get<T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult<T>>
-  // No call comes to this one: `ReturnType` takes the last, and would be told of an unknown value.
+  // No call resolves to this overload. It exists because `ReturnType` takes the last one, and would otherwise report an unknown value.
   get<_T = Value, P = unknown>(key: string, options?: GetOptions<Sent<P>>): Promise<GetResult>
   /**
-   * The states of an object: the present one at once, and then each later one soon after its write. States between may be missing, the last
-   * one never is. The loop ends when the node stops, or when `signal` is aborted.
+   * Yields the current state of an object at once, and then each later one soon after its write. Intermediate states may be skipped, but
+   * never the last one. The loop ends when the node stops, or when `signal` is aborted.
    * @throws HalleyError KEY_INVALID, …, when the loop begins
    */
   watch<T = Value, _P = Value>(key: string, options?: WatchOptions): AsyncGenerator<Change<T>, void, void>
@@ -56,7 +57,7 @@ export interface HalleyNode {
     key: string,
     options?: WatchOptions<Sent<P>>
   ): AsyncGenerator<Change<T>, void, void>
-  /** Deletes an object; its onDelete may veto. `found: false` where there was nothing. */
+  /** Deletes an object; its onDelete may veto. `found: false` if there was no object. */
   delete<_P = Value>(key: string, options?: DeleteOptions): Promise<WriteResult & { readonly found: boolean }>
   /** The same with a payload of your own type. */
   delete<P = Value>(
@@ -66,26 +67,25 @@ export interface HalleyNode {
   /** The object's versions and replicas; never its state or source. */
   inspect(key: string): Promise<Inspection>
   /**
-   * The sources of the object's code, one for each concurrent version; none where there is no object, or one without code.
+   * The sources of the object's code, one for each concurrent version; empty if there is no object, or if it has no code.
    * @throws HalleyError REFUSED unless the object's state says `source: 'public'`
    */
   source(key: string): Promise<readonly ObjectSource[]>
   /**
-   * What the object's handlers logged that ran at this node, and why those failed that did: the last 256 lines at most. Other nodes
-   * are not asked.
-   * @param after only what came after the line of this number
+   * The log output and failures of the object's handlers at this node: at most the last 256 lines. Other nodes are not asked.
+   * @param after only lines with a higher `seq`
    */
   logs(key: string, after?: number): Logged
   /**
-   * The keys that this node has copies of, in pages. Other nodes are not asked: they may have objects that this one has not.
+   * The keys that this node has copies of, in pages. Other nodes are not asked: they may have objects that this one lacks.
    * @throws HalleyError KEY_INVALID, REQUEST_INVALID
    */
   keys(options?: KeysOptions): Promise<KeysPage>
   /** The nodes responsible for a key, nearest first. */
   lookup(key: string): Promise<string[]>
   /**
-   * Makes the copies of one key whole, or without a key begins to compare all that this node holds with the other homes.
-   * Both happen by themselves in time.
+   * Repairs the copies of one key. Without a key, starts anti-entropy: everything that this node holds is compared with the other homes.
+   * Both also happen automatically in time.
    */
   repair(key?: string): Promise<RepairReport>
   /**
@@ -96,17 +96,17 @@ export interface HalleyNode {
   /** The same for one object. There is no further page. */
   exportOne(key: string): Promise<ExportPage>
   /**
-   * The database of this node as it is when the first bytes are read, for `saveCopy`. Whoever stops early has to call `return`, as `for…of`
-   * does.
+   * A snapshot of this node's database for `saveCopy`, taken when the first bytes are read. A caller that stops early has to call `return`,
+   * as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>
   /**
-   * Gives the disk space of deleted objects back. The node continues serving meanwhile.
+   * Reclaims the disk space of deleted objects. The node continues serving meanwhile.
    * @throws HalleyError COMPACTION_REFUSED, and then nothing has changed
    */
   compact(): Promise<Compacted>
   /**
-   * Stores an object from an export in place of what is there. No handler runs.
+   * Stores an object from an export in place of the existing one. No handler runs.
    * @returns no versions if all had expired, and nothing was written
    * @throws HalleyError PRECONDITION_FAILED with `ifAbsent`, if there is an object
    */
@@ -117,43 +117,45 @@ export interface HalleyNode {
   ): Promise<WriteResult>
   peers(): PeerView[]
   /**
-   * Where this node is in the network, learnt from measured round trips: the distance of two coordinates is the round trip to be
-   * expected between their nodes (see `distance`). Absent until the first one is measured.
+   * This node's network coordinate, learned from measured round trips. The distance between two coordinates estimates the round trip time
+   * between their nodes (see `distance`). Absent until the first round trip is measured.
    */
   coordinates(): Coordinate | undefined
   status(): Status
-  /** How long the parts of requests have taken since the start: commits to the disk, answers of other nodes, runs of handlers. */
+  /** Latency histograms since the start: disk commits, answers of other nodes, and runs of handlers. */
   timings(): readonly Timing[]
   /** Whether objects lack copies, and whether another node may be stopped: counted now, together with the other nodes. */
   health(): Promise<HealthView>
   /** Whether a load balancer should send requests to this node. */
   readiness(): Readiness
   /**
-   * Before a stop: `readiness` says from now on that the node is not ready, and requests are still served. Resolves when load balancers
-   * have had time to notice: after `ms`, or by default after 10 s if `readiness` was asked in the last minute, and otherwise at once.
+   * Prepares a stop: from now on `readiness` reports that the node is not ready, but requests are still served. Resolves when load
+   * balancers have had time to notice: after `ms`, or by default after 10 s if `readiness` was called in the last minute, and otherwise at
+   * once.
    */
   drain(ms?: number): Promise<void>
-  /** The ring as this node sees it; absent where keys are placed in the overlay. */
+  /** The ring as this node sees it; absent if keys are placed in the overlay. */
   ring(): RingView | undefined
-  /** For whom this node keeps copies until they are back; the homes with the most copies come first, at most 100 of them. */
+  /**
+   * Hinted handoff: the homes for which this node keeps copies until they return. At most 100 are listed, those with the most copies first.
+   */
   hints(): HintsView
   /**
-   * Leaves the ring for good: resolves when others know it and all that was here is with its new homes, which may take as long
-   * as copying it does; the node then only waits to be stopped. With the id of another member: removes that one, which is gone
-   * for good.
+   * Leaves the ring permanently. Resolves when other members know it and all copies have reached their new homes, which takes as long as
+   * copying them. The node then only waits to be stopped. With the id of another member: removes that member, which is permanently gone.
    * @throws HalleyError RING_ABSENT, MEMBER_UNKNOWN, LAST_MEMBER
    */
   leave(member?: string): Promise<void>
-  /** Resolves when this node has left the ring for good, whoever asked for it. */
+  /** Resolves when this node has left the ring permanently, whoever asked for it. */
   readonly departed: Promise<void>
-  /** Leaves for now: everything acknowledged stays on the disk. Idempotent. */
+  /** Stops the node. Everything acknowledged stays on the disk. Idempotent. */
   stop(): Promise<void>
 }
 
 /**
- * A value that is sent, of a type of the application's own. An interface is none of the compiler's `Value`s, since others could add
- * properties to it. The overloads that take a `Value` are there for functions that know no more of theirs. All overloads of a method have
- * equally many type parameters: only then does the compiler tell a test double's functions the types of their arguments.
+ * A value to send, of the application's own type. TypeScript does not accept an interface as a `Value`, because other code could add
+ * properties to it. The overloads that take a `Value` serve functions that know nothing more specific about their argument. All overloads
+ * of a method have the same number of type parameters; only then does the compiler infer the argument types of a test double's functions.
  */
 type Sent<T> = (Storable<T> & {}) | null
 
@@ -168,60 +170,60 @@ interface Asked {
    * Default: none.
    */
   readonly requestId?: string
-  /** Somebody will look for the request in the logs, so that each node logs it, unless there are very many. Default: false. */
+  /** Traces the request: each node that it touches logs it, up to a rate limit. Default: false. */
   readonly traced?: boolean
   /**
    * Names the request for [retries](client.md#retries), with up to 255 printable ASCII characters: a retry with the same key gets the first
    * answer. Default: none.
    */
   readonly idempotencyKey?: string
-  /** Whose key it is, if the program serves several clients. Equal keys in different scopes name different requests. Default: none. */
+  /** The scope of the key, if the program serves several clients. Equal keys in different scopes name different requests. Default: none. */
   readonly idempotencyScope?: string
   /**
-   * With a key: milliseconds since the first attempt, 0 for that one. A retry that says so fails with TIMEOUT if nobody knows whether an
-   * earlier attempt took effect. Default: such a retry is carried out.
+   * With a key: milliseconds since the first attempt, or 0 for the first attempt. A retry that gives this fails with TIMEOUT if it is
+   * unknown whether an earlier attempt took effect. Default: such a retry is executed.
    */
   readonly elapsedMs?: number
 }
 
 /**
- * What has to hold for a put or a delete to be carried out. The object's coordinator looks and writes in one event; where it does not hold
- * nothing is written, no handler runs, and the error is PRECONDITION_FAILED. An object that was deleted or has expired is not there.
+ * Preconditions of a put or a delete. The object's coordinator checks and writes in one event. If a precondition fails, nothing is written,
+ * no handler runs, and the error is PRECONDITION_FAILED. A deleted or expired object counts as absent.
  */
 interface Conditional extends Asked {
-  /** Aborted when nobody waits for the result any more. The write is then not made if it has not begun, and the error is TIMEOUT. */
+  /** Aborts the request with TIMEOUT. The write is not made unless it has already begun. */
   readonly signal?: AbortSignal
   /**
-   * The object is still as the answer with this context showed it, or with one of these; `*`: there is an object. A write whose context
-   * matched supersedes all that is there.
+   * The object is unchanged since the answer with this context, or with one of these; `*`: the object exists. A write whose context matched
+   * supersedes all versions.
    */
   readonly ifMatch?: string | readonly string[]
-  /** The object is not as any answer with one of these contexts showed it; `*`: there is no object. */
+  /** The object matches none of these contexts; `*`: the object does not exist. */
   readonly ifNoneMatch?: string | readonly string[]
 }
 
 export interface PutOptions<T = Value> extends Conditional {
   /** JavaScript: a module whose default export is the object, with its state and handlers. */
   readonly code?: string
-  /** Of the code, as `signCode` makes it: an operator answers for it. */
+  /** An operator's signature of the code, from `signCode`. */
   readonly signature?: string
-  /** What to store; with `code`, properties that are laid over the state of the module. */
+  /** What to store; with `code`, properties that override those of the module's state. */
   readonly value?: T
   /** From an earlier answer: the versions that this put supersedes. */
   readonly context?: string
-  /** Copies of the object, at most 20. Default: as the node has it. */
+  /** Copies of the object, at most 20. Default: the node's N. */
   readonly n?: number
-  /** Copies that a read waits for, at most `n`. Default: as the node has it, or `n` if that is less. */
+  /** Copies that a read waits for, at most `n`. Default: the node's R, or `n` if that is less. */
   readonly r?: number
-  /** Copies that a write waits for, at most `n`. Default: as the node has it, or `n` if that is less. */
+  /** Copies that a write waits for, at most `n`. Default: the node's W, or `n` if that is less. */
   readonly w?: number
-  /** Lifetime: milliseconds, or text such as `8h`, at most ten years. Default: for ever. For `set`, `keep` leaves it as it is. */
+  /** Lifetime: milliseconds, or text such as `8h`, at most ten years. Default: forever. For `set`, `keep` leaves it as it is. */
   readonly ttl?: number | string
-  /** As for a get: over other code the put is not made. It needs an object that is there. */
+  /** As for a get: the put fails if the object has other code, or does not exist. */
   readonly pin?: string
-  /** The put changes an object that is there. Where there is none nothing is made, and the error is NOT_FOUND. */
+  /** Only change an existing object. If there is none, the error is NOT_FOUND. */
   readonly update?: boolean
-  /** There is no object under the key: the same as `ifNoneMatch: '*'`. */
+  /** Only create a new object: the same as `ifNoneMatch: '*'`. */
   readonly ifAbsent?: boolean
 }
 
@@ -239,13 +241,13 @@ export interface GetOptions<T = Value> extends Asked {
   /** The handlers' `caller.payload`. */
   readonly payload?: T
   /**
-   * The hash of the code that the object is expected to have. Where it has other code, no handler runs, and the error PIN_MISMATCH
-   * says which it has.
+   * The hash of the code that the object is expected to have. If it has other code, no handler runs, and the error PIN_MISMATCH names the
+   * actual hash.
    */
   readonly pin?: string
   /**
    * How long to wait for a later reply, `60s` or milliseconds, at most ten minutes. The object is given a `caller.capability`; if
-   * its onGet returns nothing, the answer is what it passes to `comet.reply(capability, data)` later, in whichever event. Rejects
+   * its onGet returns nothing, the answer is what it passes to `comet.reply(capability, data)` later, in any event. Rejects
    * with NO_REPLY when the time is over.
    */
   readonly wait?: string | number
@@ -259,7 +261,7 @@ export interface WatchOptions<T = Value>
 
 /** A state of a watched object, as a get answers it. `found: false`: there is none, or it was deleted, or has expired. */
 export interface Change<T = Value> extends GetResult<T> {
-  /** The object, or the network, answers with this error at present. The rest is the state before. The loop continues. */
+  /** The current error of the object or the network. The other fields show the last good state, and the loop continues. */
   readonly error?: HalleyError
 }
 
@@ -271,11 +273,11 @@ export interface ObjectSource {
 }
 
 export interface LogLine {
-  /** Grows from line to line, also over restarts of the node as long as its clock does. */
+  /** Increases from line to line, also across restarts unless the node's clock is set back. */
   readonly seq: number
-  /** Milliseconds since the epoch, by the node's clock, when the handler had come to its end. */
+  /** Milliseconds since the epoch, by the node's clock, when the handler ended. */
   readonly at: number
-  /** What happened to the object: `get`, `put`, `timer` and so on. */
+  /** The kind of event: `get`, `put`, `timer` and so on. */
   readonly event: string
   /** As the object wrote it: it may hold any character. */
   readonly text: string
@@ -285,7 +287,7 @@ export interface LogLine {
 
 export interface Logged {
   readonly lines: readonly LogLine[]
-  /** Of what came after the line that was named, the first lines are gone: there were too many. */
+  /** Some lines after `after` were dropped, because there were too many. */
   readonly lost: boolean
 }
 
@@ -297,9 +299,9 @@ export interface DeleteOptions<T = Value> extends Conditional {
 }
 
 export interface Answer {
-  /** Opaque; pass it to the put or delete that follows from this answer. */
+  /** Opaque; pass it to the put or delete that is based on this answer. */
   readonly context: string
-  /** What handlers spent: instructions exactly; steps rounded up to a power of two, at least 1,024 where a handler ran. */
+  /** What handlers spent: instructions exactly; steps rounded up to a power of two, at least 1,024 if a handler ran. */
   readonly usage: Usage
   /** The node that coordinated. */
   readonly coordinator: string
@@ -307,33 +309,33 @@ export interface Answer {
 
 export interface GetResult<T = Value> extends Answer {
   readonly found: boolean
-  /** The reply: of the only version, or of the latest by dot where there are siblings. */
+  /** The reply: of the only version, or of the latest by dot if there are siblings. */
   readonly value?: T
   /** The version's name. */
   readonly version?: string
-  /** All replies, where concurrent versions exist: the application decides, and puts with the context. */
+  /** All replies, if there are concurrent versions. The application resolves them, and puts the result with the context. */
   readonly siblings?: readonly { readonly value: T; readonly version: string }[]
 }
 
 export interface WriteResult extends Answer {
-  /** The versions that were made; none where the object kept itself as it was. */
+  /** The versions that were written; none if the object stayed as it was. */
   readonly versions: readonly string[]
-  /** Of a put with a signature: whether the node that stored it knows the operator. If not, the object is an ordinary one. */
+  /** For a put with a signature: whether the node that stored it knows the operator. If not, the object is an ordinary one. */
   readonly signed?: boolean
   /** What the object answered, with `comet.answer`. */
   readonly value?: Value
-  /** Of a put: SHA-256 of the code that the object has now. Absent: it has none. */
+  /** For a put: SHA-256 of the code that the object has now. Absent: it has none. */
   readonly code?: string
-  /** Of a put with code: the object has not taken it, and runs its former code. */
+  /** For a put with code: the object did not take the code, and still runs its former code. */
   readonly codeKept?: true
-  /** Of a put: all versions that are there now, if there are several concurrent ones. */
+  /** For a put: all current versions, if there are several concurrent ones. */
   readonly concurrent?: readonly string[]
 }
 
 /** See `halley inspect`. */
 export type Inspection = Omit<InspectedResponse, 'ok' | 'op' | 'context' | 'usage'> & {
   readonly context: string
-  /** Those of the node that was asked. */
+  /** The limits of the node that was asked. */
   readonly limits?: ObjectLimits
 }
 
@@ -345,9 +347,9 @@ export interface PeerView {
   readonly relayed?: true
   /** As measured on the connection. */
   readonly rttMs?: number
-  /** As the coordinates of both say; absent where they are not known. */
+  /** Estimated from the coordinates of both nodes; absent if they are not known. */
   readonly estimatedRttMs?: number
-  /** Of Halley. Absent: the node was not connected yet. */
+  /** The peer's version of Halley. Absent: it has not been connected yet. */
   readonly version?: string
 }
 
@@ -368,11 +370,11 @@ export interface Status {
   readonly peers: number
   /** Absent until a round trip is measured. */
   readonly coordinates?: Coordinate
-  /** By how much this machine's clock is ahead of those of most nodes, or behind them where it is negative. Absent: less than a minute. */
+  /** How far this machine's clock is ahead of most nodes' clocks; negative if it is behind. Absent: less than a minute. */
   readonly clockAheadMs?: number
-  /** What an operator should know at present, a sentence each, such as a disk that refuses writes. */
+  /** Current warnings for the operator, a sentence each, such as a disk that refuses writes. */
   readonly warnings: readonly string[]
-  /** As counted last. Absent: not yet. */
+  /** The result of the last count. Absent: there has been none yet. */
   readonly copies?: CopiesView
   /** Absent: the database is in memory. */
   readonly disk?: DiskView
@@ -380,21 +382,21 @@ export interface Status {
   readonly uptimeMs: number
   /** Requests and operations in progress, and hints kept for others. */
   readonly load: Readonly<Record<string, number>>
-  /** What objects take, at this moment, of what they may. */
+  /** The current use of budgets and storage. */
   readonly budgets: BudgetsView
   /** Counted since the start. */
   readonly counters: Readonly<Record<string, number>>
 }
 
-/** How many copies objects have. Of up to 64 nodes all objects are counted, otherwise those of which this node has a copy. */
+/** How many copies objects have. With up to 64 nodes, all objects are counted; otherwise only those of which this node has a copy. */
 export interface CopiesView {
-  /** Those that were deleted in the last days are among them. */
+  /** Includes objects that were deleted in the last few days. */
   readonly objects: number
   /** How many objects lack one copy, how many two, and so on. */
   readonly short: readonly number[]
   /** The share of the keys that could not be counted, from 0 to 1, because nodes did not answer. */
   readonly unknown: number
-  /** When all copies will be there, if the repair continues as in the last minute. Absent: there is none, or it cannot finish. */
+  /** Estimated time until no copy is missing, at the repair rate of the last minute. Absent: there is no repair, or it cannot finish. */
   readonly repairedInMs?: number
   /** Other nodes that refuse writes, and so get no copies. Absent: none. */
   readonly refusing?: readonly RefusingNode[]
@@ -441,18 +443,18 @@ export interface ProgramsView {
   readonly forms: number
   /** The latest form that this node and the others read. Later ones are not used. */
   readonly readByAll: number
-  /** The members of the ring, or else the connected nodes: how many of them run what. Without a version: they were never met. */
+  /** How many members of the ring, or else connected nodes, run each version. Without a version: they have never been connected. */
   readonly others: readonly { readonly version?: string; readonly forms?: number; readonly nodes: number }[]
 }
 
-/** What objects take of what they may at a node: see docs/operating.md. */
+/** The use of budgets and storage at a node: see docs/operating.md. */
 export interface BudgetsView {
   /** Objects, and owners, whose handlers are refused now. */
   readonly objectsOverBudget: number
   readonly ownersOverBudget: number
-  /** Of the bucket of the node's share for handlers: 0, nothing, to 1, all; more where it is overdrawn. */
+  /** The used part of the node's CPU share for handlers: 0 to 1, or more if it is overdrawn. */
   readonly shareUsed: number
-  /** Bytes that all objects take up here, and which part that is of what they may. */
+  /** Bytes that all objects take here, and the fraction of the storage limit that this is. */
   readonly storedBytes: number
   readonly storageUsed: number
   /** Owners whose objects have no room left. */
@@ -465,17 +467,17 @@ export type HintsView = HintsState
 /** See `halley ring`. */
 export interface RingView {
   readonly partitions: number
-  /** Copies of an object that the members' `homes` are counted for: this node's N. */
+  /** The N for which the members' `homes` are counted: this node's N. */
   readonly copies: number
-  /** Equal at nodes that know the same of the members. */
+  /** Equal at nodes that have the same member records. */
   readonly digest: string
   /** Rounds of gossip since the start. */
   readonly gossipRounds: number
-  /** Where this node's departure is, if it is leaving. */
+  /** The phase of this node's departure, if it is leaving. */
   readonly leaving?: 'storing' | 'telling' | 'moving' | 'gone'
-  /** While it moves what it holds: copies, and hints of copies, that are still here. */
+  /** In the phase `moving`: the copies and hints that are still here. */
   readonly copiesLeft?: number
-  /** In the order of their ids, those that left among them. */
+  /** In the order of their ids, including members that have left. */
   readonly members: readonly MemberView[]
 }
 
@@ -486,9 +488,9 @@ export interface MemberView {
   readonly zone?: string
   readonly addresses: readonly string[]
   readonly self: boolean
-  /** Whether this node reckons with it: its own judgement. */
+  /** Whether this node considers the member up. */
   readonly up: boolean
-  /** Of Halley, when it was connected last. Absent: it never was. */
+  /** The member's version of Halley when it was last connected. Absent: it never was. */
   readonly version?: string
   /** Partitions of which it is the first node, and of which it is one of the first N. */
   readonly first: number

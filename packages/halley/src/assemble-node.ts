@@ -46,7 +46,7 @@ import { type CreateNodeOptions, nodeOptions, withAddressLists } from './options
 import { RunningNode } from './running-node.ts'
 import { OWN_VERSION } from './versions.ts'
 
-/** Close what was opened, to be called last first. */
+/** Functions that close what was opened. They are called in reverse order. */
 type Closers = (() => Promise<void>)[]
 
 /** @throws HalleyError, as createNode says */
@@ -79,7 +79,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const boot = drawBoot()
   const node = new Node({
     self: identity.id,
-    // Two nodes that began on the same backup must not take each other's versions for their own.
+    // Two nodes that were started from the same backup must not mistake each other's versions for their own.
     actor: actorOfStart(sha256(`${storage.actor} ${identity.id}`).slice(0, 16), boot),
     database: storage.actor,
     boot,
@@ -183,7 +183,7 @@ async function storageOf(
 }
 
 async function beginSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits): Promise<Sandbox> {
-  // Loaded only here: a node that runs no handlers does without its code.
+  // Loaded on demand, so that a node that runs no handlers never loads the sandbox.
   const { createSandbox } = await import('@halley/sandbox')
   return createSandbox({
     attempts: true,
@@ -232,7 +232,7 @@ async function joinNetwork(
 /** Milliseconds between two comparisons of the address book with the connected peers. Only changes are written. */
 const ADDRESS_BOOK_MS = 500
 
-/** Keeps the address book up to date. Returns a function that ends this, after a last update. */
+/** Keeps the address book up to date. Returns a function that stops this, after a last update. */
 function keepBook(book: AddressBook, network: Network): () => Promise<void> {
   const write = (): Promise<void> => book.write(network.peers())
   void write()
@@ -247,8 +247,8 @@ async function closeAll(closers: Closers): Promise<void> {
   for (let close = closers.pop(); close !== undefined; close = closers.pop()) await close()
 }
 
-// Names this run of the node in its requests. If two runs draw the same number, which has a chance of 1 in 2^40, one late answer may be
-// taken for another request's.
+// The first message id of this run. Two runs draw the same number with a chance of 1 in 2^40; then one late answer may be mistaken for
+// another request's.
 function drawBoot(): number {
   return randomInt(2 ** 40) * 2 ** 12
 }
@@ -263,9 +263,9 @@ const LOOK_MS = 1_000
 /**
  * Tells the node its neighbours in the overlay when they have changed. They decide for which keys it is a home.
  *
- * The neighbours are compared once a second. Nodes often come and go in crowds, and each change makes the node compute its ranges again.
+ * The neighbours are compared once a second. Nodes often join and leave in bursts, and each change makes the node compute its ranges again.
  *
- * @returns a function that ends this
+ * @returns a function that stops this
  */
 function watchNeighbours(network: Network, feed: (input: Input) => void): () => Promise<void> {
   let reported = ''

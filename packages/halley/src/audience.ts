@@ -1,9 +1,9 @@
-// The names of a cluster in the proofs of users (the claim `aud`), so that a signed request is good for one cluster.
+// The names of a cluster in the proofs of users (the claim `aud`), so that a signed request is valid in one cluster only.
 //
 //   5f1c0a9be2d47733.9d2f01c4.7be0a1f3        its id · a tag of its name · a tag of its secret
 //
 // The id alone is not enough: all clusters that began with the first release have the id `none`, and a cluster that was started on the
-// backups of another has that one's id. A name or a secret comes to a cluster node by node, so a tag may be empty.
+// backups of another has that one's id. A name or a secret is rolled out node by node, so a tag may be empty.
 import { scryptSync } from 'node:crypto'
 import { sha256 } from '@halley/model'
 import type { Kept } from '@halley/network'
@@ -35,7 +35,7 @@ export class Audience {
     return id === undefined ? [] : tags.map((tag) => `${id}.${this.#name}.${tag}`)
   }
 
-  /** Whether the name is one of this cluster. Its id is one, too. */
+  /** Whether `audience` names this cluster. The bare id does, too. */
   includes(audience: string): boolean {
     const [id = '', name = '', tag = ''] = audience.split('.')
     return (
@@ -45,7 +45,10 @@ export class Audience {
     )
   }
 
-  /** Clients see the tags, so guessing a secret from one has to be slow. Each takes some 50 ms, which a start does not wait for. */
+  /**
+   * Clients see the tags, so guessing a secret from one has to be slow. Each takes about 50 ms, so they are computed on demand and not at
+   * the start.
+   */
   get #tags(): readonly string[] {
     this.#secretTags ??= this.#secrets.map((secret) =>
       scryptSync(secret, 'audience of a halley cluster', 4).toString('hex')

@@ -71,14 +71,14 @@ interface AskedGet extends GetRequest {
   readonly seconded?: true
 }
 
-/** The node of a client. */
+/** The node that the client sends its requests to. */
 export interface Asked {
   /**
    * Resolves with the response.
    *
    * @param waitMs how long a caller with a capability waits for a later reply
-   * @param name of the request, in logs
-   * @param signal aborts when the caller waits no longer
+   * @param name the request's name in logs
+   * @param signal aborts when the caller stops waiting
    */
   request(
     request: AskedGet | Exclude<ClientRequest, GetRequest>,
@@ -183,7 +183,7 @@ export class Client {
     const ended = new AbortController()
     const signals = signal === undefined ? ended.signal : AbortSignal.any([ended.signal, signal])
     const changes = this.#changes(request, caller, signals)
-    // A generator that waits for a change would return only after the change.
+    // Aborts first, because a generator that is waiting for a change would return only after the change.
     const end = (): Promise<IteratorResult<Change, void>> => {
       ended.abort()
       return changes.return()

@@ -1,4 +1,4 @@
-// Copies of nodes: saves what `HalleyNode.copy` sends as a data folder, and reads the objects in such folders without starting a node.
+// Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads the objects in such folders without starting a node.
 import { wallMs } from '@halley/clock'
 import { type Key, keyBytes, keyFromBytes, mergeToFit, type ObjectRecord } from '@halley/model'
 import type { Entry, Storage } from '@halley/storage'
@@ -7,7 +7,7 @@ import { HalleyError, publicError } from './errors.ts'
 import { type ExportedObject, exported } from './exports.ts'
 
 /**
- * Makes a data folder of a copy. It has no identity yet: the node that starts on it may bring one, or gets a new one.
+ * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one, or gets a new one.
  * @throws HalleyError DAMAGED if the copy was cut off
  */
 export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {
@@ -23,7 +23,7 @@ export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>)
 /**
  * The objects in the data folders of one or several nodes, which must not be running. Where the nodes differ, their versions are merged.
  * @param keys only these objects; none means all
- * Damaged copies are skipped. If an object has no other one, the error follows after all that can be read.
+ * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything readable has been yielded.
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, CORRUPT_VALUE, …
  */
 export async function* readCopies(

@@ -1,4 +1,4 @@
-// What a node counts, for metrics and status: what the cores count, and what the driver and its adapters do.
+// All counters of a node, for metrics and status: those of the cores, and those of the driver and its adapters.
 import { Counts } from '@halley/model'
 import { NODE_COUNTS } from '@halley/node'
 import { Timings } from './health/timings.ts'
@@ -52,7 +52,7 @@ const DRIVER_COUNTS = {
 
 type DriverCount = keyof typeof DRIVER_COUNTS
 
-/** All that a node counts, in the order in which it is shown: each name with its sentence. */
+/** All counters in display order, each with its help text. */
 export const COUNTERS = { ...DRIVER_COUNTS, ...NODE_COUNTS } as const
 
 export type CounterName = keyof typeof COUNTERS
@@ -99,7 +99,7 @@ export const TROUBLE: ReadonlySet<string> = new Set<CounterName>([
   'gossipForeign'
 ])
 
-/** Of the driver and its adapters; the cores have their own. */
+/** The counters of the driver and its adapters; the cores have their own. */
 export class Counters extends Counts<DriverCount> {
   readonly timings = new Timings()
 
@@ -121,7 +121,7 @@ const BY_CODE: Readonly<Record<string, DriverCount>> = {
   SANDBOX_FAULT: 'sandboxFaults'
 }
 
-/** A handler ran. @param failed by which code, if it did */
+/** Counts a run of a handler. @param failed the error code, if it failed */
 export function countInvocation(counters: Counters, event: string, failed: string | undefined): void {
   counters.add('invocations')
   if (event === 'merge') counters.add('mergeInvocations')

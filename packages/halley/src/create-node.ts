@@ -1,4 +1,4 @@
-// createNode, the entrance of the library.
+// createNode, the entry point of the library.
 import type { HalleyNode } from './api.ts'
 import type { CreateNodeOptions } from './options.ts'
 

@@ -1,4 +1,4 @@
-// The driver carries out the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are
+// The driver executes the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are
 // in the cores, which the simulator runs as well. Effects that need more than a line are in adapters/.
 import { steadyMs, wallMs } from '@halley/clock'
 import {
@@ -57,16 +57,16 @@ export class Driver {
   readonly now = (): number => wallMs() + this.#init.node.clockAhead(steadyNow(), wallMs())
   readonly #alarm: Alarm
   readonly #pauseDetector = new PauseDetector(() => this.#resume())
-  /** Handlers that are to run, and the followed requests that they belong to. */
+  /** Handlers that are to run, and the traced requests that they belong to. */
   readonly #handlers: { readonly effect: Run; readonly request: string | undefined }[] = []
-  /** Inputs wait, because the process has just gone on after a pause. */
+  /** Inputs are held back, because the process has just resumed after a pause. */
   #isHeld = false
   readonly #logFault = faultLog((said) => this.#init.say?.(said), steadyMs)
   readonly #unwatch: () => void
   readonly #followed: Followed
-  /** When the node was last told that a large message is on its way between it and a peer. */
+  /** For each peer, when the node was last told that a large message is being transferred. */
   readonly #progressAt = new LruMap<NodeId, number>(PEERS)
-  /** Questions that requests wait for, and when they were asked. */
+  /** The RPCs that requests wait for, and when each was sent. */
   readonly #asked = new TransitMap<MessageId, { readonly type: Message['type']; readonly at: number }>()
 
   constructor(init: DriverInit) {
@@ -106,7 +106,7 @@ export class Driver {
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
   }
 
-  /** Hands a client's request to the node. Resolves with its response. @param name of the request, in logs */
+  /** Hands a client's request to the node. Resolves with its response. @param name the request's name in logs */
   request(
     request: ClientRequest,
     caller: Caller,
@@ -188,7 +188,7 @@ export class Driver {
     if (rpc === undefined) return
     this.#asked.delete(id)
     this.#init.counters.timings.add('peer', rpc.type, steadyMs() - rpc.at)
-    // Questions to nodes that are gone are never answered.
+    // RPCs to nodes that are gone are never answered.
     if (this.#asked.size > MAX_TRACKED_RPCS) this.#asked.clear()
   }
 
@@ -205,9 +205,9 @@ export class Driver {
   }
 
   /**
-   * Gives the node an input. Inputs that arise while effects are carried out wait until those are done.
+   * Gives the node an input. Inputs that arise while effects are executed wait until those are done.
    *
-   * @param request the followed request that the input belongs to
+   * @param request the traced request that the input belongs to
    */
   feed(input: Input, request?: string): void {
     if (!this.#stepping) this.#pauseDetector.look()
@@ -216,13 +216,16 @@ export class Driver {
     this.#run()
   }
 
-  /** Gives the node an input before those that wait. */
+  /** Gives the node an input ahead of the queued ones. */
   #urge(input: Input): void {
     this.#inputs.unshift(input)
     this.#run()
   }
 
-  /** The process continues after a pause. Node.js first reads which clients have gone; then the node gets what has piled up. */
+  /**
+   * The process has resumed after a pause. Node.js first gets time to notice which clients have disconnected; then the node gets its
+   * backlog.
+   */
   #resume(): void {
     this.#isHeld = true
     this.#inputs.unshift({ type: 'time.resumed' })
@@ -247,7 +250,7 @@ export class Driver {
     this.#alarm.look()
   }
 
-  /** @param request the followed request that the effect belongs to */
+  /** @param request the traced request that the effect belongs to */
   #carryOut(effect: Effect, network: Network, request: string | undefined): void {
     const { storage, sandbox } = this.#init
     switch (effect.type) {
@@ -297,7 +300,7 @@ export class Driver {
     }
   }
 
-  // This node may answer a get at once. If its client asks again at once, and so on, the event loop would never turn.
+  // This node may answer a get synchronously. A client that keeps asking again at once would then starve the event loop.
   #respond(id: number, response: ClientResponse): void {
     const client = this.#clients.get(id)
     this.#clients.delete(id)
@@ -305,8 +308,8 @@ export class Driver {
     else client?.(response)
   }
 
-  // The handlers of all messages that arrived together run one at a time. The processor then has the interpreter in its caches, so each
-  // takes less time than between two messages.
+  // Runs the handlers of all messages that arrived together in one batch. The interpreter then stays in the CPU caches, so each handler is
+  // faster.
   #runHandlers(network: Network): void {
     const ran = this.#handlers
       .splice(0)
@@ -316,7 +319,7 @@ export class Driver {
 
   #read(effect: Read, storage: Storage, request: string | undefined): void {
     const answer = read(storage, effect)
-    // The counter of damaged copies cannot say which objects to look after.
+    // Logged with the key, because the counter of damaged copies cannot say which objects need attention.
     if (answer.type === 'storage.unloaded' && answer.damage !== undefined) {
       const isOnly = answer.damage.mark?.n === 1
       this.#init.say?.({
@@ -333,8 +336,7 @@ export class Driver {
     this.feed(answer, request)
   }
 
-  // Adapters answer failures of the world as inputs. A rejection is a bug, so it ends the process instead of leaving a request without an
-  // answer.
+  // Adapters report I/O failures as inputs. A rejection is a bug, so it ends the process instead of leaving a request without an answer.
   #later(input: Input | Promise<Input>, request?: string): void {
     if (input instanceof Promise) void input.then((answer) => this.feed(answer, request))
     else this.feed(input, request)
@@ -355,15 +357,15 @@ export class Driver {
 
 type Run = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 
-/** The node is told this often of a large message on its way. */
+/** While a large message is being transferred, the node is told at most this often. */
 const PROGRESS_MS = 200
-/** Peers of which that is remembered. */
+/** Peers for which that time is remembered. */
 const PEERS = 1_024
 
-/** More than a node has open at a time. */
+/** More RPCs than a node has pending at a time. */
 const MAX_TRACKED_RPCS = 10_000
 
-/** A few rounds of the event loop: in the first ones, Node.js reads the ends of connections. */
+/** A few iterations of the event loop, in which Node.js notices closed connections. */
 const HELD_MS = 20
 
 async function closest(network: Network, key: Key): Promise<Input> {

@@ -1,7 +1,7 @@
-// What callers of the library get: one error class with the stable codes of the network's failures.
+// The library's error class, which carries the stable error codes.
 import type { ClientResponse, Failure } from '@halley/model'
 
-/** Codes that the library adds to those of the packages below. docs/errors.md is made from this table. */
+/** Codes that the library adds to those of the packages below. docs/errors.md is generated from this table. */
 export const LIBRARY_ERRORS = {
   FOLDER_UNUSABLE: {
     means: 'the data folder cannot be created',
@@ -48,7 +48,7 @@ export const LIBRARY_ERRORS = {
 export class HalleyError extends Error {
   /** docs/errors.md lists them: what happened, what to do, and whether a retry helps. */
   readonly code: string
-  /** The counts behind the sentence: need and got, used and allowed, line and column. */
+  /** The numbers behind the message: need and got, used and allowed, line and column. */
   readonly details: Readonly<Record<string, string | number>>
 
   constructor(
@@ -64,7 +64,7 @@ export class HalleyError extends Error {
   }
 }
 
-/** What a client is answered when the node stops before it could answer. */
+/** The response to a request that is in flight when the node stops. */
 export const STOPPING: ClientResponse = {
   ok: false,
   failure: { code: 'STOPPING', message: 'this node is shutting down' }
@@ -75,12 +75,11 @@ export function errorOf({ code, message, details }: Failure): HalleyError {
 }
 
 /**
- * Errors of the packages below, by their names: to know their classes, everything that speaks of errors would have to load the
- * network and the disk.
+ * The errors of the lower packages, by name. Importing their classes would load the network and storage code wherever errors are handled.
  */
 const OURS: ReadonlySet<string> = new Set(['ModelError', 'NetworkError', 'StorageError'])
 
-/** The same error as HalleyError where it is one of ours; anything else is a bug and stays what it is. */
+/** Converts one of our errors to a HalleyError. Anything else is a bug, and is returned unchanged. */
 export function publicError(error: unknown): unknown {
   if (!(error instanceof Error) || !OURS.has(error.name)) return error
   const { code, message, details = {} } = error as Error & Coded

@@ -1,4 +1,4 @@
-// Objects as an export has them: all that belongs to an object, without what belongs to its copies. Its versions are readable values, so
+// The export format of objects: everything that belongs to an object, without the metadata of its copies. Its versions are plain values, so
 // that other programs can read and write them, too.
 import {
   type Actor,
@@ -52,13 +52,13 @@ export interface ExportedObject {
 }
 
 export interface ExportPage {
-  /** In no order that means anything to a reader. */
+  /** In no meaningful order. */
   readonly objects: readonly ExportedObject[]
   /** Keys that are missing, because a copy could not be read. */
   readonly unread: readonly string[]
   /** Nodes that did not answer, so that objects may be missing. */
   readonly silent: readonly string[]
-  /** Present if there is a further page: the argument for it. */
+  /** Present if there is another page: the cursor to pass for it. */
   readonly next?: string
 }
 
@@ -90,7 +90,7 @@ export async function meetAllNodes(network: Pick<Network, 'peers' | 'closest'>):
   }
 }
 
-/** What a page has to know of those before it. */
+/** The cursor: what a page has to know about the earlier pages. */
 interface Cursor {
   readonly ns: readonly number[]
   readonly after: Key
@@ -108,7 +108,7 @@ export function collectionOf(next: string | undefined, peers: readonly NodeId[])
   const { ns, after, silent, answered = 0 } = readCursor(next)
   const nodes = peers.filter((peer) => !silent.includes(peer))
   if (nodes.length >= answered) return { nodes, ns, after }
-  // After a restart, for example. The objects of the others would be missing unnoticed.
+  // This happens after a restart, for example. The objects of the other nodes would silently be missing.
   throw new HalleyError(
     'NO_REPLICA',
     `this node knows ${nodes.length} of the ${answered} other nodes that the export was reading`
@@ -124,7 +124,7 @@ function readCursor(text: string): Cursor {
       cursor.ns.every((n) => EVERY_N.includes(n))
     if (isCursor) return cursor
   } catch {
-    // It is none, which the error below says.
+    // Not a cursor: the error below says so.
   }
   throw new ModelError('REQUEST_INVALID', 'the next page is asked for with the "next" of the page before')
 }
@@ -162,9 +162,9 @@ function versionOf({ state, code, timers, quorum, owner, expiresAt }: Sibling): 
   }
 }
 
-// ── the way back ──
+// ── import ──
 
-/** The versions get new names when they are written. Until then they need some. */
+/** A placeholder actor. The versions get their real dots when they are written. */
 const ACTOR: Actor = '0000000000000001'
 
 /**

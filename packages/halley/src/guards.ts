@@ -1,4 +1,4 @@
-// Refuses options that are meant to restrict a request, but would be ignored. Programs without types misspell them, or pass them to a method
+// Refuses options that are meant to restrict a request, but would be ignored. Untyped programs misspell them, or pass them to a method
 // that lacks them, and the request would then run unrestricted. Other unknown options are harmless, and stay allowed.
 import { HalleyError } from './errors.ts'
 

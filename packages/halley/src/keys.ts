@@ -1,6 +1,6 @@
 // Lists the keys that this node has copies of, in the order of their UTF-8 bytes, a page at a time. Other nodes are not asked.
 //
-// Records are stored in the order of their keys. So the keys with one prefix lie side by side, and a page reads only them. It reads whole
+// Records are stored in the order of their keys. So the keys with one prefix are adjacent, and a page reads only them. It reads whole
 // records, since only these tell whether an object still exists. Other requests are served in between.
 import { setImmediate } from 'node:timers/promises'
 import {
@@ -19,7 +19,7 @@ import { readCopy } from './adapters/disk.ts'
 export interface KeysOptions {
   /** Only keys that begin with this text. Default: all. */
   readonly prefix?: string
-  /** Only keys behind this one, which need not exist. Default: from the first key on. */
+  /** Only keys after this one, which need not exist. Default: from the first key on. */
   readonly after?: string
   /** Most keys of the page, 1 to 1,000. Default: 100. */
   readonly limit?: number
@@ -49,13 +49,13 @@ export interface KeysPage {
 const DEFAULT_LIMIT = 100
 const MOST_KEYS = 1_000
 
-/** To read a small copy takes as long as these many bytes of a large one. */
+/** Reading a small copy takes as long as reading this many bytes of a large one. */
 const COPY_BYTES = 4 * 1024
 
-/** So much is read without a pause. */
+/** Bytes that are read without yielding to other requests. */
 const PIECE_BYTES = 1024 * 1024
 
-/** A page ends when it has read so much, even if it has no keys: all these copies may be of deleted objects. */
+/** A page ends when it has read this many bytes, even if it has no keys: all these copies may be of deleted objects. */
 const PAGE_BYTES = 64 * PIECE_BYTES
 
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID; StorageError CLOSED */
@@ -110,11 +110,11 @@ function read(key: Key, value: Uint8Array, now: Millis): ListedKey | 'damaged' |
   }
 }
 
-/** The stretch of the database between `after` and the last key with the prefix. */
+/** The key range between `after` and the last key with the prefix. */
 function spanOf(prefix: string, after: string): { after?: Uint8Array; before?: Uint8Array } {
   const behind = after === '' ? undefined : keyBytes(parseKey(after))
   if (prefix === '') return behind === undefined ? {} : { after: behind }
-  // No key has the byte 255, because UTF-8 has none. So with it these two lie right before and right behind the keys with the prefix.
+  // No key contains the byte 255, because UTF-8 never does. So these two bounds lie right before and right after the keys with the prefix.
   const start = Buffer.from([...keyBytes(parseKey(prefix)), 255])
   const before = Buffer.from(start)
   start[start.length - 2]! -= 1

@@ -5,8 +5,8 @@
 //   logs.heard('greeting', 'get', outcome)
 //   logs.read('greeting')
 //
-// The room is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
-// have too many, the lines of the object that has not logged for longest are dropped.
+// Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
+// have too many, the object that logged least recently loses its lines.
 import type { Effect } from '@halley/node'
 import type { Invocation } from '@halley/objects'
 import type { Outcome } from '@halley/sandbox'
@@ -21,7 +21,7 @@ const CHARACTERS = 262_144
 /** The same for all objects together: at most 16 MiB of memory and 16,384 lines. */
 const ALL_CHARACTERS = 8 * 1024 * 1024
 
-/** Characters that a line counts besides its text. */
+/** Overhead that is counted for each line, in characters. */
 const LINE_OVERHEAD = 512
 
 type Rejected = Extract<Effect, { type: 'sandbox.rejected' }>
@@ -35,7 +35,7 @@ interface Kept {
 
 export class Logs {
   readonly #now: () => number
-  /** The object that has not logged for longest comes first. */
+  /** The object that logged least recently comes first. */
   readonly #kept = new Map<string, Kept>()
   #characters = 0
   #last = 0

@@ -18,7 +18,7 @@ import {
 import { LruMap, SIGNATURE_CHARACTERS } from '@halley/model'
 import { HalleyError } from './errors.ts'
 
-/** The private half as PEM (PKCS #8), and the public half as nodes are told it. */
+/** The private key as PEM (PKCS #8), and the public key in the form that nodes are given. */
 export interface OperatorKey {
   readonly privateKey: string
   readonly publicKey: string
@@ -44,10 +44,10 @@ export function signCode(source: string, privateKey: string): string {
 }
 
 /**
- * Signs a text for objects that look with `comet.verify(publicKey, text, signature)`.
+ * Signs a text for objects that check it with `comet.verify(publicKey, text, signature)`.
  * @param privateKey as `createOperatorKey` made it
  * @returns 86 characters of base64url
- * @throws HalleyError OPERATOR_KEY_INVALID; REQUEST_INVALID for a text that would pass for code that an operator answers for
+ * @throws HalleyError OPERATOR_KEY_INVALID; REQUEST_INVALID for a text that would pass for signed code
  */
 export function signText(text: string, privateKey: string): string {
   if (text.startsWith(CODE))
@@ -58,7 +58,7 @@ export function signText(text: string, privateKey: string): string {
   return sign(null, Buffer.from(text), privateKeyOf(privateKey)).toString('base64url')
 }
 
-/** Verified signatures in the cache. Every run of signed code needs its signature. */
+/** Size of the cache of verified signatures. Every run of signed code needs its signature checked. */
 const REMEMBERED = 1_024
 
 export class Operators {

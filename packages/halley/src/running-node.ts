@@ -1,4 +1,4 @@
-// A running node as the library offers it (api.ts).
+// Implements HalleyNode (api.ts) on top of the parts of a running node.
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Coordinate,

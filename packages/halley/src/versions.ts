@@ -1,4 +1,4 @@
-// Which program this node runs, and which ones the others run: see model/src/peer-version.ts.
+// This node's version, and a view of the versions that other nodes run. See model/src/peer-version.ts.
 import { type NodeId, ownPeerVersion, type PeerVersion } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Node } from '@halley/node'
@@ -8,7 +8,7 @@ import type { ProgramsView } from './api.ts'
 
 export const OWN_VERSION = ownPeerVersion(manifest.version)
 
-/** Of a ring all other members count, also those that are down; in the overlay those that are connected. */
+/** In a ring, all other members count, including those that are down. In the overlay, the connected nodes count. */
 export function programsView({ membership, peers }: Node, network: Network): ProgramsView {
   const others = othersOf(membership, network)
   const alike = Map.groupBy(others, (id) => JSON.stringify(peers.versions.of(id) ?? {}))

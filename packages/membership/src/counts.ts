@@ -1,5 +1,4 @@
-// What membership counts: each counter with the sentence that operators read beside its value. Liveness and coordinates count at every
-// node, gossip only if there is a ring.
+// The counters of membership, each with its help text. Every node counts liveness and coordinates; gossip is counted only in a ring.
 import type { Counts } from '@halley/model'
 
 export const LIVENESS_COUNTS = {

@@ -13,6 +13,7 @@ export const MEMBERSHIP_DEFAULTS: MembershipOptions = {
   ...LIVENESS_DEFAULTS,
   ...COORDINATES_DEFAULTS,
   ...GOSSIP_DEFAULTS,
-  // With up to a hundred nodes, their shares are within 15 %. And there are few enough to compare one by one (docs/ring.md).
+  // With up to a hundred nodes, their shares differ by at most 15 %. There are still few enough partitions to compare one by one
+  // (docs/ring.md).
   partitions: 4_096
 }

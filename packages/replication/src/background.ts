@@ -1,12 +1,11 @@
-// Everything that keeps copies where they belong and as they should be, besides the requests: answers to other nodes, hinted handoff,
-// exchanges between homes, leftovers, and what objects do without being asked. Here these parts are built and connected; each is explained
-// in its own file.
+// Builds and connects the background work of replication: serving other nodes, hinted handoff, anti-entropy (exchanges between homes),
+// dropping copies that are no longer needed (leftovers), and the timers and merges of objects. Each part is explained in its own file.
 //
 //   stored ──► trees ──► exchanges ──compare, list──► another home
 //                │           └──transfer──► the copies here and there
 //                └──► leftovers ──vouching──► all homes ──► the copy is dropped
 //
-// All of it but the timers gives way to requests (throttle.ts).
+// Everything except the timers yields to requests (throttle.ts).
 import {
   createPrng,
   type Deadline,
@@ -48,9 +47,9 @@ import { Throttle } from './throttle.ts'
 
 /** Inputs that concern only the background work. */
 export type BackgroundInput =
-  /** The nodes known near this one, itself among them, where keys are placed by XOR distance. They tell which keys this node is a home of. */
+  /** With XOR placement: the known nodes near this one, including itself. They determine which keys this node is a home of. */
   | { readonly type: 'placement.neighbours'; readonly neighbours: readonly Neighbour[] }
-  /** What the index has from before the start, in its order, some entries at a time. `last`: there are no more. */
+  /** The stored index at the start, in order, in batches. `last`: there are no more. */
   | { readonly type: 'storage.indexed'; readonly entries: readonly IndexEntry[]; readonly last: boolean }
   /** A page of the index: answers the effect `storage.list`. */
   | { readonly type: 'storage.listed'; readonly id: number; readonly page: Page }
@@ -65,13 +64,13 @@ export type BackgroundInput =
   /** An operator exports the objects of all nodes. Answered by the effect `operator.collected`. */
   | { readonly type: 'operator.collect'; readonly id: number; readonly wanted: Collection }
 
-/** How the comparing of replicas stands. */
+/** The state of anti-entropy. */
 export interface ComparisonState {
   /** Pieces of background work in progress. */
   readonly inFlight: number
-  /** Questions to other nodes that belong to them. */
+  /** Their pending RPCs. */
   readonly rpcs: number
-  /** Copies of keys that this node is no home of. */
+  /** Copies of keys that this node is not a home of. */
   readonly leftovers: number
   /** Memory that the hash trees take. */
   readonly treeBytes: number
@@ -88,7 +87,7 @@ export interface BackgroundInit {
   readonly rpcs: Rpcs
   /** For copies that no request waits for. */
   readonly remote: RemoteCopies
-  /** Until when to wait for the answer to a background question that is asked now. */
+  /** The deadline for a background RPC that is sent now. */
   readonly rpcDeadline: () => Millis
   readonly preferences: PreferenceLists
   readonly isDown: (node: NodeId) => boolean
@@ -139,7 +138,7 @@ export class Background {
       known: init.uptime,
       doubted: () => {
         this.#quarantine.distrustAll()
-        // What was compared before the absence counts no more.
+        // Comparisons from before the absence no longer count.
         this.#exchanges.compareAll()
       },
       resumed: () => rpcs.expire(Number.POSITIVE_INFINITY),
@@ -177,7 +176,7 @@ export class Background {
     this.#recordCheck = new RecordCheck({ ...parts, prng: prng.fork('record check') })
   }
 
-  // ── what happens ──
+  // ── inputs ──
 
   take(input: BackgroundInput): void {
     const { now, trees } = this.#init
@@ -210,7 +209,7 @@ export class Background {
   }
 
   /**
-   * This node is a home of other keys than before.
+   * The key ranges that this node is a home of have changed.
    *
    * @param all the ranges if no node were skipped because it is down
    */
@@ -227,7 +226,7 @@ export class Background {
     this.#serving.queue.requestBegan()
   }
 
-  /** A message arrived. Returns false if it is no question about the copies here. */
+  /** A message arrived. Returns false if it is not an RPC about this node's copies. */
   receive(from: NodeId, message: Message, now: Millis): boolean {
     this.#absence.heard(now, this.#init.wall())
     return this.#serving.receive(from, message)
@@ -245,7 +244,7 @@ export class Background {
     })
   }
 
-  /** Whether the record may have been on its way for so long that a deletion of it is forgotten. */
+  /** Whether the record may have been in transit for so long that its tombstone has been purged. */
   mayBeForgotten(record: ObjectRecord): boolean {
     return this.#absence.isCatchingUp(this.#init.now()) && this.#isOld(record)
   }
@@ -311,7 +310,7 @@ export class Background {
 
   // ── for operators ──
 
-  /** How much room the copies here take. */
+  /** The storage that this node's copies take. */
   get storage(): StoredBytes {
     return this.#init.trees.storage
   }

@@ -1,4 +1,4 @@
-// What replication counts: each counter with the sentence that operators read beside its value, and what to do if the value grows.
+// The counters of replication. Each has a help text that says what it counts, and what to do if it grows.
 import type { Counts } from '@halley/model'
 
 /** Released versions gave a get to a second coordinator when the first was late. Their counters stay, for programs that read them. */
@@ -77,7 +77,7 @@ export const REPLICATION_COUNTS = {
     'copies found damaged for good on the disk: the other homes fill them again. Replace the disk',
   storesRefused: 'writes that the disk refused. Make room on the disk, or check whether it works',
 
-  // Room (replica/stored-bytes.ts).
+  // Storage limits (replica/stored-bytes.ts).
   ownersFull:
     'writes refused because the objects of their owner would take up more than one owner’s may: clients get 507. `halley inspect KEY` says whose an object is. Delete objects, or raise `--owner-storage`',
   storageFull:
@@ -99,13 +99,13 @@ export const REPLICATION_COUNTS = {
     'copies whose `local` was emptied, because other nodes showed that this disk had gone back in time',
   disowned: 'copies dropped because this node was away for longer than the grace time and no home knows them',
 
-  // Who is told of changes (watch/).
+  // Change notifications (watch/).
   noticesSent:
     'times that this node told another one that an object has changed, because clients there watch it',
   watchesRefused:
     'watches of other nodes that found no room here: their clients learn of changes some seconds later. Add nodes',
 
-  // What objects do without being asked (duties/).
+  // Background events of objects (duties/).
   merges: 'merges begun because concurrent versions met in a copy here, without any request',
   mergesLeft: 'keys whose versions met and were left to the next get, because too many waited to be merged',
   ticksBegun: 'onTimer events begun here because a timer was due',

@@ -1,4 +1,4 @@
-// Everything that the replication core asks for or answers. Effects with a dot in their names are for the world outside. The others are for
+// The effects of the replication core. Those with a dot in their names are for the outside world. The others are for
 // another core. Most are answered by an input of Replication, which the comment names.
 import type {
   Bits64,
@@ -42,13 +42,13 @@ export type ReplicationEffect =
   | { readonly type: 'invariant.broken'; readonly message: string }
 
   // ── for watchers of this node ──
-  /** A home has something of a watched key that it did not have. */
+  /** A home has reported a change of a watched key. */
   | { readonly type: 'news'; readonly key: Key }
 
   // ── for membership ──
   /** The node did not answer in time. */
   | { readonly type: 'silent'; readonly peer: NodeId }
-  /** An operation had to do without the node, which is down. Membership looks whether it is back. */
+  /** An operation had to do without the node, which is down. Membership probes whether it is back. */
   | { readonly type: 'missed'; readonly peer: NodeId }
 
   // ── for the objects core ──
@@ -70,7 +70,7 @@ export type ReplicationEffect =
     }
   /** The object's onMerge is to run on versions that met here. Answered by `merged`. */
   | { readonly type: 'merge'; readonly key: Key }
-  /** A timer of the object is due. Answered by `timerRan`. */
+  /** A timer of the object is due. Answered by `Timers.ran`. */
   | { readonly type: 'timer'; readonly key: Key; readonly on: Timer['on'] }
 
 /** Which keys of the index are wanted: those in the regions, in the order of their positions, after the key `after`. */
@@ -97,7 +97,7 @@ export interface Page {
   readonly more?: Key
 }
 
-/** When this node was running, as its disk remembers it (see repair/long-absence.ts). */
+/** The stored record of when this node was running (see repair/long-absence.ts). */
 export interface UptimeRecord {
   /** When this database began, or when the node returned from its latest long absence. */
   readonly since: Millis
@@ -128,7 +128,7 @@ export interface KeyRepair {
 
 /** What the repair of all keys began. */
 export interface AllRepair {
-  /** Exchanges with other homes that are due now, one soon after the other. */
+  /** Exchanges with other homes that are now due. They run in quick succession. */
   readonly exchanges: number
 }
 

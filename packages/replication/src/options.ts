@@ -44,7 +44,7 @@ export interface ReplicationOptions
 export const REPLICATION_DEFAULTS: ReplicationOptions = {
   quorum: DEFAULT_QUORUM,
   replicaTimeoutMs: 1_000,
-  // A coordinator that is down is noticed long before. A handler that waits at the coordinator has to be over by then.
+  // A coordinator that is down is detected much sooner. A suspended handler at the coordinator has to end within this time.
   coordinatorTimeoutMs: 6_000,
   strict: false,
   hedgeLeastMs: 10,
@@ -54,7 +54,7 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   handoffsAtOnce: 16,
   handoffRetryMs: 10_000,
   hintsAtMost: 100_000,
-  // A quarter of the room: four homes have to be gone for good before a fifth finds none.
+  // A quarter of the room: four homes have to be permanently gone before a fifth finds none.
   hintsOfOneHomeAtMost: 25_000,
   // Three of Comet's intervals, so that one missed round costs nothing.
   leaseMs: 1_800_000,
@@ -71,7 +71,7 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   graceMs: 7 * 24 * 3_600_000,
   // 320 timers a second if each takes a tenth of a second. Each request waits behind those that are in progress, here and at other homes.
   timersAtOnce: 32,
-  // Longer than clocks differ, so that homes whose clocks are ahead do not run timers that are another home's to run.
+  // Longer than clocks differ, so that a home whose clock is ahead does not run another home's timers.
   timerPatienceMs: 10_000,
   ownerStorageBytes: TUNING_OPTIONS.ownerStorageBytes.default,
   storageBytes: TUNING_OPTIONS.storageBytes.default,

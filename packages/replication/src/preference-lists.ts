@@ -8,7 +8,7 @@ import { type Key, LruMap, type Millis, type NodeId, REPLICAS, TransitMap } from
 /** The nodes responsible for a key, nearest first. */
 export type PreferenceList = readonly NodeId[]
 
-/** The first node of the list that is not excluded: it coordinates. Undefined where all are excluded. */
+/** The first node of the list that is not excluded: it coordinates. Undefined if all are excluded. */
 export function coordinatorOf(
   list: PreferenceList,
   isExcluded: (node: NodeId) => boolean
@@ -51,7 +51,7 @@ type Found = (list: PreferenceList) => void
 /** How often the overlay had changed when a lookup began. */
 interface OverlayVersion {
   readonly changes: number
-  /** Changes by which a node joined. */
+  /** The changes in which a node joined. */
   readonly arrivals: number
 }
 
@@ -116,7 +116,7 @@ export class PreferenceLists {
     if (!lost) this.#arrivals++
   }
 
-  /** Keys have other nodes than before: no cached list is used any more. */
+  /** The placement of keys has changed: all cached lists are discarded. */
   forget(): void {
     this.changed()
     this.#cache = new LruMap(this.#options.preferenceLists)

@@ -1,5 +1,5 @@
-// The address book on the disk: addresses of other nodes, and the ports of this one. So a restarted node finds its network without bootstrap
-// addresses, and other nodes find it at its former address.
+// The persistent address book: the addresses of other nodes, and the ports of this one. With it, a restarted node finds its network without
+// bootstrap addresses, and other nodes find it at its former address.
 import type { PeerView } from '@halley/network'
 import { type Storage, StorageError } from '@halley/storage'
 
@@ -17,7 +17,7 @@ export class AddressBook {
   #nodes: ReadonlyMap<string, readonly string[]>
   #written: string
 
-  /** @param onFailure called if the disk refuses the book. The node runs on without it */
+  /** @param onFailure called if the disk refuses the book. The node keeps running without it */
   constructor(storage: Storage, onFailure: () => void) {
     this.#storage = storage
     this.#onFailure = onFailure

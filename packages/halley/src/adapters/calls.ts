@@ -5,7 +5,7 @@ import type { PeerView } from '@halley/network'
 import type { Call, CallAnswer, CallResult, NodeAnswer } from '@halley/objects'
 import type { CallResult as SandboxResult, Waiting } from '@halley/sandbox'
 
-/** @throws ModelError KEY_INVALID, VALUE_INVALID, VALUE_TOO_LARGE for what cannot travel */
+/** @throws ModelError KEY_INVALID, VALUE_INVALID, VALUE_TOO_LARGE if the call cannot be sent */
 export function callOf(action: Waiting['actions'][number]): Call {
   const { id, type } = action
   const key = parseKey(action.key)

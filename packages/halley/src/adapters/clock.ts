@@ -1,4 +1,4 @@
-// The node's timer, and watches for a clock that was set and for a process that was paused. The clocks themselves are in packages/clock.
+// The node's timer, and detectors for clock jumps and for process pauses. The clocks themselves are in packages/clock.
 import { every, steadyMs, wallMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
 
@@ -13,16 +13,16 @@ interface Timed {
 }
 
 /**
- * Rings at the node's next deadline.
+ * Fires at the node's next deadline.
  *
- * Every message may change the deadline, and finding it takes a look at all cores. So it is looked up once in a turn of the event loop.
- * Usually it has moved to later. Then the running timer stays, and is set again for the rest when it fires.
+ * Every message may change the deadline, and finding it means asking all cores. So it is looked up once per iteration of the event loop.
+ * Usually it has moved later. Then the running timer is left alone, and is set again for the remainder when it fires.
  */
 export class Alarm {
   readonly #timed: Timed
   readonly #ring: () => void
   #looking: NodeJS.Immediate | undefined
-  /** When that began, which was in this turn of the event loop. */
+  /** When the lookup was scheduled, which was in this iteration of the event loop. */
   #lookingSince = 0
   #at: Millis | undefined
   #handle: NodeJS.Timeout | undefined
@@ -44,7 +44,7 @@ export class Alarm {
     })
   }
 
-  /** This turn of the event loop lasts so long that timers and sockets have to wait. */
+  /** This iteration of the event loop has lasted so long that timers and sockets are starved. */
   get isLate(): boolean {
     return this.#looking !== undefined && steadyNow() - this.#lookingSince > LATE_MS
   }
@@ -86,18 +86,18 @@ export class Alarm {
 const LATE_MS = 20
 
 /**
- * Notices that the process was paused: it was stopped or swapped out, or its machine was paused.
+ * Detects that the process was paused: it was stopped or swapped out, or its machine was paused.
  *
- * When the process continues, the first event may be a message and not the timer. So `look` is called before each input as well.
+ * When the process resumes, the first event may be a message and not the timer. So `look` is called before each input as well.
  */
 export class PauseDetector {
   readonly #resumed: () => void
-  /** Ends the looks. */
+  /** Stops the detector. */
   readonly stop: () => void
   #steadyAt = steadyMs()
   #wallAt = wallMs()
 
-  /** @param resumed called when the process continues */
+  /** @param resumed called when the process resumes */
   constructor(resumed: () => void) {
     this.#resumed = resumed
     this.stop = every(BEAT_MS, () => this.look())
@@ -105,7 +105,7 @@ export class PauseDetector {
 
   look(): void {
     const [steady, wall] = [steadyMs(), wallMs()]
-    // While a machine sleeps, the monotonic clock may stand still, too.
+    // While a machine sleeps, the monotonic clock may stop, too.
     const passed = Math.max(steady - this.#steadyAt, wall - this.#wallAt)
     this.#steadyAt = steady
     this.#wallAt = wall
@@ -113,10 +113,10 @@ export class PauseDetector {
   }
 }
 
-/** Half of STANDSTILL_MS, so that a late beat is no pause. More beats would only wake a node at rest. */
+/** Half of PAUSE_MS, so that a late heartbeat does not count as a pause. More frequent ones would only wake an idle node. */
 const BEAT_MS = 500
 
-/** Other nodes give up a silent one after a second (`replicaTimeoutMs`). */
+/** Other nodes give up on a silent one after a second (`replicaTimeoutMs`). */
 const PAUSE_MS = 1_000
 
 /** The longest delay that setTimeout takes. */
@@ -125,7 +125,7 @@ const LONGEST_WAIT = 2 ** 31 - 1
 /**
  * Calls back shortly after the wall clock was set or the machine has slept, because timers of objects may be due.
  *
- * @returns a function that ends this
+ * @returns a function that stops watching
  */
 export function watchWallClock(moved: () => void): () => void {
   let ahead = wallMs() - steadyMs()
@@ -137,8 +137,8 @@ export function watchWallClock(moved: () => void): () => void {
   })
 }
 
-/** Milliseconds between two looks at the wall clock. */
+/** Milliseconds between two checks of the wall clock. */
 const LOOK_MS = 2_000
 
-/** A larger jump means that the clock was set. Time synchronisation moves it by less between two looks. */
+/** A larger jump means that the clock was set. Time synchronisation moves it by less between two checks. */
 const MOVED_MS = 100

@@ -1,4 +1,5 @@
-// The cluster of a node: what the operator says of it, and what the disk remembers (packages/network/src/cluster decides who belongs to it).
+// The node's cluster settings: the operator's options, and the stored cluster id. packages/network/src/cluster decides who belongs to the
+// cluster.
 import { decodeMessage, EMPTY_RECORD, encodeMessage, type Membership, ModelError } from '@halley/model'
 import { isName, type Kept, NAME_CHARACTERS, NO_ID, SECRETS_AT_MOST } from '@halley/network'
 import { type NodeOptions, standingOf } from '@halley/node'
@@ -30,11 +31,11 @@ export interface ClusterInit {
   readonly chosen: NodeOptions
   readonly storage: Storage
   readonly book: AddressBook
-  /** The ring, as the disk remembers it. */
+  /** The stored membership of the ring. */
   readonly known: Membership | undefined
   /** Called with what the node knows of its cluster, at the start and after each change. */
   readonly onKept: (kept: Kept) => void
-  /** Called if the disk refuses what the node has to remember. It runs on without that. */
+  /** Called if the disk refuses to store that. The node keeps running. */
   readonly onFailure: () => void
 }
 
@@ -68,7 +69,7 @@ export async function clusterOptions({
   // A node that has left its ring, and is started without one, may join any cluster.
   const hasLeft = chosen.placement === 'xor' && standingOf(known, self) === 'left'
   const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
-  // Before the address book gets its first entry: from then on, a folder without this note counts as one of the first release.
+  // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of the first release.
   await keep(kept)
   return {
     kept,
@@ -82,7 +83,7 @@ export async function clusterOptions({
   } as const
 }
 
-/** The first release has stored other nodes, but no cluster. */
+/** A folder of the first release has addresses of other nodes, but no cluster id. */
 function unknownCluster(isOfFirstRelease: boolean): Kept {
   return isOfFirstRelease ? { id: NO_ID, former: [], isShared: true } : { former: [], isShared: false }
 }
@@ -103,7 +104,7 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
   const name = cluster?.trim().normalize()
   if (name !== undefined && !isName(name))
     throw invalid(`the name of a cluster has 1 to ${NAME_CHARACTERS} characters on one line`)
-  // Programs in JavaScript have no type checker that tells them to write a list.
+  // Untyped JavaScript programs may pass a single secret instead of a list.
   const texts = [secrets].flat().map(bareSecret)
   if (texts.includes('')) throw invalid('the secret is empty')
   if (texts.length > SECRETS_AT_MOST)
@@ -112,7 +113,7 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
   return { ...(name === undefined ? {} : { name }), secrets: texts, secretOptional }
 }
 
-/** The same secret, whichever editor has saved it: without byte order mark, spaces and line ends around it. */
+/** Normalizes a secret, so that it does not depend on the editor that saved it: no byte order mark, and no white space around it. */
 function bareSecret(secret: string): string {
   return secret.replace(/\r\n?/g, '\n').trim().normalize()
 }

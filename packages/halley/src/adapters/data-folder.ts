@@ -18,7 +18,7 @@ export function prepareDataFolder(data: string, look: Look = statSync): void {
     if (found?.isDirectory()) break
     if (found !== undefined)
       throw new HalleyError('NOT_A_FOLDER', `${folder} is not a folder; the data folder is one`)
-    // A missing drive of Windows.
+    // A missing drive on Windows.
     if (folder === dirname(folder))
       throw new HalleyError('FOLDER_UNUSABLE', `cannot create the data folder ${data}: there is no ${folder}`)
     missing.unshift(folder)

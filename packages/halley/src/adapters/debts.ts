@@ -16,7 +16,7 @@ const SEPARATOR = '\u0000'
 const BEFORE = `debt${SEPARATOR}`
 const BEHIND = 'debt\u0001'
 
-/** Carries out `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
+/** Executes `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
 export function owe(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
   storage.write(debts.map(changeOf)).catch((error: unknown) => {
     if (!(error instanceof StorageError)) throw error

@@ -1,4 +1,4 @@
-// The index of the storage: the node reads all of it at the start, in pieces, and later asks for pages.
+// Reads the storage's index of copies. The node reads all of it at the start, in pieces, and later asks for pages.
 import {
   type IndexEntry,
   type IndexMark,

@@ -1,4 +1,4 @@
-// Translates between the cores and the storage: records instead of bytes, and failures instead of exceptions.
+// The storage adapter: executes the cores' storage effects. It turns bytes into records, and exceptions into failures.
 import {
   decodeRecord,
   EMPTY_RECORD,
@@ -40,7 +40,7 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
     const held = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
     const local = hasLocals(storage) ? (storage.read('local', name) ?? null) : null
     const copy = { ...held, local }
-    // Fresh reads are background work, which must not displace what requests use.
+    // Fresh reads are background work, which must not evict the copies that requests use.
     if (!fresh) recent.set(key, copy, (bytes?.length ?? 0) + (local?.length ?? 0))
     return { type: 'storage.loaded', key, copy }
   } catch (error) {
@@ -68,7 +68,7 @@ const MISSING: Failure = {
   details: { reason: 'CORRUPT_VALUE' }
 }
 
-// The damage of a copy that can never be read again: its checksum is wrong, or its bytes are no record.
+// The damage of a copy that can never be read again: its checksum is wrong, or its bytes are not a record.
 function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark?: IndexMark } } {
   const isDamage =
     error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE')
@@ -139,7 +139,7 @@ export function epochOf(storage: Storage): number {
 
 const EPOCH = new TextEncoder().encode('epoch')
 
-/** Since when this node has been present, as an earlier run has stored it. */
+/** The uptime record that an earlier run has stored. */
 export function readUptime(storage: Storage): UptimeRecord | undefined {
   const bytes = storage.read('meta', UPTIME)
   if (bytes?.length !== 16) return undefined
@@ -151,7 +151,7 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
   return whole?.seenAt === uptime.seenAt ? whole : uptime
 }
 
-/** Carries out `storage.remember`. A refusal is ignored: a disk that refuses this refuses requests as well, which report it. */
+/** Executes `storage.remember`. A refusal is ignored: a disk that refuses this refuses requests as well, which report it. */
 export function remember(storage: Storage, uptime: UptimeRecord): void {
   const value = new Uint8Array(16)
   const view = new DataView(value.buffer)
@@ -167,7 +167,7 @@ export function remember(storage: Storage, uptime: UptimeRecord): void {
 
 const UPTIME = new TextEncoder().encode('attendance')
 
-/** The whole attendance as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
+/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
 const ABSENCE = new TextEncoder().encode('absence')
 
 /** Without these entries a database is refused: it could issue dots twice, or answer for writes that it has missed. */

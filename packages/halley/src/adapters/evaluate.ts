@@ -91,7 +91,7 @@ export function run(
 }
 
 /**
- * Runs an invocation, or resumes one that waited. The result is no promise if the invocation is short enough to run at once. A handler's
+ * Runs an invocation, or resumes one that waited. The result is synchronous if the invocation is short enough to run inline. A handler's
  * failure is an outcome, never a rejection.
  */
 export function evaluate(
@@ -131,7 +131,7 @@ function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocatio
     ...(withholdLocal === true ? { withholdLocal } : {}),
     key,
     node,
-    // Objects take turns at the workers, so an object with many events delays only itself.
+    // The workers serve objects round-robin, so an object with many events delays only itself.
     fairness: key
   }
 }
@@ -162,7 +162,8 @@ function found(
   const { key, event, hash, signature, withholdLocal } = invocation
   const privileged = node.operators?.hasSigned(hash, signature) === true
   if (outcome.ok && outcome.chain !== undefined) {
-    // Where `local` is withheld, no handler waits for the network: the coordinator runs it again.
+    // A handler on the direct way (`local` is withheld) may not wait for the network. The coordinator runs it again, so this run is not
+    // logged.
     if (withholdLocal !== true) node.logs?.heard(key, event, outcome)
     const waits = waiting(sandbox, outcome, privileged)
     return 'chain' in waits ? waits : logged(invocation, node, waits)

@@ -1,12 +1,15 @@
-// Requests of operators that take a while: leaving the ring, repairs, counting copies, and exports. The node carries them out, and its
-// effects answer them here.
+// Tracks long-running operator requests: leaving the ring, repairs, counting copies, and exports. The node executes them, and its effects
+// resolve their promises here.
 import type { Collected, Collection, CopyCount, Effect, Input } from '@halley/node'
 import { errorOf, HalleyError } from '../errors.ts'
 
 /** The effects that answer such requests. */
 type Answer = Extract<Effect, { type: `operator.${string}` | 'membership.departed' | 'membership.gone' }>
 
-/** Of one key: its homes, how many of them missed versions, how many could not be helped. Of all keys: exchanges that are due now. */
+/**
+ * For one key: its homes, how many of them missed versions, and how many could not be repaired. For all keys: the exchanges that are now
+ * due.
+ */
 export type RepairReport = Extract<Effect, { type: 'operator.repaired' }>['report']
 
 interface Waiting<T> {
@@ -34,7 +37,7 @@ class Pending<T> {
     return waiting
   }
 
-  /** The node stops, so nothing will be answered any more. */
+  /** The node is stopping: rejects all pending requests. */
   stop(): void {
     for (const { reject } of this.#waiting.values())
       reject(new HalleyError('STOPPING', 'this node is shutting down'))

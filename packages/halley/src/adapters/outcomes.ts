@@ -1,4 +1,4 @@
-// Translates the sandbox's outcomes to the cores: encoded values, timers in milliseconds, and failures with details. Unchanged states keep
+// Translates the sandbox's outcomes for the cores: encoded values, timers in milliseconds, and failures with details. Unchanged states keep
 // the bytes that they had.
 import {
   checkDuration,
@@ -51,7 +51,7 @@ function yieldedBy(outcome: Finished, usage: Usage, given: Invocation): Yielded 
   }
 }
 
-/** What a handler has as `local` that was given none. */
+/** The `local` of a handler that was given none. */
 const NO_LOCAL = encodeValue({})
 
 function repliesOf(actions: readonly Action[]): { replies?: readonly LateReply[] } {
@@ -71,7 +71,7 @@ function repliesOf(actions: readonly Action[]): { replies?: readonly LateReply[]
   throw new ModelError('VALUE_TOO_LARGE', message)
 }
 
-/** What all replies of an event may take: 10 KB for each of a thousand callers. It is what an object may send in a minute. */
+/** Total size of an event's replies: 10 KB for each of a thousand callers. That is an object's budget for a minute. */
 const REPLIES_BYTES = 10_000_000
 
 export function usageOf({ instructions, steps, memory }: Usage): Usage {
@@ -87,7 +87,7 @@ function failureOf({ code, message, ...rest }: Failed['error']): Failure {
   return { code, message: message.slice(0, 2_000), details }
 }
 
-/** The outcome of an invocation that failed with this error. @throws `error` itself if it is no ModelError */
+/** The outcome of an invocation that failed with this error. @throws `error` itself if it is not a ModelError */
 export function refused(error: unknown, usage: Usage): Outcome {
   if (!(error instanceof ModelError)) throw error
   return { ok: false, failure: { code: error.code, message: error.message }, usage }

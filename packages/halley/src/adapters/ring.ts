@@ -1,4 +1,4 @@
-// The ring at the start of a node: checks that the operator's options fit the stored membership. Also the ring as operators see it.
+// Starts a node in a ring: checks that the operator's options fit the stored membership. Also builds the view of the ring for operators.
 import { steadyMs } from '@halley/clock'
 import { MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
 import type { Network } from '@halley/network'
@@ -33,7 +33,7 @@ export function checkStanding(
       `this data folder is that of a ring of ${known.partitions} partitions, not ${partitions}; a ring keeps their number for ever`
     )
   }
-  // If records are left, the node has crashed while it left the ring, and continues with that.
+  // If records remain, the node crashed while it was leaving the ring, and resumes leaving.
   if (standing !== 'left' || rejoin || records > 0) return
   throw new HalleyError(
     'NODE_LEFT',

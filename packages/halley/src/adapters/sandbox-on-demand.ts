@@ -1,13 +1,14 @@
-// The sandbox of a node. It is created for the first handler, and closed when no handler has run for a while, because it would add half to
-// the memory of an idle node (docs/operating.md).
+// Lazy sandbox. It is created for the first handler, and closed when no handler has run for a while, because it would add 50 % to the
+// memory of an idle node (docs/operating.md).
 //
-//   none ──invoke──▶ beginning ──▶ there ──idle for SANDBOX_IDLE_MS──▶ none
+//   none ──invoke──▶ starting ──▶ ready ──idle for SANDBOX_IDLE_MS──▶ none
 //
-// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the next handler tries again. Names of chains contain the
-// number of their sandbox. So a chain of a closed sandbox is reported as lost, and not taken for one of the next sandbox.
+// If creating it fails, all handlers that wait for it fail with SANDBOX_FAULT, and the next handler tries again. The name of a chain (a
+// suspended handler) contains the number of its sandbox. So a chain of a closed sandbox is reported as lost, and not mistaken for one of
+// the next sandbox.
 import type { CallResult, Failed, Invocation, Outcome, Sandbox } from '@halley/sandbox'
 
-/** An idle sandbox is closed after this many milliseconds at the earliest, and after twice as many at the latest. */
+/** A sandbox is closed after it has been idle for between one and two times this many milliseconds. */
 export const SANDBOX_IDLE_MS = 300_000
 
 interface Begun {
@@ -22,7 +23,7 @@ export class SandboxOnDemand implements Sandbox {
   #number = 0
   /** Invocations and resumptions in progress. */
   #open = 0
-  /** Whether the sandbox was used since the last look. */
+  /** Whether the sandbox was used since the last check. */
   #asked = false
   #looking: NodeJS.Timeout | undefined
   #closed = false
@@ -40,7 +41,7 @@ export class SandboxOnDemand implements Sandbox {
       const isThere = this.#begun !== undefined
       const begun = this.#begun ?? (await this.#begin())
       if ('ok' in begun) return begun
-      // If the sandbox was there, the caller has attempted the invocation already.
+      // If the sandbox already existed, the caller has attempted the invocation already.
       const attempted = isThere ? undefined : begun.sandbox.attempt(invocation)
       return attempted ?? named(await begun.sandbox.invoke(invocation), begun)
     } finally {

@@ -16,7 +16,7 @@ const MOST_BYTES = 8 * 1024 * 1024
 /** Results of one object, for different callers or payloads. The last one is found in half a microsecond. */
 export const MOST_OF_AN_OBJECT = 64
 
-/** Bytes that each result counts besides its own. */
+/** Overhead that is counted for each result, in bytes. */
 const OVERHEAD_BYTES = 1_024
 
 /** This node, as handlers know it. */
@@ -42,10 +42,10 @@ interface CachedObject {
   uses: number
 }
 
-/** A busy object becomes the most recently used one only once in so many uses, because that costs more than finding the result. */
+/** A busy object is moved to the front of the LRU order only once in this many uses, because that costs more than finding the result. */
 const TOUCHED_USES = 16
 
-/** Programs know it as `Recollections`, with the methods `of` and `note`. */
+/** Exported as `Recollections`, with the methods `of` and `note`. */
 export class GetCache {
   readonly #kept = new LruMap<Key, CachedObject>(Number.POSITIVE_INFINITY)
   readonly #most: number

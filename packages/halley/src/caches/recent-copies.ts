@@ -1,7 +1,7 @@
 // Cache of decoded copies that were recently read or written. A put, for example, needs each home's copy twice: to read it and to write it.
 //
-// The cache holds only what is durable: a write takes its copy out and puts the new one back when it is on the disk. Damage of the disk
-// shows when somebody reads past the cache (`fresh`).
+// The cache holds only what is durable: a write takes its copy out and puts the new one back when it is on the disk. Disk corruption is
+// found by reads that bypass the cache (`fresh`).
 import { type Key, LruMap } from '@halley/model'
 import type { Input } from '@halley/node'
 import type { Storage } from '@halley/storage'
@@ -16,7 +16,7 @@ interface CachedCopy {
 /** Size of the cache in bytes. */
 const MOST_BYTES = 16 * 1024 * 1024
 
-/** Bytes that a copy counts besides its stored ones. A small record takes about 2 KB as objects. */
+/** Overhead that is counted for each copy, in bytes. A small record takes about 2 KB as objects. */
 const OVERHEAD_BYTES = 2_048
 
 export class RecentCopies {

@@ -1,4 +1,4 @@
-// Whether objects lack copies, in numbers and in a sentence: from what the node counts with the other homes
+// Reports missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes with the other homes
 // (replication/src/repair/count-copies.ts).
 import { setTimeout } from 'node:timers/promises'
 import { type Millis, showDuration } from '@halley/model'
@@ -8,10 +8,10 @@ import type { OperatorRequests } from '../adapters/operator-requests.ts'
 import type { CopiesView } from '../api.ts'
 import type { Refusals } from './refusals.ts'
 
-/** Writes are over by then. What is missing still is no write in flight. */
+/** Missing copies are counted again after this long, so that writes in flight are not reported. */
 const AGAIN_MS = 500
 
-/** The repair is as fast as it was in this time. */
+/** The repair rate is measured over this time. */
 const RATE_MS = 60_000
 
 export class Copies {
@@ -19,9 +19,9 @@ export class Copies {
   readonly #refusals: Refusals
   readonly #feed: (input: Input) => void
   #looking: Promise<CopiesView> | undefined
-  /** How many copies were missing lately. */
+  /** Recent counts of missing copies. */
   #seen: { readonly at: Millis; readonly missing: number }[] = []
-  /** What was found last. Undefined: nothing was counted yet. */
+  /** The result of the last count. Undefined: there has been none yet. */
   last: CopiesView | undefined
 
   constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, feed: (input: Input) => void) {
@@ -66,7 +66,7 @@ export class Copies {
     this.#seen = isStuck ? [] : [...this.#seen.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
   }
 
-  /** Undefined if the copies do not become more. */
+  /** Undefined if the number of missing copies is not falling. */
   #timeLeft(): Millis | undefined {
     const most = Math.max(...this.#seen.map(({ missing }) => missing))
     const first = this.#seen.findLast(({ missing }) => missing === most)
@@ -76,7 +76,7 @@ export class Copies {
   }
 }
 
-/** Whether all copies are known to be there, and all nodes take further ones. */
+/** Whether no copy is known or suspected to be missing, and no node refuses writes. */
 export function isSound({
   short,
   unknown,
@@ -91,9 +91,9 @@ const COUNT_SOON_MS = 2_000
 const COUNT_AT_REST_MS = 120_000
 
 /**
- * When the node counts the copies by itself: every half a minute, more often while some are missing, and soon after a node has come or gone.
- * If the last count found all of them, and this node has written none since, it still holds for two minutes: a count takes much of what a
- * node at rest takes.
+ * Schedules the automatic counts: every 30 seconds, more often while copies are missing, and soon after a node has come or gone. If the
+ * last count found all copies and this node has written none since, the result is kept for two minutes, because counting is a large part of
+ * an idle node's work.
  */
 export class CountTimes {
   #nextAt: Millis = Number.POSITIVE_INFINITY
@@ -107,7 +107,7 @@ export class CountTimes {
     this.#holdsUntil = 0
   }
 
-  /** @param writes of copies by this node so far */
+  /** @param writes how many copies this node has written so far */
   isDue(now: Millis, writes: number): boolean {
     return now >= this.#nextAt && (writes !== this.#writes || now >= this.#holdsUntil)
   }

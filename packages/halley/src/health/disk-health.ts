@@ -1,11 +1,11 @@
-// Notices when the disk refuses writes, and when it takes them again. Every write of the node passes here.
+// Detects when the disk refuses writes, and when it accepts them again. Every write of the node passes through here.
 //
-//   takes writes ──a write is refused──► refuses ──TRY_MS──► a large write is tried ──► takes writes again
-//                                           ▲                        └── refused ──┐
-//                                           └──────────────────────────────────────┘
+//   accepts writes ──a write is refused──► refuses ──TRY_MS──► a large probe is written ──► accepts writes again
+//                                             ▲                        └── refused ──┐
+//                                             └──────────────────────────────────────┘
 //
-// Only the tried write ends a refusal. A small write may find room on a full disk, and if other nodes coordinate meanwhile, nobody else
-// writes at all.
+// Only a successful probe ends a refusal. A small write may find room on a full disk, and if other nodes coordinate meanwhile, there may be
+// no other writes at all.
 import { statfsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -20,12 +20,12 @@ export interface DiskRefusal {
   readonly message: string
 }
 
-/** Failures of the disk. All others are about one write, or come because the node stops. */
+/** Failures of the disk. All other codes concern a single write, or a node that is stopping. */
 const CODES: ReadonlySet<string> = new Set(['DISK_FULL', 'WRITE_FAILED', 'QUEUE_FULL'])
 
 const TRY_MS = 5_000
 const TRIED = { space: 'meta', key: new TextEncoder().encode('tried') } as const
-/** As large as a usual object may be. */
+/** The size of the probe: the default limit of an object's state. */
 const TRIED_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
@@ -39,13 +39,13 @@ export class DiskHealth {
   /** How often copies of objects were written or removed. */
   copiesWritten = 0
 
-  /** @param folder that of the database. Undefined: it is in memory */
+  /** @param folder the database's folder. Undefined: it is in memory */
   constructor(folder: string | undefined, timings: Timings) {
     this.#folder = folder
     this.#timings = timings
   }
 
-  /** The sizes of the database and of the room for it. Undefined: it is in memory. */
+  /** The size of the database, and the free space on its disk. Undefined: it is in memory. */
   get space(): DiskView | undefined {
     const folder = this.#folder
     if (folder === undefined) return undefined
@@ -54,12 +54,12 @@ export class DiskHealth {
     return { databaseBytes: sizes.reduce((sum, size) => sum + size, 0), freeBytes: bavail * bsize }
   }
 
-  /** Why the disk refuses writes. Undefined if it takes them. */
+  /** Why the disk refuses writes. Undefined if it accepts them. */
   get refusal(): DiskRefusal | undefined {
     return this.#refusal
   }
 
-  /** The same storage, with its writes watched. */
+  /** Wraps the storage, so that its writes are monitored. */
   watched(storage: Storage): Storage {
     this.#storage = storage
     const write: Storage['write'] = (changes) => {
@@ -76,7 +76,7 @@ export class DiskHealth {
     return { ...storage, write }
   }
 
-  /** Tries the disk again if it refuses writes. To be called every second or so. */
+  /** Probes the disk if it refuses writes. To be called every second or so. */
   async tryAgain(now: Millis): Promise<void> {
     if (this.#storage === undefined || this.#refusal === undefined || now < this.#tryAt) return
     this.#tryAt = now + TRY_MS

@@ -1,4 +1,4 @@
-// Follows the requests whose clients ask for a trace: each node that such a request touches has a line with its id in its log.
+// Request tracing. If a client asks for a trace, its request is "followed": each node that the request touches logs a line with its id.
 //
 //   client ──► this node ──traced, request──► coordinator ──traced, write──► replica
 //                 │                              │                              │
@@ -23,22 +23,22 @@ import type { Said } from './watch.ts'
 /** A client's request, as logs name it. */
 export interface RequestName {
   readonly id: string
-  /** Somebody will look for it. */
+  /** The client has asked for a trace. */
   readonly isTraced: boolean
 }
 
-/** Questions of followed requests that are remembered. An answer that comes later than this many others has no line. */
+/** RPCs of followed requests that are remembered. An answer that is overtaken by this many other RPCs is not logged. */
 const MAX_TRACKED_RPCS = 1_000
 
 /**
- * How many requests are logged at once, and the time after which there may be one more. Proxies can ask for all requests to be traced, and
- * when nodes are down, all requests may fail.
+ * Rate limits for the log: the burst size, and the interval after which one more request may be logged. Proxies can ask for all requests to
+ * be traced, and when nodes are down, all requests may fail.
  */
 const TRACED = [100, 10_000] as const
 const FAILED = [20, 60_000] as const
 const FOREIGN = [200, 2_000] as const
 
-/** Failures of the network. All others are for the client to read. */
+/** Failures of the network, which are logged. All others concern only the client. */
 const OURS: ReadonlySet<string> = new Set([
   'READ_QUORUM_UNMET',
   'WRITE_QUORUM_UNMET',
@@ -53,7 +53,7 @@ const OURS: ReadonlySet<string> = new Set([
 interface Served {
   readonly request: string
   readonly since: Millis
-  /** `put "k"`; absent until the question itself has arrived. */
+  /** `put "k"`; absent until the RPC itself has arrived. */
   what?: string
 }
 
@@ -61,9 +61,9 @@ export class Followed {
   readonly #say: (event: Said) => void
   /** Inputs that belong to followed requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
-  /** Questions that this node has asked for such requests, by node and id. */
+  /** RPCs that this node has sent for such requests, by node and id. */
   readonly #asked = new LruMap<string, string>(MAX_TRACKED_RPCS)
-  /** Questions that it was asked. */
+  /** RPCs that it has received for them. */
   readonly #served = new LruMap<string, Served>(MAX_TRACKED_RPCS)
   readonly #traced = new Allowance(...TRACED)
   readonly #failed = new Allowance(...FAILED)
@@ -127,7 +127,7 @@ export class Followed {
   }
 
   /**
-   * A message leaves.
+   * A message is sent.
    *
    * @param request the followed request that it belongs to, if there is one
    * @param forms which forms the other node reads
@@ -160,7 +160,7 @@ export class Followed {
   }
 }
 
-/** This many at once, and then one after each `everyMs`. */
+/** A token bucket: a burst of `most`, and then one every `everyMs`. */
 class Allowance {
   readonly #most: number
   readonly #everyMs: Millis

@@ -1,5 +1,4 @@
-// The health of a running node. It is looked at every two seconds for the log (watch.ts), and whenever a load balancer or an operator
-// asks.
+// Health checks of a running node. They run every two seconds for the log (watch.ts), and whenever a load balancer or an operator asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
 import type { Millis, Quorum } from '@halley/model'
@@ -42,7 +41,7 @@ export class Health {
   #monitored: MonitoredNode | undefined
   readonly #counts = new CountTimes()
   #isDraining = false
-  /** When somebody asked last whether the node is ready. */
+  /** When readiness was last checked. */
   #askedAt = Number.NEGATIVE_INFINITY
 
   /** @param log gets each event */
@@ -59,7 +58,7 @@ export class Health {
     })
   }
 
-  /** Looks at the node every two seconds. Returns a function that ends this. */
+  /** Checks the node every two seconds. Returns a function that stops this. */
   begin(monitored: MonitoredNode): () => Promise<void> {
     this.#monitored = monitored
     this.#counts.changed(steadyNow())
@@ -69,7 +68,7 @@ export class Health {
 
   // ── for operators ──
 
-  /** What an operator should know at present, a sentence each. */
+  /** Current warnings for the operator, a sentence each. */
   get warnings(): string[] {
     return [...this.#watch.warnings.values(), ...this.#losses()]
   }
@@ -81,7 +80,7 @@ export class Health {
     return [`since the start, the disk has damaged the only copy of ${keys.join(', ')}${more}`]
   }
 
-  /** The copies of objects, as counted last. */
+  /** The result of the last count of copies. */
   get copies(): CopiesView | undefined {
     return this.#monitored?.copies.last
   }
@@ -135,7 +134,7 @@ export class Health {
     await setTimeout(ms ?? (isAsked ? DRAIN_MS : 0))
   }
 
-  // ── looking ──
+  // ── checks ──
 
   #look(monitored: MonitoredNode): void {
     const now = steadyNow()
@@ -149,7 +148,7 @@ export class Health {
     try {
       this.#counts.ended(await copies.look(), steadyNow())
     } catch (error) {
-      // The node stops.
+      // The node is stopping.
       if (!(error instanceof HalleyError)) throw error
     }
   }

@@ -2,8 +2,8 @@
 // of it.
 //
 // A node whose disk refuses writes says so whenever it is asked to compare copies, which every count does. The notice is a `failed` with
-// the id 0. No question has that id, so older versions ignore it. They do not send it either: that they refuse writes is known only to
-// nodes whose writes they have refused.
+// the id 0. No RPC has that id, so older versions ignore it. They do not send it either: only nodes whose writes they have refused know
+// about it.
 import { type Failure, LruMap, type Message, type Millis, type NodeId } from '@halley/model'
 import type { RefusingNode } from '../api.ts'
 import type { DiskHealth } from './disk-health.ts'
@@ -33,7 +33,7 @@ export class Refusals {
   readonly #now: () => Millis
   readonly #peers = new LruMap<NodeId, Refusal>(PEERS)
 
-  /** @param disk of this node */
+  /** @param disk this node's disk */
   constructor(disk: Pick<DiskHealth, 'refusal'>, now: () => Millis) {
     this.#disk = disk
     this.#now = now

@@ -1,6 +1,6 @@
-// Says what happens to a node: who is down or back, whether the disk takes writes, whether requests reach their quorums, who joins and
-// leaves, when copies are repaired. It looks at the node every two seconds, and tells what has changed. What lasts is told when it begins
-// and when it is over, and not in between (condition.ts).
+// Writes the node's event log: which nodes are down or back, whether the disk accepts writes, whether requests reach their quorums, which
+// nodes join and leave, and when copies are repaired. It takes a snapshot of the node every two seconds, and logs what has changed. A
+// lasting condition is logged when it begins and when it is over, and not in between (condition.ts).
 import { type Millis, type Quorum, showDuration } from '@halley/model'
 import type { CopiesView } from '../api.ts'
 import { COUNTERS, type CounterName, TROUBLE } from '../counters.ts'
@@ -20,25 +20,25 @@ export interface LogEvent {
   readonly cause?: string
   /** What the operator can do. Absent: nothing. */
   readonly remedy?: string
-  /** The names and figures of the message, for programs. */
+  /** The names and numbers in the message, for programs. */
   readonly details?: Readonly<Record<string, unknown>>
 }
 
 export type Said = Omit<LogEvent, 'at'>
 
-/** What the watch looks at. */
+/** The state of the node at one check. */
 export interface Snapshot {
   /** In a ring the other members, otherwise the nodes that this one knows. */
   readonly peers: readonly SeenPeer[]
   readonly isRing: boolean
-  /** Whether this node leaves the ring. */
+  /** Whether this node is leaving the ring. */
   readonly isLeaving: boolean
   readonly quorum: Quorum
   readonly disk: DiskRefusal | undefined
   /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
   readonly clockAheadMs: Millis
   readonly counters: Readonly<Record<string, number>>
-  /** As counted last. */
+  /** The result of the last count. */
   readonly copies: CopiesView | undefined
 }
 
@@ -49,13 +49,13 @@ export interface SeenPeer {
   readonly connected: boolean
 }
 
-/** A node that is back sooner was never down. */
+/** A node that is back within this time is not reported as down. */
 const DOWN_MS = 2_000
 /** Other nodes of a new network may take this long to start. */
 const ALONE_MS = 10_000
 const CALM_MS = 5_000
 
-/** Exchanges between homes always move a few copies, of writes that are in flight. */
+/** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
 const REPAIRED_AT_ONCE = 10
 
 /** Most ids in a message. */
@@ -66,12 +66,12 @@ const PEERS = 4_096
 const UNSERVED = ['readQuorumsUnmet', 'writeQuorumsUnmet', 'replicasAbsent', 'requestsTimedOut'] as const
 const MOVED = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
-/** The counters of trouble that no other event tells about. */
+/** The trouble counters that no other event covers. */
 const REST = (Object.keys(COUNTERS) as CounterName[]).filter(
   (name) => TROUBLE.has(name) && name !== 'storesRefused' && !UNSERVED.some((one) => one === name)
 )
 
-/** What is said of a condition. */
+/** The log messages for a condition. */
 interface Messages {
   readonly begins: () => Said
   readonly ends: (lastedMs: Millis) => Said
@@ -83,7 +83,7 @@ export class Watch {
   readonly #conditions = new Map<string, Condition>()
   /** The warnings that hold at present, by the names of their conditions. */
   readonly #warnings = new Map<string, string>()
-  /** The counters at the last look, and for each condition that counts something, when it began. */
+  /** The counters at the last check, and for each condition that counts something, when it began. */
   #counters: Snapshot['counters'] | undefined
   readonly #countersThen = new Map<string, Snapshot['counters']>()
 
@@ -91,7 +91,7 @@ export class Watch {
     this.#say = say
   }
 
-  /** What an operator should know at present: a sentence for each condition. */
+  /** Current warnings for the operator: a sentence for each condition. */
   get warnings(): ReadonlyMap<string, string> {
     const down = [...this.#peers].flatMap(([id, condition]) => (condition.isReported ? [id] : []))
     return new Map([
@@ -119,7 +119,7 @@ export class Watch {
       const { id, up } = peer
       let condition = this.#peers.get(id)
       if (condition === undefined) {
-        // Outside a ring, a node that this one has never met is not missed.
+        // Outside a ring, a node that this one has never been connected to is not reported as down.
         if (!isRing && up !== true) continue
         condition = new Condition(DOWN_MS, 0)
         this.#peers.set(id, condition)
@@ -141,7 +141,7 @@ export class Watch {
       const message = `${nodes(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
       this.#say({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
     }
-    // Those that are there at the first look are no news.
+    // Nodes that are present at the first check are not reported as new.
     if (this.#counters !== undefined) say('node-joined', joined, isRing ? 'new in the ring' : 'connected')
     say('node-left', left, 'out of the ring for good')
     say(
@@ -268,7 +268,7 @@ export class Watch {
     })
   }
 
-  /** The sentence of a counter says what it counts, and then what to do. */
+  /** A counter's help text says what it counts, and then what to do. */
   #lookAtCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
     const [what = '', ...remedy] = COUNTERS[name].split('. ')
     this.#last(name, this.#growth([name], snapshot) > 0, 0, now, {
@@ -287,14 +287,14 @@ export class Watch {
     })
   }
 
-  /** By how much the counters have grown since the last look, or since `before`. */
+  /** By how much the counters have grown since the last check, or since `before`. */
   #growth(names: readonly string[], { counters }: Snapshot, before = this.#counters): number {
     let growth = 0
     for (const name of names) growth += (counters[name] ?? 0) - (before?.[name] ?? 0)
     return growth
   }
 
-  /** Tells when a condition begins, and when it is over. */
+  /** Logs when a condition begins, and when it is over. */
   #last(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Messages): void {
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
@@ -309,7 +309,7 @@ export class Watch {
     }
     if (!holds || !condition.isReported) return
     const said = begins()
-    // The figures in it may have changed.
+    // The numbers in the message may have changed.
     if (said.level !== 'info') this.#warnings.set(name, said.message)
     if (change !== 'begins') return
     this.#countersThen.set(name, this.#counters ?? {})

@@ -1,4 +1,4 @@
-// Whether this node's wall clock is right, judged by the clocks of its peers.
+// Detects clock skew: whether this node's wall clock is right, judged by the clocks of its peers.
 //
 // Each pong says what its sender's wall clock shows. The right time is the one that more than half of all nodes agree on, this node
 // included. Two nodes alone cannot tell which of them is wrong, and no single peer can make a node doubt its clock.

@@ -12,7 +12,7 @@
 //   - Two nodes with the same coordinate move apart in a random direction.
 //   - The step is large while the node is uncertain, and small later (section 3.4 shows why).
 //
-// Later versions of Vivaldi also pull coordinates towards the origin. On measured round trips that changed nothing, so there is none.
+// Later versions of Vivaldi also pull coordinates towards the origin. On measured round trips that changed nothing, so it is left out.
 import {
   COORDINATE_DIMENSIONS,
   COORDINATE_MS,
@@ -54,7 +54,7 @@ export class Coordinates {
     this.#prng = prng
   }
 
-  /** The coordinate as it is told to others. */
+  /** The coordinate as it is sent to other nodes. */
   get own(): Coordinate {
     return roundCoordinate({ vector: this.#vector, height: this.#height, error: this.#error })
   }

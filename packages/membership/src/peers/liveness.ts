@@ -1,5 +1,6 @@
-// Which peers are up, as far as this node can tell (Dynamo, section 4.8.3). Each node judges for itself, from its own traffic. A peer that
-// does not answer in time, or whose connection breaks, counts as down. Any message from it makes it count as up again at once.
+// The failure detector: which peers are up, as far as this node can tell (Dynamo, section 4.8.3). Each node judges for itself, from its own
+// traffic. A peer that does not answer in time, or whose connection breaks, counts as down. Any message from it makes it count as up again
+// at once.
 //
 //   up ──► silent, or disconnected ──► down ──► probed after 0.25 s ──► heard ──► up
 //                                       │         ▲ again after 0.5 s, 1 s … 30 s, if it was missed meanwhile
@@ -7,7 +8,7 @@
 //                                    dormant ─────┘ as soon as it is missed
 //
 // A peer is missed when an operation has to do without it: as a home, as a coordinator, or as the home that a hint is for. A peer that
-// nobody misses is not probed. Of all the nodes that have ever been here, most are gone for good, and their cost must not grow with their
+// nobody misses is not probed. Of all the nodes that were ever peers, most are permanently gone, and their cost must not grow with their
 // number.
 //
 // A wrong suspicion costs little: a hinted copy, which is handed over a moment later. A late one costs every request its timeout.

@@ -1,5 +1,5 @@
-// What a node knows of the peers that it speaks to: which are up (liveness.ts), how far away they are (round-trips.ts), what their clocks
-// show (clocks.ts), and which program they run (programs.ts). The first three use pings. A ping with the id 0 only probes whether the peer
+// What a node knows of the peers that it talks to: which are up (liveness.ts), how far away they are (round-trips.ts), what their clocks
+// show (clocks.ts), and which version they run (versions.ts). The first three use pings. A ping with the id 0 only probes whether the peer
 // is up.
 import {
   createPrng,
@@ -18,7 +18,7 @@ import { PeerVersions } from './versions.ts'
 export interface PeersInit {
   readonly options: LivenessOptions & CoordinatesOptions
   readonly self: NodeId
-  /** A number drawn again at each start. */
+  /** A random number, new at each start. */
   readonly boot: number
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis
@@ -64,7 +64,7 @@ export class Peers {
     this.liveness.heard(from)
     if (message.type === 'ping') {
       this.coordinates.answer(from, message.id)
-      // Anybody can send a ping. Only nodes that take part are measured, and so have a say about the time.
+      // Anybody can send a ping. Only nodes of the cluster are measured, and so only their clocks count.
       if (this.versions.of(from) !== undefined) this.coordinates.connected(from, now)
       return true
     }

@@ -1,8 +1,9 @@
-// Which program each node runs, as it said when it was last connected (see model/src/peer-version.ts). Some forms of messages and records are
-// read only by later versions. Before this node sends or stores one, it looks here whether all nodes that will see it can read it.
+// The version that each peer announced when it was last connected (see model/src/peer-version.ts). Some forms (protocol levels) of messages
+// and records are read only by later versions. Before this node sends or stores one, it checks here that all nodes that will see it can
+// read it.
 import { FIRST_RELEASE, LruMap, type NodeId, type PeerVersion } from '@halley/model'
 
-/** Nodes remembered: twice as many as a ring may have members, so that other nodes hardly push a member out. */
+/** Nodes remembered: twice as many as a ring may have members, so that other nodes rarely evict a member. */
 const NODES = 8_192
 
 export class PeerVersions {

@@ -1,14 +1,14 @@
-// How a node leaves the ring for good. Each step waits for the one before.
+// The state machine of a node that leaves the ring permanently. Each step waits for the one before.
 //
 //   storing ──► telling ──► moving ──► gone
 //
-//   storing   The node's disk writes down that it leaves.
-//   telling   Another member hears of it, and the node's disk writes that down, too.
+//   storing   The node records on its disk that it is leaving.
+//   telling   Another member hears of it, and the node records that, too.
 //   moving    The node hands its copies over to their homes.
 //   gone      It holds nothing any more.
 //
 // An operator starts this, here or at another node. It also starts when a node finds on its disk that it was leaving, or has left and still
-// holds copies, because it crashed on the way.
+// holds copies, because it crashed while leaving.
 import type { Deadline, Failure, Millis } from '@halley/model'
 
 export type DeparturePhase = 'storing' | 'telling' | 'moving' | 'gone'
@@ -22,13 +22,13 @@ export type DepartureEffect =
   | { readonly type: 'membership.departed'; readonly id: number; readonly failure?: Failure }
   | { readonly type: 'membership.gone' }
 
-/** Milliseconds between two looks at what is left. The time doubles while nothing moves, up to the second value. */
+/** Milliseconds between two counts of the remaining copies. The time doubles while nothing moves, up to the second value. */
 const LOOK_AGAIN_MS = 500
 const LONGEST_LOOK_MS = 16_000
 
 export class Departure {
   phase: DeparturePhase | undefined
-  /** Copies that are still to be moved. Undefined before the node has looked. */
+  /** Copies that are still to be moved. Undefined before the node has counted them. */
   left: number | undefined
   readonly #emit: (effect: DepartureEffect) => void
   /** Requests of operators that are answered when the node is gone. */
@@ -53,14 +53,14 @@ export class Departure {
     else this.#requests.push(id)
   }
 
-  /** The disk has written down that this node leaves. */
+  /** The disk has recorded that this node is leaving. */
   stored(): void {
     if (this.phase !== 'storing') return
     this.phase = 'telling'
     this.#emit({ type: 'tell' })
   }
 
-  /** A member knows that this node has left, and the disk has written that down. */
+  /** A member knows that this node has left, and the disk has recorded that. */
   announced(now: Millis): void {
     if (this.phase !== 'telling') return
     this.phase = 'moving'

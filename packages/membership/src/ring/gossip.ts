@@ -7,8 +7,8 @@
 //
 // With n members, news reaches all of them in O(log n) rounds. Each round draws its partner: usually a member that is up, sometimes one
 // that is down, in case it is back, and sometimes an outsider. An outsider is a seed or a connected node that has not joined, as far as is
-// known. Through outsiders, two rings that were formed apart find each other (section 4.8.2). Nodes that start together may form such rings,
-// so each outsider is asked as soon as there is a channel to it.
+// known. Through outsiders, two rings that formed separately find each other (section 4.8.2). Nodes that start together may form such
+// rings, so each outsider is asked as soon as there is a channel to it.
 import {
   type Deadline,
   GOSSIP_MEMBERS,
@@ -24,9 +24,9 @@ import type { Members } from './members.ts'
 export interface GossipOptions {
   /** Milliseconds between two rounds of gossip, give or take a quarter. */
   readonly gossipEveryMs: number
-  /** While members are up, so many of 100 rounds of gossip go to a node that is no member, if there is one. */
+  /** While members are up, the percentage of gossip rounds that go to a node that is not a member, if there is one. */
   readonly gossipOutsidePercent: number
-  /** While members are up, so many of 100 rounds of gossip go to a member that is down, if there is one. */
+  /** While members are up, the percentage of gossip rounds that go to a member that is down, if there is one. */
   readonly gossipDownPercent: number
 }
 
@@ -70,7 +70,7 @@ export class Gossip {
   readonly #unmet = new Set<NodeId>()
   #dueAt: Millis | undefined
   #rounds = 0
-  /** The question of the last round, if it was not answered. */
+  /** The gossip message of the last round, if it was not answered. */
   #asked: { readonly to: NodeId; readonly id: number } | undefined
 
   constructor(init: GossipInit) {

@@ -23,7 +23,7 @@ export class Members {
   readonly #groups: Map<NodeId, Member>[] = Array.from({ length: GOSSIP_GROUPS }, () => new Map())
   readonly #digest = new Uint8Array(GOSSIP_DIGEST_BYTES)
 
-  /** Takes a record in. Returns false if it says nothing new, or if there is no room for another member. */
+  /** Merges a record. Returns false if it says nothing new, or if there is no room for another member. */
   merge(member: Member): boolean {
     const known = this.#members.get(member.id)
     if (known === undefined && this.#members.size >= MEMBERS) return false
@@ -49,7 +49,7 @@ export class Members {
     return this.all().filter(({ status }) => status === 'joined')
   }
 
-  /** The hashes of all groups, as a copy. They are equal at two nodes that know the same. */
+  /** The hashes of all groups, as a copy. They are equal at two nodes that have the same records. */
   digest(): Uint8Array {
     return this.#digest.slice()
   }

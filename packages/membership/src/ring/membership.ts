@@ -1,8 +1,9 @@
-// The ring as one node knows it. The node joins, hears of other members, keeps what it heard on its disk, and leaves (departure.ts).
+// Ring membership at one node. The node joins, hears of other members, keeps what it heard on its disk, and leaves (departure.ts).
 //
-//   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is made again ──► `moved`
+//   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is rebuilt ──► `moved`
 //
-// A node says nothing of itself that its disk could still lose. So it neither sends nor answers gossip until its own record is durable.
+// A node announces nothing about itself that a crash could still lose. So it neither sends nor answers gossip until its own record is
+// durable.
 import {
   Counts,
   type Deadline,
@@ -32,7 +33,7 @@ export interface MembershipInit {
   readonly emit: (effect: MembershipEffect) => void
 }
 
-/** What the disk and the operator say at the start. */
+/** The stored membership and the operator's settings at the start. */
 export interface RingStart {
   /** What the disk has. Absent if it is empty. */
   readonly membership?: Stored
@@ -69,11 +70,11 @@ export class Membership {
   readonly #members = new Members()
   readonly #gossip: Gossip
   readonly #departure: Departure
-  /** What this node says of itself. */
+  /** This node's own member record. */
   #own: Member | undefined
   /** Whether the disk has it. */
   #isOwnDurable = false
-  /** A store is on its way to the disk. */
+  /** A write of the membership is in flight. */
   #isStoring = false
   /** The members have changed since that store. */
   #hasChanged = false
@@ -160,7 +161,7 @@ export class Membership {
 
   // ── leaving ──
 
-  /** An operator has `member` leave for good: this node itself, or one that will not come back. Answered by `membership.departed`. */
+  /** An operator makes `member` leave permanently: this node itself, or one that will not come back. Answered by `membership.departed`. */
   leave(id: number, member: NodeId, now: Millis): void {
     this.#now = now
     const known = this.#members.get(member)
@@ -217,7 +218,7 @@ export class Membership {
     return this.#members.all()
   }
 
-  /** 64 hex digits, which are the same at two nodes that know the same. */
+  /** 64 hex digits, which are equal at two nodes that have the same records. */
   get digest(): string {
     return sha256(this.#members.digest())
   }
@@ -243,7 +244,7 @@ export class Membership {
     this.#makeRing()
   }
 
-  /** Another node has a newer record of this one, which has replaced the own record. If it is wrong, it is corrected. */
+  /** Another node has a newer record of this one, which has replaced the local one. If it is wrong, it is corrected. */
   #heardOfSelf(heard: Member): void {
     this.#isOwnDurable = false
     const corrected = this.#own === undefined ? undefined : correctedRecord(this.#own, heard)

@@ -1,4 +1,4 @@
-// What a node says of itself in the ring, and how that changes. A node joins and leaves by an explicit act. A restart is neither:
+// A node's own member record, and how it changes. A node joins and leaves by an explicit act. A restart is neither:
 //
 //   the disk is empty    it joins
 //   it has joined        it is still a member
@@ -10,13 +10,13 @@ import type { Failure, Member, Membership, NodeId } from '@halley/model'
 
 export type Standing = 'new' | 'joined' | 'leaving' | 'left'
 
-/** How the node stands to the ring, by what its disk says. */
+/** The node's standing in the ring, according to its disk. */
 export function standingOf(membership: Membership | undefined, self: NodeId): Standing {
   const status = membership?.members.find(({ id }) => id === self)?.status ?? 'new'
   return status === 'left' && membership?.announced !== true ? 'leaving' : status
 }
 
-/** What a node says of itself. */
+/** What a node announces about itself. */
 export interface Profile {
   readonly weight: number
   readonly zone?: string
@@ -42,8 +42,8 @@ export function leftRecord({ id, stamp, weight }: Member): Member {
 }
 
 /**
- * The node hears a newer record of itself than its own. Other nodes may have it from a time that this node's disk has forgotten. Then the
- * node says again what it is, in a newer record. Undefined if an operator has removed the node: that stands.
+ * The node has received a record of itself that is newer than its own, perhaps from a time that its disk has lost. Returns a still newer
+ * record that restates its profile. Undefined if an operator has removed the node: a removal stands.
  */
 export function correctedRecord(own: Member, heard: Member): Member | undefined {
   return heard.status === 'left' ? undefined : { ...own, stamp: heard.stamp + 1 }

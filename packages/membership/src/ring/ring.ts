@@ -60,7 +60,7 @@ export class Ring implements Ranges {
     this.#bits = Math.log2(partitions)
   }
 
-  /** Makes the ring of these members. Returns whether it has changed. */
+  /** Builds the ring from these members. Returns whether it has changed. */
   make(members: readonly RingMember[]): boolean {
     const sorted = [...members].sort((a, b) => (a.id < b.id ? -1 : 1))
     const made = JSON.stringify(sorted.map(({ id, weight, zone }) => [id, weight, zone ?? null]))

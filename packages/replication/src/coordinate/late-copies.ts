@@ -1,10 +1,10 @@
-// Copies that may come late. An object that counts its gets, say, may change a hundred times a second. Its coordinator sends each version
-// to W homes only, and soon afterwards the latest one to the others.
+// Deferred replication for objects that gets change often. An object that counts its gets, say, may change a hundred times a second. Its
+// coordinator sends each version to W homes only, and soon afterwards the latest one to the others.
 //
 //   changed again within LATE_MS ──► a version goes to W homes ──► acknowledged ──► after LATE_MS the others get the latest version
 //                                          └── one of them is late, or fails ──► the others get this version at once, as usual
 //
-// This is for changes by gets. Such an object is read through its coordinator, so nobody misses the other copies meanwhile.
+// This applies only to changes by gets. Such an object is read through its coordinator, so no reader misses the other copies meanwhile.
 import {
   type Deadline,
   Deadlines,
@@ -33,10 +33,10 @@ interface Behind {
   homes: readonly NodeId[]
 }
 
-/** A home gets its copy after this many milliseconds at the latest. */
+/** A home gets its copy within this many milliseconds. */
 const LATE_MS = 500
 
-/** Copies that are due within this time are sent together, so that they take one message of the network and one commit. */
+/** Copies that are due within this time are sent together, so that they take one network message and one commit. */
 const TOGETHER_MS = 100
 
 /** Keys whose last change is remembered. */

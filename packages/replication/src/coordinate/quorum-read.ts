@@ -5,11 +5,11 @@
 //      └──► no node is left to ask ──► failed
 //
 // Wide and narrow reads. A wide read asks the N homes, as Dynamo does. A narrow read asks R of them, because most reads find R equal
-// answers and the others would only cost. The remaining homes are spares: they are asked when one of the first is late or silent, and
+// answers and the other reads would be wasted. The remaining homes are spares: they are asked when one of the first is late or silent, and
 // when the answers differ or know nothing.
 //
-// Objects that seem not to exist. If no node knows the object, more nodes are asked, and the word of R homes is needed: fallbacks may know
-// nothing of an object that exists. Only a put continues without it, since it writes beside whatever there is.
+// Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
+// nothing of an object that exists. Only a put continues without it, since it writes a sibling of whatever exists.
 //
 // The object's own (N, R). An object may choose them, and a reader learns the choice only from the record that it reads. So the read
 // starts with the defaults and follows what the records say.
@@ -46,11 +46,11 @@ export class QuorumRead {
   readonly #plan: ReadPlan
   #quorum: Quorum
   #fallbacks: Fallbacks
-  /** Of a wide read: homes that were asked, or that a fallback was asked for. */
+  /** In a wide read: homes that were asked, or that a fallback was asked for. */
   readonly #covered = new Set<NodeId>()
   readonly #asked = new Set<NodeId>()
   readonly #failed = new Set<NodeId>()
-  /** Of a narrow read: homes that are up and were not asked so far. */
+  /** In a narrow read: homes that are up and were not asked so far. */
   #spare: NodeId[] = []
   #widened = false
   readonly #answers = new Map<NodeId, ObjectRecord>()
@@ -65,7 +65,7 @@ export class QuorumRead {
     this.#fallbacks = new Fallbacks(plan.list, plan.quorum.n, plan.isDown)
   }
 
-  // ── what happens; each returns the nodes to ask next ──
+  // ── inputs; each returns the nodes to ask next ──
 
   start(): NodeId[] {
     const asks = this.#askHomes()
@@ -190,10 +190,10 @@ export class QuorumRead {
     return this.#askHomes()
   }
 
-  // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The former
-  // homes are next in the list. Each write is at W of these N, so among any N - W + 1 of them is one that has it. This many more nodes are
-  // asked, and all of them are waited for. If this node is a home that knows nothing, the object is probably new, and they are asked
-  // together with the other homes.
+  // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The
+  // former homes are next in the list. Each write is at W of these N, so among any N - W + 1 of them is one that has it. That many more
+  // nodes are asked, and all of them are waited for. If this node is a home that knows nothing, the object is probably new, and they are
+  // asked together with the other homes.
   #widenIfUnknown(): NodeId[] {
     const { n, r, w } = this.#quorum
     const { self, list } = this.#plan

@@ -16,7 +16,7 @@ export interface WritePlan {
   readonly self: NodeId
   readonly list: PreferenceList
   readonly quorum: Quorum
-  /** Only the copies of homes count. Fallbacks get copies all the same. */
+  /** Only the copies of homes count. Fallbacks still get copies. */
   readonly strict: boolean
   readonly isDown: (node: NodeId) => boolean
   /** Whether the coordinator has room for a hinted copy for that home. */
@@ -54,7 +54,7 @@ export class QuorumWrite {
     this.#fallbacks = new Fallbacks(plan.list, plan.quorum.n, isExcluded)
   }
 
-  /** If the coordinator is no home itself: the home, which is down, that its own copy stands in for. */
+  /** If the coordinator is not a home itself: the home, which is down, that its own copy stands in for. */
   get ownHint(): NodeId | undefined {
     return this.#ownHint
   }

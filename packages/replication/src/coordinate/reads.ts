@@ -1,8 +1,8 @@
 // The quorum reads that this node coordinates: asks the replicas, hands the merged record to the objects core, repairs stale homes.
 // Which nodes are asked, and when the answers suffice, is decided in quorum-read.ts.
 //
-// A node that hands its client's get over says what it knows of the object. If this node has all of that, the other one's copy would add
-// nothing, so it counts as read.
+// An origin that forwards a get sends its own versions of the object along. If this node has them all, the origin's copy would add nothing,
+// so it counts as read.
 import {
   type Cancel,
   type Deadline,
@@ -35,7 +35,7 @@ export interface ReadsInit {
   /** (N, R, W) of objects that do not choose their own. */
   readonly quorum: Quorum
   readonly strict: boolean
-  /** Milliseconds within which no replica is late. */
+  /** The minimum delay before a read is hedged, in milliseconds. */
   readonly hedgeLeastMs: number
   readonly replica: Replica
   readonly remote: RemoteCopies
@@ -50,7 +50,7 @@ export interface ReadsInit {
   readonly emit: (effect: ReplicationEffect) => void
 }
 
-/** What a node knew durably of an object after the request for it had begun. */
+/** The versions that the request's origin had durably after the request had begun. */
 export interface OriginKnowledge {
   readonly by: NodeId
   readonly knows: Knowledge
@@ -65,7 +65,7 @@ interface Read {
   /** Present once the preference list is known. */
   quorumRead?: QuorumRead
   list: PreferenceList
-  /** This node's own copy. It is read even if this node is no home, for the state that only this replica has. */
+  /** This node's own copy. It is read even if this node is not a home, for its replica-local state. */
   here?: Copy
   /** The objects core has its answer. */
   isAnswered: boolean
@@ -76,7 +76,7 @@ interface Read {
 /** One narrow read in this many asks all homes nevertheless. That finds stale homes, and shows how fast each home answers. */
 const ALL_HOMES_EVERY = 16
 
-/** After this many milliseconds a replica is late, as long as there were too few answers to compute it. */
+/** A replica is late after this many milliseconds, until there are enough answers to estimate its latency. */
 const LATE_MS = 100
 
 export class Reads {
@@ -117,7 +117,7 @@ export class Reads {
       },
       refused: (failure) => this.#unloaded(read, failure)
     })
-    // What was told is compared with the copy here, before any other node is asked.
+    // The origin's versions are compared with the local copy before any other node is asked.
     if (read.origin === undefined) locate()
   }
 
@@ -294,7 +294,7 @@ export class Reads {
   }
 
   // Read repair (Dynamo, section 5): the homes that answered are sent what they lack. Fallbacks are not: they hold copies for homes that
-  // were down, not for every reader. A repair that fails is made up for by the next read.
+  // were down, not for every reader. A repair that fails is repeated by the next read.
   #repair({ key, list }: Read, quorumRead: QuorumRead): void {
     const { self, replica, remote, counts } = this.#init
     const { record, quorum, stale } = quorumRead

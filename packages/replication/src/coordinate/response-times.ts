@@ -1,11 +1,10 @@
-// How long other nodes take to answer, and what follows from it: when an answer is late enough to ask another node as well, and
-// which replicas to ask first.
+// Tracks the response times of other nodes, to decide when to hedge (ask another node as well) and which replicas to ask first.
 import { LruMap, type Millis, type NodeId } from '@halley/model'
 
 /** Answers that the percentile is computed from: those of the last minute on an idle node, of the last moment on a busy one. */
 const RECENT_ANSWERS = 64
 
-/** The percentile is computed again after this many answers. Of fewer answers it would say nothing. */
+/** The percentile is computed again after this many answers. With fewer, it would be meaningless. */
 const COMPUTED_EVERY = 16
 
 /** One request in this many may be hedged, on average, and a burst of HEDGES_AT_MOST. */
@@ -14,8 +13,8 @@ const HEDGES_AT_MOST = 10
 
 /**
  * When to hedge a request, that is, to ask a second node because the first is late: after the 95th percentile of recent answers
- * (Dean and Barroso, "The Tail at Scale", 2013). In an overload everything is late, and hedging must not feed it. So hedges are
- * rationed.
+ * (Dean and Barroso, "The Tail at Scale", 2013). Under overload everything is late, and hedging must not add to the load. So hedges are
+ * rate-limited.
  */
 export class Hedging {
   readonly #leastMs: Millis
@@ -67,15 +66,15 @@ const NODES_REMEMBERED = 1_024
 export class ResponseTimes {
   readonly #smoothed = new LruMap<NodeId, Millis>(NODES_REMEMBERED)
 
-  /** The node answered after `ms`, or was given up then. */
+  /** The node answered after `ms`, or timed out then. */
   answered(node: NodeId, ms: Millis): void {
     const known = this.#smoothed.get(node)
     this.#smoothed.set(node, known === undefined ? ms : known + LATEST_WEIGHT * (ms - known))
   }
 
   /**
-   * The nodes in the order in which to ask them: `self`, then `origin`, which has told already what it knows, then clearly faster ones before
-   * slower ones, and otherwise as given. A node that never answered counts as fast, so that it is tried.
+   * The nodes in the order in which to ask them: `self`, then `origin`, which has already sent its versions, then clearly faster ones
+   * before slower ones, and otherwise as given. A node that never answered counts as fast, so that it is tried.
    */
   ordered(nodes: readonly NodeId[], self: NodeId, origin?: NodeId): readonly NodeId[] {
     const rank = (node: NodeId): number => (node === self ? -2 : node === origin ? -1 : this.#rank(node))

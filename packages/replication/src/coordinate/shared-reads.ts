@@ -1,5 +1,5 @@
-// One quorum read for many gets. After a write, each watcher of an object may need a get of its own (node/watchers.ts), and all of them
-// want the same record.
+// Coalesces the quorum reads of watchers' gets. After a write, each watcher of an object may need a get of its own (node/watchers.ts), and
+// all of them want the same record.
 //
 // A shared read may have begun just before a write that the watcher was told of. That does no harm: the watcher sees by the context that it
 // lacks the write, and gets the object again. Other requests do not share reads, because a client has to see its own writes.
@@ -9,7 +9,7 @@ import type { ReplicationEffect } from '../effects.ts'
 type Answer = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
 interface Shared {
-  /** Later gets do not join it. It is less than the time between two gets of one watcher. */
+  /** Gets after this time do not join the read. The window is shorter than the time between two gets of one watcher. */
   readonly until: Millis
   /** Turns that wait for it, besides the one that began it. */
   readonly turns: number[]

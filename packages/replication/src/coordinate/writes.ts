@@ -2,10 +2,11 @@
 // objects core when enough of them are durable. Which nodes get a copy is decided in quorum-write.ts.
 //
 // If this node's disk refuses the copy, the write fails here, although other nodes may have stored theirs. As after a crash of the
-// coordinator, the write may then become visible all the same.
+// coordinator, the write may then become visible anyway.
 //
-// Nor does a write succeed if this node was paused for long since the object was read. The new version is dated from then. Once it is older
-// than the grace time, nodes without a copy do not take it in, because the object may have been deleted since (replica/grace.ts).
+// A write also fails if this node was paused for a long time since the object was read, because the new version is dated from the read.
+// Once it is older than the grace time, nodes without a copy do not accept it, because the object may have been deleted since
+// (replica/grace.ts).
 import {
   type Cancel,
   CODE_BYTES,
@@ -38,7 +39,7 @@ import { Hedging } from './response-times.ts'
 export interface WritesInit {
   readonly self: NodeId
   readonly strict: boolean
-  /** Milliseconds within which no replica is late. */
+  /** The minimum delay before a home counts as late, in milliseconds. */
   readonly hedgeLeastMs: number
   readonly graceMs: Millis
   readonly replica: Replica
@@ -47,7 +48,7 @@ export interface WritesInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the program of the node is known not to read a form (see model/peer-version.ts). */
+  /** Whether the node's version is known not to read a form (see model/peer-version.ts). */
   readonly lacks: (node: NodeId, form: number) => boolean
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
@@ -68,7 +69,7 @@ interface Write {
   /** Homes that get a later version instead, unless one of the others is late or fails (late-copies.ts). */
   postponed: readonly Recipient[]
   cancelLateness: Cancel
-  /** Disks that have reported the copy durable. It is counted apart from `quorumWrite`, to assert that one's verdict. */
+  /** Disks that have reported the copy durable. It is counted apart from `quorumWrite`, to assert its verdict. */
   durable: number
   /** The objects core has its answer. */
   isAnswered: boolean
@@ -76,7 +77,7 @@ interface Write {
   isRefused: boolean
 }
 
-/** After this many milliseconds a home is late, as long as there were too few answers to compute it. */
+/** A home is late after this many milliseconds, until there are enough answers to estimate its latency. */
 const LATE_MS = 100
 
 export class Writes {
@@ -182,13 +183,13 @@ export class Writes {
     })
   }
 
-  /** The monotonic clock does not tell, because it may stand still with the node. */
+  /** Uses the wall clock, because the monotonic clock may stop while the node is paused. */
   #isOutdated({ at, edits }: Commit): boolean {
     const { graceMs, wall } = this.#init
     return edits.length > 0 && wall() - at > graceMs / 4
   }
 
-  /** Why the new version may not be written yet, because one of the nodes that may get a copy runs an earlier program. */
+  /** Why the new version may not be written yet, because one of the nodes that may get a copy runs an earlier version. */
   #unreadable({ edits }: Commit, list: PreferenceList): Failure | undefined {
     for (const { content } of edits) {
       if (content === undefined || !hasLargeValue({ siblings: [content] })) continue

@@ -1,19 +1,19 @@
-// Merges versions that met without a request. That happens when a hint is delivered, a read repairs a home, or an exchange moves a copy. If
-// the object has an onMerge that would make one version of them, one home runs it in the background, as an event of its own.
+// Merges concurrent versions in the background. Versions meet without a request when a hint is delivered, a read repairs a home, or
+// anti-entropy moves a copy. If the object has an onMerge for them, one home runs it as a separate event.
 //
-//   versions met ──► waiting ──► due ──► still unmerged? ──► this home's turn? ──► merging ──► merged
+//   versions met ──► waiting ──► due ──► still unmerged? ──► this home acts? ──► merging ──► merged
 //                     ▲   ▲                                         │                 │
-//                     │   └── not yet, or no home: looks again ◄────┘                 │
+//                     │   └── not yet, or not a home: checks again ◄┘                 │
 //                     └────── the object could not be read or written: tries again ◄──┘
 //
-// Which home acts is decided in turn.ts. If two homes merge at the same time they make equal versions, which need no merging
-// (model/record/record.ts), so it ends there. If onMerge fails, the versions stay as they are until another one arrives.
+// precedence.ts decides which home acts. If two homes merge at the same time they write equal versions, which need no further merging
+// (model/record/record.ts). If onMerge fails, the versions stay as they are until another one arrives.
 //
-// A node that is no home does not merge, because the homes that will get its copy do. It continues looking, because it may become a home
-// when others are gone for good.
+// A node that is not a home does not merge, because the homes will when they get its copy. It keeps checking, because it may become a home
+// when others are permanently gone.
 //
-// Keys that wait are in memory. They are also marked in the index, where a start finds them again. If there are more than KEYS_AT_MOST,
-// the next get of the others merges their versions.
+// Waiting keys are kept in memory. They are also marked in the index, where a restart finds them again. Keys beyond KEYS_AT_MOST are merged
+// by their next get.
 import {
   type Cancel,
   type Deadline,
@@ -38,29 +38,29 @@ export interface MergesInit extends PrecedenceInit {
   readonly emit: (effect: ReplicationEffect & { type: 'merge' }) => void
 }
 
-/** Keys that wait at a time: a megabyte or two. */
+/** Maximum number of waiting keys: a megabyte or two. */
 const KEYS_AT_MOST = 10_000
 
-/** The average time until the first look at a key, and between two looks. A burst of transfers leads to one merge. */
+/** The average time until the first check of a key, and between two checks. So a burst of transfers leads to one merge. */
 const LOOK_MS = 1_000
 
-/** A home steps in for another one after this many looks. */
+/** A home takes over after this many checks for each home before it. */
 const LOOKS_PER_HOME = 5
 
 /** Waiting times double with each failure, from the first to the second value. */
 const RETRY_MS = 5_000
 const LONGEST_RETRY_MS = 300_000
 
-/** The longest time between two looks at a node that is no home. */
+/** The longest time between two checks at a node that is not a home. */
 const LONGEST_AWAY_MS = 30_000
 
 /** A key whose versions are to be merged. */
 interface Pending {
   readonly key: Key
   phase: 'waiting' | 'due' | 'merging'
-  /** How often this home has looked. */
+  /** How often this home has checked the key. */
   looks: number
-  /** Looks in a row that found that this node is no home. */
+  /** Consecutive checks that found that this node is not a home. */
   looksAway: number
   /** Merges in a row that could not read or write the object. */
   failures: number
@@ -79,7 +79,7 @@ export class Merges {
     this.#init = init
   }
 
-  /** The copy of this key durably holds versions that a merge would make one. */
+  /** The durable copy of this key has versions that onMerge should merge. */
   versionsMet(key: Key): void {
     const known = this.#pending.get(key)
     if (known?.phase === 'merging') known.hasMore = true
@@ -103,7 +103,7 @@ export class Merges {
   /**
    * Answers the effect `merge`.
    *
-   * @param done whether onMerge had its turn, even if it failed; otherwise the object could not be read or written
+   * @param done whether onMerge has run, even if it failed; otherwise the object could not be read or written
    */
   merged(key: Key, done: boolean): void {
     const pending = this.#pending.get(key)
@@ -115,7 +115,7 @@ export class Merges {
     this.#ended()
   }
 
-  /** Does what may be done now. To be called again when the throttle opens. */
+  /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
     const { throttle } = this.#init
     while (this.#due.length > 0 && throttle.begin()) this.#look(this.#due.shift() as Pending)
@@ -133,7 +133,7 @@ export class Merges {
     this.advance()
   }
 
-  /** Looks at the key after `ms` on average. Chance keeps the homes from all looking at the same moment. */
+  /** Checks the key after `ms` on average. The jitter keeps the homes from all checking at the same moment. */
   #wait(pending: Pending, ms: Millis): void {
     const { prng, now } = this.#init
     pending.cancel()
@@ -173,7 +173,7 @@ export class Merges {
     this.#ended()
   }
 
-  /** This node is no home of the key. */
+  /** This node is not a home of the key. */
   #lookFromAway(pending: Pending): void {
     pending.looks = 0
     this.#wait(pending, Math.min(LONGEST_AWAY_MS, LOOK_MS * 2 ** pending.looksAway++))

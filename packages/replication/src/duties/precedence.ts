@@ -1,10 +1,10 @@
-// Which home acts? Some things are to be done once for an object without any request: versions that met are merged, a timer runs.
-// All homes notice at about the same time. They do not elect one of them, which would cost messages. There is an order instead:
+// Decides which home runs a background event. Merges and timers should run once for an object, but all homes notice them at about the same
+// time. An election would cost messages, so there is an order of precedence instead:
 //
-//   The first home that is up acts at once. Each other home gives every home before it some time, then looks at its own copy again, and
-//   steps in if there is still something to do.
+//   The first home that is up acts at once. Each other home waits a while for every home before it, then checks its own copy again, and
+//   takes over if there is still something to do.
 //
-// Two homes may act nevertheless, for example during a partition. They make concurrent versions then, as two clients would.
+// Two homes may still both act, for example during a partition. They then write concurrent versions, as two clients would.
 import { type Key, type Millis, type NodeId, type ObjectRecord, ownQuorum } from '@halley/model'
 import type { PreferenceLists } from '../preference-lists.ts'
 
@@ -17,7 +17,7 @@ export interface PrecedenceInit {
   readonly now: () => Millis
 }
 
-/** Counts the homes that are up and come before this node. Undefined if this node is no home of the object. */
+/** Counts the homes that are up and come before this node. Undefined if this node is not a home of the object. */
 export function countHomesBefore(
   { self, preferences, n, isDown, now }: PrecedenceInit,
   key: Key,

@@ -1,20 +1,20 @@
 // Runs the timers of objects when they are due. A node may hold a million timers. They are on the disk, in the order of time
 // (model/stored/wake-entry.ts). In memory are only the next ones, with one deadline for the first.
 //
-//   read from the disk, or stored ──► waiting ──► due ──► looking ──► this home's turn? ──► running ──► done
+//   read from the disk, or stored ──► waiting ──► due ──► looking ──► this home acts?   ──► running ──► done
 //                                      ▲   ▲                                 │                 │
 //                                      │   └── not yet: waits until then ◄───┘                 │
 //                                      └────── the object was not written: tries again ◄───────┘
 //
 // There are two kinds of timers:
-//   primary   runs once for the object, at the first home that is up (turn.ts), as an event of the object. What the event writes says when
+//   primary   runs once for the object, at the first home that is up (precedence.ts), as an event of the object. What the event writes says when
 //             the timer is due next, and reaches all homes. If the timer is still due in a home's own copy after `timerPatienceMs` for each
-//             home before it, that home steps in.
+//             home before it, that home takes over.
 //   replica   runs at every home, for that home alone.
 //
-// What is in memory. All waiting timers up to a horizon are in memory. Those behind it are read later, a page at a time. If too many are
-// stored before the horizon, it moves nearer. A node that is no home of an object drops its timer from memory. It may become a home later,
-// so it reads all timers again after REVIEW_MS.
+// What is in memory. All waiting timers up to a horizon are in memory. Those beyond it are read later, a page at a time. If too many are
+// stored before the horizon, it moves nearer. A node that is not a home of an object drops its timer from memory. It may become a home
+// later, so it reads all timers again after REVIEW_MS.
 import {
   afterSetBack,
   type Cancel,
@@ -61,7 +61,7 @@ export interface TimersInit extends PrecedenceInit {
 const PAGE = 1_000
 const PAGES_AT_MOST = 4
 
-/** Waiting times double with each failure, from twice the first to the second value. */
+/** The retry delay doubles with each failure, from twice the first value up to the second. */
 const RETRY_MS = 1_000
 const LONGEST_RETRY_MS = 300_000
 
@@ -73,7 +73,7 @@ const SET_BACK_MS = 60_000
 /** An object in memory whose next timer is due at `due`. */
 interface Alarm extends Wake {
   phase: 'waiting' | 'due' | 'looking' | 'running'
-  /** How often the object was not written in a row. */
+  /** Consecutive attempts in which the object was not written. */
   tries: number
   /** The object was written while it was looked at or its timer ran. Its next timer is due then; null: it has none. */
   nextDue?: Millis | null
@@ -92,12 +92,12 @@ export class Timers {
   #inFlight = 0
   /** All waiting timers up to this one are in memory. Undefined before the first page. */
   #horizon: Wake | undefined
-  /** The disk has no timers behind the horizon. */
+  /** The disk has no timers beyond the horizon. */
   #isAll = false
   /** A page is being read. The first one comes without being asked for. */
   #isReading = true
   #reviewAt: Millis | undefined
-  /** By how much the wall clock was ahead of the monotonic one when it was last looked at. */
+  /** How far the wall clock was ahead of the monotonic one at the last check. */
   #lastWallAhead = Number.NEGATIVE_INFINITY
 
   constructor(init: TimersInit) {
@@ -129,7 +129,7 @@ export class Timers {
   /**
    * Answers the effect `timer`.
    *
-   * @param done whether onTimer had its turn; otherwise the object could not be read or written, or its handler not be run
+   * @param done whether onTimer has run; otherwise the object could not be read or written, or the handler could not run
    */
   ran(key: Key, done: boolean): void {
     const alarm = this.#alarms.get(key)
@@ -167,7 +167,7 @@ export class Timers {
     return this.#init.wall() - this.#init.now()
   }
 
-  /** The wall clock was set back. Timers that repeat do not wait until it is where it was (see afterSetBack). */
+  /** The wall clock was set back. Repeating timers do not wait for it to catch up (see afterSetBack). */
   #lookAtAll(): void {
     for (const alarm of this.#alarms.values()) {
       if (alarm.phase !== 'waiting') continue

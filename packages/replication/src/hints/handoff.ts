@@ -6,18 +6,18 @@
 //
 // The copy itself stays here after the handoff, as a leftover (repair/leftovers.ts).
 //
-// Homes that never come back. Once the overlay no longer counts a home among the key's homes, the copy goes to those that are.
+// Homes that never come back. Once the overlay no longer counts such a node among the key's homes, the copy goes to the current homes.
 // Otherwise it would stay where no reader looks.
 //
-// Copies older than the grace time. The object may have been deleted, and the deletion forgotten, so the copy is not handed over
+// Copies older than the grace time. The object may have been deleted, and its tombstone purged, so the copy is not handed over
 // blindly. Its hint is given up, and its homes are asked what they know before they get it (repair/vouching.ts). There is one
 // exception: a copy that is kept for every home was given to none of them, as far as this node knows. It may be the only one, so it
 // is handed over.
 //
 // No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored, and the coordinator asks the next
 // fallback. If none is left, the coordinator keeps a hinted copy itself. If it has no room either, there is no hint: the write
-// counts the copies that it got, and the home gets its own when homes compare what they hold (repair/exchanges.ts). A coordinator
-// that is no home and has no room stands in for no home, so its copy is a leftover that the write does not count.
+// counts the copies that it got, and the home gets its own through anti-entropy (repair/exchanges.ts). A coordinator
+// that is not a home and has no room stands in for no home, so its copy is a leftover that the write does not count.
 import {
   type Deadline,
   Deadlines,
@@ -61,7 +61,7 @@ export interface HintsState {
   readonly kept: readonly (Omit<KeptFor, 'since'> & {
     /** How long the oldest has been kept, in milliseconds; or how long this node has been running, if that is less. */
     readonly oldestMs: number
-    /** Whether this node takes the home for up. */
+    /** Whether this node considers the home up. */
     readonly up: boolean
     /** Milliseconds until the next attempt; it comes sooner if the home comes back. */
     readonly nextTryMs: number
@@ -94,8 +94,8 @@ export class Handoff {
   }
 
   /**
-   * This node coordinated a write of which `home` got no copy, and no fallback stands in for it. The own copy gets a hint for that home.
-   * If there is no room for the hint, or the disk refuses it, no acknowledged write is at stake: the copy is here, and a read or an
+   * This node coordinated a write of which `home` got no copy, and no fallback stands in for it. This node's copy gets a hint for that
+   * home. If there is no room for the hint, or the disk refuses it, no acknowledged write is at stake: the copy is here, and a read or an
    * exchange brings it to its home.
    */
   keepForUnserved(home: NodeId, key: Key): void {
@@ -103,7 +103,7 @@ export class Handoff {
     this.#init.replica.write(key, { hint: home }, { stored: () => this.#add(home, key), refused: () => {} })
   }
 
-  /** A hint that the disk has from before the start. */
+  /** A hint that was stored before this start. */
   restore(home: NodeId, key: Key): void {
     this.#hints.add(home, key, this.#init.now())
     this.#scheduleRetry(home)
@@ -203,7 +203,7 @@ export class Handoff {
     else this.homeIsUp(home)
   }
 
-  /** The home is down. Copies of keys that it is no home of any more go to those that are. */
+  /** The home is down. Copies of keys that it is no longer a home of go to the current homes. */
   #findOtherHomes(home: NodeId, now: Millis): void {
     const { preferences, options, self, throttle } = this.#init
     for (const delivery of this.#hints.deliver(home))

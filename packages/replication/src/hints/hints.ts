@@ -1,5 +1,5 @@
-// Which copies this node keeps for homes that were down, and which of them are on their way there. A hint says: "this copy is kept for
-// that home" (hinted handoff: Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the copies.
+// The table of hints: which copies this node keeps for homes that were down, and which of them are being sent. A hint says: "this copy is
+// kept for that home" (hinted handoff: Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the copies.
 //
 // The number of hints is limited, in all and for each home. So a home that never comes back cannot use up the room of the others.
 import type { Key, Millis, NodeId } from '@halley/model'
@@ -29,7 +29,7 @@ export interface KeptFor {
   readonly copies: number
   /** When the oldest of them was kept, or when this node started, if that was later. */
   readonly since: Millis
-  /** Copies on their way. */
+  /** Copies in flight. */
   readonly sending: number
 }
 
@@ -103,7 +103,7 @@ export class Hints {
     }))
   }
 
-  /** The next copies to send to a home that is up. They count as on their way from now on. */
+  /** The next copies to send to a home that is up. They count as in flight from now on. */
   deliver(home: NodeId): Delivery[] {
     const sending = this.#sending.get(home) ?? new Map<Key, Sending>()
     const deliveries: Delivery[] = []
@@ -128,7 +128,7 @@ export class Hints {
     return true
   }
 
-  /** The copy did not arrive. Its hint stays, behind all others of that home. */
+  /** The copy did not arrive. Its hint stays, at the back of that home's queue. */
   failed({ home, key, attempt }: Delivery): void {
     if (this.#endAttempt(home, key, attempt) === undefined) return
     const keys = this.#waiting.get(home)

@@ -1,12 +1,12 @@
-// Copies of an object besides those at its homes, at nodes that its handlers name. This is the side that asks; leases.ts is the side that
-// keeps them. The named nodes can also be asked what their own copies say.
+// Extra copies: copies of an object at nodes that its handlers name, besides those at its homes. This file requests the leases for them;
+// leases.ts grants them. The named nodes can also be asked to answer from their own copies.
 //
-//   give     asks each node for a lease. Its answer says what its copy contains (model/record/digests.ts).
-//   spread   when the object's event is over and durable: sends the object to those whose copy differs
-//   place    both at once, for nodes that the object has chosen itself
+//   give     asks each node for a lease. The answer has a digest of the node's copy (model/record/digests.ts).
+//   spread   once the object's event is durable: sends the object to the nodes whose copy differs
+//   place    both at once, for nodes that the object has chosen with selectReplicas
 //
-// Only this node remembers who granted a lease, until it ends. A deletion that it coordinates reaches those nodes at once. If another node
-// coordinates the deletion, or the list is lost, their copies go when the leases end.
+// Only this node remembers who granted a lease, until it expires. A deletion that this node coordinates reaches those nodes at once. If
+// another node coordinates the deletion, or the list is lost, their copies are dropped when the leases expire.
 import {
   type Caller,
   type ClientRequest,
@@ -35,7 +35,7 @@ export interface ExtraCopiesInit {
   readonly replica: Replica
   readonly preferences: PreferenceLists
   readonly rpcs: Rpcs
-  /** Of background work: sends copies that no request waits for. */
+  /** Sends copies as background work, which no request waits for. */
   readonly remote: RemoteCopies
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
@@ -43,7 +43,7 @@ export interface ExtraCopiesInit {
   readonly wall: () => Millis
 }
 
-/** What a node said to keeping a copy. Without a failure it keeps one, as a home or by a lease. */
+/** A node's answer to a request to keep a copy. Without a failure it keeps one, as a home or under a lease. */
 export interface Given {
   readonly node: NodeId
   readonly failure?: Failure
@@ -52,11 +52,11 @@ export interface Given {
 /** A node that granted a lease. */
 interface Holder {
   readonly until: Millis
-  /** What its copy contains, as far as is known. */
+  /** The digest of its copy, as far as it is known. */
   digest: string
 }
 
-/** Objects whose holders are remembered. The one that was not used for longest is forgotten first. */
+/** Objects whose holders are remembered. The least recently used one is evicted. */
 const OBJECTS_REMEMBERED = 10_000
 
 export class ExtraCopies {
@@ -67,7 +67,7 @@ export class ExtraCopies {
     this.#init = init
   }
 
-  /** Has another node answer for its own copy. A silent node is given up before the time of the handler that asks is over. */
+  /** Asks another node to answer from its own copy. A silent node times out before the calling handler does. */
   ask(
     node: NodeId,
     request: ClientRequest,

@@ -1,21 +1,21 @@
-// Leases: copies that this node keeps because an object chose it, although it is no home of the object. A lease says until when the copy is
-// left alone. If it is not renewed, the copy is a leftover like any other when it ends (repair/leftovers.ts). Apart from that, a leased
-// copy is a normal copy: writes are merged into it, and reads are answered from it.
+// Leases: copies that this node keeps because an object chose it, although it is not a home of the object. A lease says until when the copy
+// is kept. If it is not renewed, the copy is a leftover like any other when it ends (repair/leftovers.ts). Apart from that, a leased copy
+// is a normal copy: writes are merged into it, and reads are answered from it.
 //
-//   asked ──► leased ──► asked again ──► … ──► leaseMs without a word ──► a leftover
+//   asked ──► leased ──► asked again ──► … ──► leaseMs without renewal ──► a leftover
 //               └──► its copy outgrows the room: at once
 //
-// The copy of a deleted object goes as well. If the object is put again meanwhile, the lease holds for the new copy.
+// The copy of a deleted object is dropped as well. If the object is put again meanwhile, the lease holds for the new copy.
 //
-// Leases are in memory only. After a restart a copy may go too early, and the object's next round brings it back; on the disk, each renewal
-// would cost a write. Nobody relies on a leased copy, because the homes have the object. If the copy turns out to know something that the
-// home which asked does not, the homes are told, as with a leftover, but the copy stays.
+// Leases are in memory only. After a restart a copy may be dropped too early, and the object's next round brings it back; on the disk, each
+// renewal would cost a write. Nobody relies on a leased copy, because the homes have the object. If the copy turns out to know something
+// that the home which asked does not, the homes are told, as with a leftover, but the copy stays.
 //
-// While a network begins, and nodes do not know their neighbours yet, some take themselves for homes and copy the object from a node with a
+// While a network begins, and nodes do not know their neighbours yet, some consider themselves homes and copy the object from a node with a
 // lease. Their copies are leftovers, too.
 //
-// A node that asks does not prove that it speaks for the object. So the leases are limited in time, number and bytes, and in number for each
-// node that asks.
+// A node that asks does not prove that it speaks for the object. So the leases are limited in time, number and bytes, and in number for
+// each node that asks.
 import {
   type Failure,
   includes,
@@ -50,8 +50,7 @@ interface Lease {
   readonly until: Millis
   readonly bytes: number
   /**
-   * When the asker last sent the object, the copy knew something that the asker did not, and not all homes have said since that they know
-   * it.
+   * When the requester last sent the object, the copy had versions that the requester lacked, and not all homes have confirmed them since.
    */
   readonly isAhead: boolean
   /** The copy is that of a deleted or expired object. */
@@ -109,7 +108,7 @@ export class Leases {
       this.#add(key, { ...lease, bytes, isAhead: isAhead && !isDead, isDead })
   }
 
-  /** Whether a lease says that the copy is to be left alone. */
+  /** Whether a lease protects the copy from being dropped. */
   holds(key: Key): boolean {
     const lease = this.#leases.get(key)
     return !this.#isClosed && lease !== undefined && !lease.isDead && lease.until > this.#init.now()

@@ -1,7 +1,7 @@
-// Collects the objects of all nodes for an export, one page after the other. Each node has only the copies of its own keys.
+// Collects the objects of all nodes for an export, page by page. Each node has only the copies of its own keys.
 //
 // 1. This node and all others list the keys that follow the page before, each with the digest of its copy.
-// 2. The page ends where the first of these lists ends, because behind that key the others may have keys which that node has, too.
+// 2. The page ends where the first of these lists ends, because that node may have further keys that its list does not show.
 // 3. Copies with the same digest are equal, so only one of them is read, at this node if it has one. Copies that differ are merged.
 import {
   type Bits64,

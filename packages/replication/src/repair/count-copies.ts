@@ -1,12 +1,12 @@
-// Counts the copies that are missing, for operators. Exchanges repair such copies one by one, but nobody knows from them how many there are.
+// Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one, but does not know how many there are.
 //
 // The key space is divided into 4,096 cells. For each cell, the hash trees of its homes say how many copies they have. The fullest home has
-// all objects of the cell, so what another home has less is missing there. A home that is down misses everything. Where two homes have as
-// many copies but different sums, at least one copy is out of date, and counts as missing.
+// all objects of the cell, so the difference to another home's count is missing there. A home that is down misses everything. Where two
+// homes have equally many copies but different sums, at least one copy is out of date, and counts as missing.
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
-// Writes in flight look like missing copies as well. So the caller passes on what was missing a moment ago, and only what is missing still
+// Writes in flight look like missing copies as well. So the caller passes on what was missing a moment ago, and only what is still missing
 // is counted.
 import {
   COMPARED_REGIONS,
@@ -22,7 +22,7 @@ import type { Trees } from '../replica/trees.ts'
 import type { Rpcs } from '../rpc.ts'
 
 export interface CopyCount {
-  /** Objects. Those that were deleted in the last days are among them. */
+  /** The number of objects, including those deleted in the last few days. */
   readonly objects: number
   /** How many objects lack one copy, how many two, and so on. */
   readonly short: readonly number[]
@@ -32,7 +32,7 @@ export interface CopyCount {
   readonly missing: ReadonlyMap<string, number>
   /** The homes that are up and lack copies. */
   readonly lacking: ReadonlySet<NodeId>
-  /** Whether some missing copies have no home that is up. No repair brings these. */
+  /** Whether some missing copies have no home that is up. No repair can restore these. */
   readonly lacksHomes: boolean
 }
 
@@ -43,7 +43,7 @@ export interface CountCopiesInit {
   /** The N of objects that do not choose their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
-  /** Until when to wait for the answer to a question that is asked now. */
+  /** The deadline for an RPC that is sent now. */
   readonly rpcDeadline: () => Millis
 }
 
@@ -110,7 +110,7 @@ function partsWith(ranges: Ranges, n: number): Part[] {
   )
 }
 
-/** The regions with prefixes of so many bits that the range consists of, or the one that it lies in. */
+/** The regions with prefixes of `bits` bits that the range consists of, or the one that it lies in. */
 function regionsIn({ prefix, bits: own }: Range, bits: number): Region[] {
   if (own > bits) return [regionOf(prefix >>> (own - bits), bits)]
   const size = 2 ** (bits - own)
@@ -138,7 +138,7 @@ function sumsAt(
         if (answer.type !== 'sums' || answer.parts.length !== some.length) return done(undefined)
         for (const [index, region] of some.entries()) {
           const theirs = unpackSums(answer.parts[index] as Uint8Array)
-          // No sums: they are those of this node.
+          // No sums means that they equal this node's.
           if (theirs.length === 0) continue
           for (const [part, cell] of partsOf(region).entries()) sums.set(cell, theirs[part] as Sum)
         }
@@ -182,7 +182,7 @@ function compared(
       else lacking.add(home as NodeId)
       return gap
     }).sort((a, b) => b - a)
-    // The home with the second largest gap lacks objects that the first one lacks as well, as far as anybody can tell.
+    // Assumes that the objects missing at the home with the second largest gap are also missing at the one with the largest.
     for (const [at, lack] of gaps.entries())
       if (lack > 0) short[at] = (short[at] ?? 0) + lack - (gaps[at + 1] ?? 0)
   }
@@ -198,7 +198,7 @@ function compared(
   return { objects, short, unknown: cells === 0 ? 1 : unknown / cells, missing, lacking, lacksHomes }
 }
 
-/** The sum with the most copies. Of several with as many, the one that most homes have. */
+/** The sum with the most copies. On a tie, the one that most homes have. */
 function fullestOf(sums: readonly (Sum | undefined)[]): Sum | undefined {
   const known = sums.filter((sum) => sum !== undefined)
   const most = Math.max(...known.map(({ count }) => count))

@@ -1,8 +1,8 @@
-// Which exchange is next. Time is divided into rounds. In one round, each other home gets its turn with every region that both nodes are
-// homes of, for each N in use. Urgent exchanges come first.
+// Schedules anti-entropy exchanges. Time is divided into rounds. In one round, this node compares with each other home every region that
+// both are homes of, for each N in use. Urgent exchanges come first.
 //
-// A peer may show differences again and again, and never anything that this node does not know. It lies, or is broken. After FRUITLESS such
-// exchanges in a row it has to wait, each time twice as long.
+// A peer that keeps showing differences, but never has anything new, is lying or broken. After FRUITLESS such exchanges in a row, it is
+// backed off exponentially.
 import { COMPARED_REGIONS, type Millis, type NodeId, type Range, type Region, regionOf } from '@halley/model'
 import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
 
@@ -18,7 +18,7 @@ interface Backoff {
 
 export class ExchangeQueue {
   readonly #periodMs: number
-  /** By their names, in the order of their turns. */
+  /** By name, in the order in which they run. */
   #urgent = new Map<string, ExchangePlan>()
   #plans: ExchangePlan[] = []
   /** The names of all plans of this round. */
@@ -39,8 +39,8 @@ export class ExchangeQueue {
   }
 
   /**
-   * The homes have changed. New plans are urgent. Plans that are as before keep their state: if they had their turn in this round, it
-   * counts. Otherwise each change would begin everything again in a network where nodes come and go all the time.
+   * The homes have changed. New plans are urgent. Unchanged plans keep their state: if they have run in this round, that counts. Otherwise,
+   * under constant churn, each change would restart the round.
    */
   replan(plans: readonly ExchangePlan[]): void {
     const open = new Set(this.#plans.map(nameOf))
@@ -60,7 +60,10 @@ export class ExchangeQueue {
     this.makeUrgent(this.#plans.splice(0))
   }
 
-  /** These plans become urgent. Those that were already keep their turn, because a peer may come and go many times before it. */
+  /**
+   * These plans become urgent. Those that already were keep their place in the queue, because a peer may come and go many times before they
+   * run.
+   */
   makeUrgent(plans: readonly ExchangePlan[]): void {
     for (const plan of plans) {
       const name = nameOf(plan)
@@ -100,8 +103,8 @@ export class ExchangeQueue {
   }
 
   /**
-   * An exchange has ended. It may cause its peer to wait, but not if this node learned something: a peer with much to do may break off one
-   * exchange after the other, and still fill this node.
+   * An exchange has ended. Its peer may be backed off, but not if this node learned something: a busy peer may abort one exchange after
+   * another and still fill this node.
    */
   ended({ peer }: ExchangePlan, { isBroken, hasDiffered, learned }: ExchangeEnd, now: Millis): void {
     if (learned > 0 || !hasDiffered) {

@@ -1,11 +1,11 @@
-// One exchange with one other home (Dynamo, section 4.7). The two homes find out which keys they hold differently, and then each gives the
-// other what it lacks.
+// Anti-entropy: one exchange with one other home (Dynamo, section 4.7). The two homes compare their Merkle trees to find the keys whose
+// copies differ, and then each gives the other what it lacks.
 //
 //   compare   sums of regions, then of the parts of those that differ, down to where few keys are left
 //   list      the keys and digests of both sides there
-//   transfer  read the peer's copy, merge it into the own one, and send back what the peer lacks
+//   transfer  read the peer's copy, merge it into the local one, and send back what the peer lacks
 //
-// The three steps continue side by side, as the throttle allows. Nothing is remembered of an exchange that ends early: the next one finds what
+// The three steps run concurrently, as the throttle allows. Nothing is remembered of an exchange that ends early: the next one finds what
 // still differs.
 import {
   type Bits64,
@@ -34,15 +34,15 @@ export interface ExchangeEnd {
   readonly isBroken: boolean
   /** The sums differed. */
   readonly hasDiffered: boolean
-  /** Keys that the two held differently. */
+  /** Keys whose copies differed. */
   readonly differing: number
-  /** Copies of which this node learned something. */
+  /** Copies from which this node learned something. */
   readonly learned: number
   /** There is more to move than one exchange may. */
   readonly hasMore: boolean
 }
 
-/** What an exchange needs done. Each `done` is called once. */
+/** The operations that an exchange needs. Each `done` is called once. */
 export interface ExchangeSteps {
   /** Whether another piece of work may begin now. If so, it counts as begun, and `ended` follows. */
   begin(): boolean
@@ -59,19 +59,19 @@ export interface ExchangeSteps {
   over(end: ExchangeEnd): void
 }
 
-/** What the transfer of one key came to: this node learned something, only the peer did, neither did, or it failed. */
+/** The result of transferring one key: this node learned something, only the peer did, neither did, or it failed. */
 export type Transfer = 'learned' | 'given' | 'nothing' | 'failed'
 
 /** A region with at most this many keys on both sides is listed, which costs less than the sums of its parts. */
 const FEW_KEYS = 8
 
-/** Most regions in one question. */
+/** Most regions in one RPC. */
 const REGIONS_AT_ONCE = 64
 
 /** While this many differing keys wait to be moved, no more are looked for. */
 const ENOUGH_KEYS = 256
 
-/** Most questions and keys of one exchange. A peer that lies about its sums costs no more than that. */
+/** Most RPCs and keys of one exchange. A peer that lies about its sums costs no more than that. */
 const QUESTIONS = 4_096
 const KEYS = 16_384
 
@@ -99,7 +99,7 @@ export class Exchange {
     this.#toCompare = [...plan.regions].reverse()
   }
 
-  /** Does what may be done now. To be called again when the throttle opens. */
+  /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
     while (!this.#isOver && this.#hasWork && this.#steps.begin()) this.#work()
     const isIdle = !this.#isAsking && this.#transferring === 0
@@ -228,7 +228,7 @@ function byPosition(a: Region, b: Region): number {
   return regionStart(a) - regionStart(b)
 }
 
-/** A key that the two sides hold differently, with the digest of each side that has it. */
+/** A key whose copies differ, with the digest of each side that has it. */
 export interface Difference {
   readonly key: Key
   readonly here?: Bits64
@@ -242,10 +242,10 @@ interface ComparedPages {
 }
 
 /**
- * Compares one page of each side, both of the same regions. A page that is not the last says nothing about the keys behind its end. So the
+ * Compares one page of each side, both of the same regions. A page that is not the last says nothing about the keys after its end. So the
  * pages are compared up to where the shorter one ends, and the next pages begin there.
  *
- * Returns undefined if the peer's page is not what was asked for: then it is not worth talking to.
+ * Returns undefined if the peer's page is not what was asked for: such a peer is not worth talking to.
  */
 function comparePages(
   here: Page,

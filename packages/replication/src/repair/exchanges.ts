@@ -1,7 +1,7 @@
-// Exchanges with the other homes: when the next one begins, and what its steps mean in messages. One exchange runs at a time.
+// Runs anti-entropy: starts exchanges with the other homes (exchange.ts), and turns their steps into messages. One exchange runs at a time.
 //
 //   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
-//   the ranges changed, a home is back, one exchange could not move everything ──► urgent ones, soon after each other
+//   the ranges changed, a home is back, one exchange could not move everything ──► urgent ones, in quick succession
 import {
   compareBits64,
   type Deadline,
@@ -53,10 +53,10 @@ export interface ExchangesInit {
   /** The N of objects that do not choose their own. It is compared even where this node holds nothing. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
-  /** Until when to wait for the answer to a question that is asked now. */
+  /** The deadline for an RPC that is sent now. */
   readonly rpcDeadline: () => Millis
   readonly now: () => Millis
-  /** Every exchange of a round was held, and none broke. */
+  /** Every exchange of a round has run, and none failed. */
   readonly roundCompleted: () => void
 }
 
@@ -69,7 +69,7 @@ export class Exchanges {
   #ranges: Ranges | undefined
   /** The ranges that there would be if no home were skipped because it is down. */
   #all: Ranges | undefined
-  /** The plans of a round, until the ranges or the trees have changed. A node with many connections is asked for them all the time. */
+  /** Cache of a round's plans, valid until the ranges or the trees change. A node with many connections needs them constantly. */
   #planned: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
   #nextAt: Millis | undefined
@@ -82,9 +82,9 @@ export class Exchanges {
   }
 
   /**
-   * This node is a home of other keys than before. What is new is compared soon.
+   * The key ranges that this node is a home of have changed. New ranges are compared soon.
    *
-   * @param all the ranges if no home were skipped because it is down. Such a home has its turn when it is back.
+   * @param all the ranges if no home were skipped because it is down. Such a home is compared when it is back.
    */
   rangesChanged(ranges: Ranges, all: Ranges): void {
     this.#ranges = ranges
@@ -134,7 +134,7 @@ export class Exchanges {
     else this.#endRound()
   }
 
-  /** The next exchange comes soon if one is urgent. Chance keeps the nodes from all beginning at the same moment. */
+  /** The next exchange comes soon if one is urgent. Jitter keeps the nodes from all beginning at the same moment. */
   #schedule(): void {
     const { options, prng, now, trees } = this.#init
     if (!trees.ready || this.#ranges === undefined) return
@@ -233,7 +233,7 @@ export class Exchanges {
   }
 
   /**
-   * Makes this node's copy and the peer's equal: merges the peer's into the own one, and sends back what the peer lacks. Everything goes
+   * Makes this node's copy and the peer's equal: merges the peer's into the local one, and sends back what the peer lacks. Everything goes
    * through the replica, so whatever the peer hears is durable here.
    */
   #transfer(peer: NodeId, { key, here, there }: Difference, done: (outcome: Transfer) => void): void {

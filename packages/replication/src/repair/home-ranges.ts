@@ -1,7 +1,7 @@
-// Of which keys is this node a home? Where keys are placed by XOR distance, no node hands the answer out. Each node computes it from the
-// nodes that it knows, in three steps:
+// Computes the key ranges that this node is a home of, for XOR placement. No node knows the whole placement, so each computes its ranges
+// from the nodes that it knows, in three steps:
 //
-//   HomeRanges    which neighbours count at the moment      (one that is down for long is skipped)
+//   HomeRanges    which neighbours count at the moment (one that has been down for a while is skipped)
 //   XorRanges     the ranges of keys of which this node is one of the N nearest, and the other homes of each
 //   gapsBetween   everything else: copies there are leftovers
 import {
@@ -21,10 +21,10 @@ import {
   SURVEYED_NODES
 } from '@halley/model'
 
-/** A node of the overlay, and where it lies. */
+/** A node of the overlay, and its position. */
 export interface Neighbour {
   readonly id: NodeId
-  /** 32 bytes, of which the first four are looked at. */
+  /** 32 bytes, of which the first four are used. */
   readonly position: Uint8Array
 }
 
@@ -33,18 +33,18 @@ export interface HomeRangesOptions {
   readonly standInAfterMs: number
 }
 
-/** Neighbours that come back are counted in together after this time, because after a partition many come back at once. */
+/** Neighbours that return are counted again in one batch after this time, because after a partition many return at once. */
 const TOGETHER_MS = 250
 
 /**
- * Skips neighbours that are down for long.
+ * Skips neighbours that have been down for a while.
  *
  *   up ──► down ──standInAfterMs──► skipped ──► up again ──TOGETHER_MS──► counted in
  *
- * The overlay is slow to forget a node that is gone, so that a node which merely restarts stays a home. Meanwhile readers turn to the node
- * behind it, which lacks whatever was written before. So a neighbour that is down for `standInAfterMs` is skipped here, long before the
- * overlay forgets it. The next node then counts itself a home, compares with the others, and gets the copies. When the first one is back,
- * it is a home again, and those copies are leftovers.
+ * The overlay is slow to forget a node that is gone, so that a node which merely restarts stays a home. Meanwhile readers turn to the next
+ * node in the list, which lacks whatever was written before. So a neighbour that is down for `standInAfterMs` is skipped here, long before
+ * the overlay forgets it. The next node then counts itself a home, compares with the others, and gets the copies. When the first one is
+ * back, it is a home again, and those copies are leftovers.
  */
 export class HomeRanges {
   readonly #self: NodeId
@@ -117,7 +117,7 @@ export class HomeRanges {
   }
 }
 
-/** Most ranges for one N: the exchanges with one other home take 64 questions then. */
+/** Most ranges for one N: the exchanges with one other home take 64 RPCs then. */
 const RANGES = 4_096
 
 interface Placed {
@@ -132,7 +132,7 @@ interface Part {
   readonly bits: number
   /** Nodes that are surely among the N nearest. */
   readonly nearer: readonly NodeId[]
-  /** Nodes of which only the next bits of the key tell. */
+  /** Nodes whose rank depends on the next bits of the key. */
   readonly open: readonly Placed[]
 }
 
@@ -140,7 +140,8 @@ interface Part {
  * The ranges of this node, for each N.
  *
  * All keys that begin with the same bits agree about the nodes up to those bits. So the space is halved until the *set* of the N nearest is
- * the same for all keys of a part. Halving looks at the next bit. If it is 1, open nodes whose next bit is 1 are nearer than all the others:
+ * the same for all keys of a part. Halving looks at the next bit. If it is 1, open nodes whose next bit is 1 are nearer than all the
+ * others:
  *
  *   as many as are still needed   the range is found
  *   more                          only these stay open
@@ -149,8 +150,8 @@ interface Part {
  * A part in which this node is neither surely nearer nor open is dropped, so the work is proportional to the ranges found.
  *
  * Among random nodes a few dozen ranges are usual. Two nodes that share many bits cut the space around them into many ranges, because which
- * of them is the N-th alternates with the next bit of the key. Whoever chooses node ids could make a million. So there is a limit. Keys
- * beyond it are not compared here: reads repair them, and nothing of them is dropped.
+ * of them is the N-th alternates with the next bit of the key. An attacker who chooses node ids could make a million. So there is a limit.
+ * Keys beyond it are not compared here: reads repair them, and nothing of them is dropped.
  */
 export class XorRanges implements Ranges {
   readonly #self: NodeId
@@ -209,7 +210,7 @@ export class XorRanges implements Ranges {
   }
 
   // Some nodes lie so close together that even the longest prefix does not tell which is nearer. Then the order at the part's first key
-  // stands for all its keys. If that is wrong for a key, it is compared with one node that is no home, and nothing is lost.
+  // stands for all its keys. If that is wrong for a key, it is compared with one node that is not a home, and nothing is lost.
   #nearestOf(open: readonly Placed[], prefix: number, bits: number): NodeId[] {
     const start = prefix * 2 ** (32 - bits)
     return [...open].sort((a, b) => ((a.word ^ start) >>> 0) - ((b.word ^ start) >>> 0)).map(({ id }) => id)

@@ -1,6 +1,6 @@
-// Finds copies that are not needed here any more, and drops them, slowly. There are two kinds:
+// Garbage collection: slowly finds and drops the copies that this node no longer needs. There are two kinds:
 //
-//   leftovers   copies of keys that this node is no home of (any more): a nearer node joined, or this node stood in for a home
+//   leftovers   copies of keys that this node is not (or no longer) a home of: a nearer node joined, or this node stood in for a home
 //               and has handed the copy over
 //   purgeable   copies, here or at home, of objects that were deleted or have expired longer ago than the grace time
 //
@@ -9,7 +9,7 @@
 //   2. Which nodes are its homes, and are all of them up?
 //   3. Does each of them vouch for all that the copy knows (vouching.ts)?
 //   4. Are the same nodes still its homes?
-// Then the copy is dropped, in one write with its entry of the index.
+// Then the copy is dropped, in one write with its index entry.
 import {
   COMPARED_REGIONS,
   type Deadline,
@@ -91,7 +91,7 @@ export class Leftovers {
     this.#init = init
   }
 
-  /** This node is a home of other keys than before, so some copies may be leftovers now. The exchanges have a head start. */
+  /** The key ranges that this node is a home of have changed, so some copies may be leftovers now. The exchanges have a head start. */
   rangesChanged(ranges: Ranges): void {
     const { now, options, prng } = this.#init
     this.#ranges = ranges
@@ -104,7 +104,7 @@ export class Leftovers {
     if (this.#ranges !== undefined) this.#sweepAt = this.#init.now()
   }
 
-  /** Copies of keys that this node is no home of. */
+  /** Copies of keys that this node is not a home of. */
   get count(): number {
     const { trees } = this.#init
     let count = 0
@@ -136,7 +136,7 @@ export class Leftovers {
     this.advance()
   }
 
-  /** Does what may be done now. To be called again when the throttle opens. */
+  /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
     const { throttle } = this.#init
     for (;;) {
@@ -219,8 +219,7 @@ export class Leftovers {
       const homes = list.slice(0, n)
       const others = homes.filter((home) => home !== self)
       const isHome = others.length < homes.length
-      // If there are fewer homes than copies, and this node is none of them, the list comes from a node that does not know the
-      // neighbourhood.
+      // A list with fewer than N homes that lacks this node comes from a node that does not know the neighbourhood.
       const isShort = homes.length < n && this.#ranges?.complete !== true
       const isDoubtful = homes.length === 0 || (isShort && !isHome)
       const up = others.filter((home) => !isDown(home))
@@ -235,7 +234,7 @@ export class Leftovers {
     return handoff.keeps(key) || leases.holds(key)
   }
 
-  // If some homes are down, the others are still given what they lack. The copy goes only when all homes have it.
+  // If some homes are down, the others are still given what they lack. The copy is dropped only when all homes have it.
   #askHomes(candidate: Candidate, homes: readonly NodeId[], up: readonly NodeId[], down: number): void {
     const { replica, vouching, isPurgeable } = this.#init
     const { key, n } = candidate
@@ -252,8 +251,8 @@ export class Leftovers {
     })
   }
 
-  // A node may have become a home while the others were asked. It has not vouched, so the copy stays until the next look. So it does
-  // where the answer took long: this process may have was paused, and the homes may be others since.
+  // A node may have become a home while the others were asked. It has not vouched, so the copy stays until the next sweep. The copy also
+  // stays if the lookup took long: this process may have been paused, and the homes may have changed since.
   #confirmHomes(candidate: Candidate, homes: readonly NodeId[], record: ObjectRecord): void {
     const { preferences, leases, now, options } = this.#init
     const { key, n } = candidate

@@ -1,6 +1,6 @@
 // A node that was away for longer than the grace time must not bring deleted objects back: it may still hold them, while the tombstones are
 // purged everywhere else (see replica/grace.ts). A node is away while it does not run, and while it hears from no other node. `Absence`
-// finds out that the node was away. `Quarantine` then doubts its copies.
+// detects that the node was away. `Quarantine` then checks each copy with the other homes before it is used.
 import {
   type Deadline,
   type Failure,
@@ -24,7 +24,7 @@ import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 const NOTE_EVERY_MS = 3_600_000
 const NOTES_IN_GRACE = 16
 
-/** After a pause, the node has received everything that had piled up for it within this time. */
+/** After a pause, the node receives its whole backlog within this time. */
 const BACKLOG_MS = 5_000
 
 export interface AbsenceInit {
@@ -33,19 +33,19 @@ export interface AbsenceInit {
   readonly known: UptimeRecord | undefined
   /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
   readonly doubted: () => void
-  /** The node continues after it was paused. */
+  /** The node has resumed after a pause. */
   readonly resumed: () => void
   readonly emit: (effect: ReplicationEffect & { type: 'storage.remember' }) => void
 }
 
 /**
  * Notices when this node was away. The node notes now and then that it is running. After a start, the last note tells how long it was away.
- * The same holds after the clock has leapt: the machine slept, or the process was paused. The note also says when the node last heard
+ * The same holds after the clock has jumped: the machine slept, or the process was paused. The note also says when the node last heard
  * from another one, and whether its copies are still in doubt, so that a restart hides neither.
  *
- * What others sent to a process that was paused reaches it when it continues, however long ago that was. That may include a copy of an object
- * whose deletion is forgotten. So for a while the node takes no old copies of keys of which it has nothing, and the sender tries
- * again later. Answers to earlier questions may be as old, so those questions are given up.
+ * A paused process receives its backlog when it resumes, however old the messages are. That may include a copy of an object
+ * whose tombstone has been purged. So for a while the node accepts no old copies of keys that it does not have, and the sender tries
+ * again later. Answers to earlier RPCs may be just as old, so those RPCs are abandoned.
  */
 export class Absence {
   readonly #init: AbsenceInit
@@ -56,7 +56,7 @@ export class Absence {
   /** Whether another node was heard since the start, and since the latest absence. */
   #isInTouch = false
   #noteAt: Millis | undefined
-  /** When the node continued after a pause, by the monotonic clock. */
+  /** When the node resumed after a pause, by the monotonic clock. */
   #resumedAt = Number.NEGATIVE_INFINITY
   /** The node knows its neighbours. Before that there is nothing worth a note. */
   #isPlaced = false
@@ -87,7 +87,7 @@ export class Absence {
     this.#seenAt = Math.max(seenAt, wall)
     const everyMs = Math.min(NOTE_EVERY_MS, Math.ceil(graceMs / NOTES_IN_GRACE))
     const noteAt = this.#noteAt ?? now
-    // The monotonic clock may stand still while the machine sleeps. Then the wall clock tells.
+    // The monotonic clock may stop while the machine sleeps. The wall clock then reveals the pause.
     if (this.#noteAt !== undefined && (now > noteAt + everyMs || wall > seenAt + 2 * everyMs)) {
       this.#resumedAt = now
       resumed()
@@ -110,12 +110,12 @@ export class Absence {
     if (this.#isInTouch) return
     this.#isInTouch = true
     if (this.#doubt === undefined) return
-    // This node has missed writes, so its ignorance of a key proves no deletion to others (survey.ts).
+    // This node has missed writes, so its lack of a key does not prove a deletion to others (survey.ts).
     this.#since = Math.max(this.#since ?? wall, wall)
     this.#init.doubted()
   }
 
-  /** All copies were compared with the other homes. That means nothing while the node has yet to find them again. */
+  /** All copies were compared with the other homes. That does not count until the node is in touch with them again. */
   compared(): void {
     if (this.#isInTouch || this.#heardAt === undefined) this.#doubt = undefined
   }
@@ -165,7 +165,7 @@ export interface QuarantineInit extends SurveyInit {
   readonly now: () => Millis
 }
 
-/** What becomes of a doubted copy. One of the three is called, once. */
+/** The verdict on a doubted copy. One of the three is called, once. */
 export interface Verdict {
   trusted(): void
   /** The object was deleted: the copy must not be used. */
@@ -188,15 +188,15 @@ const UNSURE: Failure = {
  *
  *   a home knows a version of it   The copy is as good as theirs, and merging does the rest. If a home knows that a version was superseded,
  *                                  the copy is trusted this once: soon the homes may have forgotten that, too.
- *   no home does, two witnesses    The object was deleted, and the deletion is forgotten. The copy begins again.
- *   no home does, too few          This proves nothing. The copy stays, for it may be the last.
+ *   no home does, two witnesses    The object was deleted, and the deletion is forgotten. The copy is discarded.
+ *   no home does, too few          This proves nothing. The copy stays, because it may be the last.
  *   not all of them answer         Nothing can be said about the key for now.
  *
  * The price: an object that only this node still held, because all its other copies were lost meanwhile, is dropped if two homes are
  * witnesses. No object with fewer than three copies is dropped.
  *
- * A node that was awake and cut off differs in two ways. It may have acknowledged writes with W = 1 by itself, so it doubts no such object.
- * And while it is still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
+ * A node that was running but cut off differs in two ways. It may have acknowledged writes with W = 1 by itself, so it doubts no such
+ * object. And while it is still cut off, it serves its copies as it did before: it sends nothing to homes that are down.
  */
 export class Quarantine {
   readonly #init: QuarantineInit
@@ -217,12 +217,13 @@ export class Quarantine {
     const { doubt } = this.#init.absence
     if (doubt === undefined || isNothing(record) || this.#trusted.get(key) === true) return false
     if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
-    // Notes are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the absence, too.
+    // Uptime notes are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the absence,
+    // too.
     const before = doubt.since + this.#init.graceMs / 2
     return goneSince(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < before)
   }
 
-  /** The record of a copy that the homes are being asked about. They are told it if they ask, for they may be in doubt themselves. */
+  /** The record of a copy that the homes are being asked about. They get it if they ask, because they may be in doubt themselves. */
   doubted(key: Key): ObjectRecord | undefined {
     return this.#doubted.get(key)
   }

@@ -1,9 +1,8 @@
-// Reads each stored copy once in a while, because damage of the disk is found only by reading, and nobody may read a copy for years. A
-// damaged copy takes the same way as if a request had found it: a new copy begins, and exchanges with the other homes fill it (replica.ts,
-// `disown`).
+// The scrubber: reads each stored copy periodically, because disk corruption is found only by reading, and a copy may go unread for years.
+// A damaged copy is handled as if a request had found it: it is replaced by an empty one, which anti-entropy fills (replica.ts, `disown`).
 //
-// The copies are read one at a time, evenly over `checkEveryMs`, and later while there are many requests. The check goes round the key space
-// cell by cell. It begins at a random cell, so a node that is often restarted reads all of its copies, too.
+// The copies are read one at a time, spread evenly over `checkEveryMs`, and later while there are many requests. The scrub goes round the
+// key space cell by cell. It begins at a random cell, so a node that is often restarted still reads all of its copies.
 import { type Deadline, type Key, type Millis, type Prng, regionOf } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Listing } from '../effects.ts'
@@ -89,7 +88,7 @@ export class RecordCheck {
     })
   }
 
-  /** Goes on to the next cell with copies. */
+  /** Advances to the next cell with copies. */
   #findCell(): void {
     const { trees } = this.#init
     const { sizes } = trees

@@ -1,5 +1,5 @@
 // Repairs one key now, because an operator asks for it. All homes are read, their records are merged, and each home that lacks something is
-// sent the result. An exchange would do the same in its turn, and a read does it on the way; this one reports what it did.
+// sent the result. Anti-entropy and read repair do the same in time; this repair reports what it did.
 import {
   EMPTY_RECORD,
   isNothing,
