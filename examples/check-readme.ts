@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import type { Say } from './local-network.ts'
 
 /**
- * The beginnings of lines whose figures may differ from the README, each with the allowed difference as a share. These figures are random,
+ * The beginnings of lines whose numbers may differ from the README, each with the allowed difference as a share. These numbers are random,
  * and change with the code of the network.
  */
 export type Tolerances = Readonly<Record<string, number>>

@@ -1,5 +1,5 @@
-// What the front ends of the applications share: their options, a Halley node and an HTTP server that start and stop together, and the
-// repetition of requests that the network fails for a moment.
+// Code shared by the example applications' front ends: their options, a Halley node and an HTTP server that start and stop together, and
+// retries for transient errors.
 import { lookup } from 'node:dns/promises'
 import { createServer, IncomingMessage, type Server } from 'node:http'
 import { networkInterfaces } from 'node:os'
@@ -21,26 +21,26 @@ const USUAL = {
   bootstrap: { type: 'string' as const, multiple: true as const, default: [] as string[] }
 }
 const USAGE = 'usage: serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]'
-/** A client that is silent for so long is gone. */
+/** The idle timeout of a client. */
 const SILENCE_MS = 600_000
-/** Clients in Go, such as restic, close an idle connection after 90 s. A server that does so first may just miss their next request. */
+/** Clients in Go, such as restic, close an idle connection after 90 s. A server that does so first may race with their next request. */
 const IDLE_MS = 120_000
-/** Requests have so long to end when the program stops. */
+/** The grace period for open requests at shutdown. */
 const STOP_MS = 10_000
 
-/** How often to look whether the node can serve, and for how long. */
+/** The interval and the timeout for polling the node's readiness. */
 const READY_MS = 200
 const READY_WITHIN_MS = 20_000
 
-/** Some 40 s. Within 20 s another node has taken the place of one that died. */
+/** About 40 s in total. A dead node is replaced within 20 s. */
 const ATTEMPTS = 15
 const LONGEST_PAUSE_MS = 4_000
-const PASSING =
+const TRANSIENT =
   /^(BUDGET_EXCEEDED|BUSY|CHAIN_LOST|CLOCK_OFF|NO_REPLICA|(READ|WRITE)_QUORUM_UNMET|STORAGE_FAILED|TIMEOUT|WALL_CLOCK_EXCEEDED)$/
 
 /**
- * Gives a value to an object's onUpdate, while another attempt may succeed. Where there is no object, it is made first.
- * @returns what the object answers
+ * Passes a value to an object's onUpdate, retrying transient errors. Creates the object first if it does not exist.
+ * @returns the object's answer
  */
 export function update<T>(
   node: Pick<HalleyNode, 'put'>,
@@ -65,9 +65,9 @@ type Values<T extends Options> = ReturnType<typeof parseArgs<{ options: T }>>['v
 
 /**
  * Serves an application as the command line says.
- * @param name what the program calls itself
- * @param attach makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the program says
- * that it serves
+ * @param name the program's name
+ * @param attach makes the server answer requests. The signal is aborted when the program stops. What it returns is awaited before the
+ * program says that it serves
  * @param own the options that only this application has, as `parseArgs` takes them. `usage` shows them
  */
 export async function serve<T extends Options = Record<never, never>>(
@@ -111,14 +111,14 @@ export async function serve<T extends Options = Record<never, never>>(
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void stop(0))
 }
 
-/** Reads `HOST:PORT` of the command line. Ends the program if it is none. */
+/** Reads `HOST:PORT` of the command line. Ends the program if it is invalid. */
 export async function addressOf(text: string) {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(text) ?? []
   if (host === undefined || Number(port) > 65_535) return fail(`${text} is not HOST:PORT`, 2)
   return { ...(await lookup(host).catch((error) => fail(error))), port: Number(port) }
 }
 
-/** The address at which others reach a server. One that listens at all addresses of the machine has the first that is not loopback. */
+/** The address at which others reach a server. For a wildcard address, this is the machine's first address that is not loopback. */
 export function reachable(address: string): string {
   if (address !== '::' && address !== '0.0.0.0') return address
   const all = Object.values(networkInterfaces()).flatMap((some) => some ?? [])
@@ -142,7 +142,7 @@ class Upgradable extends IncomingMessage {
   }
 }
 
-/** Waits for a node that cannot serve at present: most clients repeat a request only some times. @returns why it still cannot */
+/** Waits for the node to become ready, because most clients retry only a few times. @returns why it is still not ready, if so */
 export async function troubleOf(node: HalleyNode): Promise<readonly string[]> {
   for (let waited = 0; ; waited += READY_MS) {
     const { reasons } = node.readiness()
@@ -151,19 +151,19 @@ export async function troubleOf(node: HalleyNode): Promise<readonly string[]> {
   }
 }
 
-/** Whether the same request may succeed a little later. */
-export function isPassing({ code }: HalleyError): boolean {
-  return PASSING.test(code)
+/** Whether an error is transient. */
+export function isTransient({ code }: HalleyError): boolean {
+  return TRANSIENT.test(code)
 }
 
-/** Tries again while another attempt may succeed. @param also one more error with which it may */
+/** Retries transient errors. @param also another error code to retry */
 export async function retried<T>(act: () => Promise<T>, also?: string): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await act()
     } catch (error) {
       const isLast = attempt === ATTEMPTS
-      if (isLast || !(isPassing(error as HalleyError) || (error as HalleyError).code === also)) throw error
+      if (isLast || !(isTransient(error as HalleyError) || (error as HalleyError).code === also)) throw error
       await delay(Math.min(100 * 2 ** attempt, LONGEST_PAUSE_MS) * (0.5 + Math.random() / 2))
     }
   }

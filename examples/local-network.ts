@@ -5,7 +5,7 @@ import { type CreateNodeOptions, createNode, type HalleyNode } from 'halley-dht'
 /** Prints a line of the script: to the terminal, or to the test that compares it with the README. */
 export type Say = (line: string) => void
 
-/** All nodes share one process. If the machine is busy, they would take each other for down within the usual timeouts. */
+/** Generous timeouts. All nodes share one process, and on a busy machine they would otherwise consider each other down. */
 const PATIENT = { replicaTimeoutMs: 10_000, coordinatorTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
 
 /** Starts nodes, connects them all with each other, runs `act`, and stops the nodes. */

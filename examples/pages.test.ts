@@ -1,4 +1,4 @@
-// The pages of the applications: each is open in two browsers at once.
+// Tests the applications' web pages, each in two browser windows at once.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// The log in a simulated network: what a crash hides and gives back, and what a split leaves.
+// Tests the access log in a simulated network: across crashes and partitions.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

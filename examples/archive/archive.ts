@@ -1,22 +1,22 @@
-// Files in a Halley network: each is cut into pieces, and an object of folder.aso.ts knows which there are. Any node can read and write
-// them.
+// Stores files in a Halley network. Each file is split into pieces, and a folder object (folder.aso.ts) lists the files. Any node can read
+// and write them.
 import { createHash, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { HalleyError, type HalleyNode, type SetOptions } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import { isPassing, retried } from '../front-end.ts'
+import { isTransient, retried } from '../front-end.ts'
 import type { Change, Folder } from './folder.aso.ts'
 
-/** Bytes of a piece. A value of Halley has at most 1 MiB, and a little of that is for its form. */
+/** Bytes per piece. A Halley value holds at most 1 MiB, including a little encoding overhead. */
 const PIECE = 1_047_552
-/** Pieces of one file that are on their way at the same time. */
+/** Concurrent requests for the pieces of one file. */
 const AT_ONCE = 16
 /**
- * The same for all files: a crowded node takes so many requests from one other node, and answers BUSY to more. Where nodes are too slow
- * for it, there are fewer: half as many after each failure, and slowly more again.
+ * Concurrent requests for all files. A busy node accepts this many from one peer, and answers BUSY to more. The actual limit adapts: it
+ * halves after each failure, and grows again slowly.
  */
 const IN_ALL = 12
-/** If the nodes of a piece are full, it gets another key, at most so many times. */
+/** If the nodes for a piece are full, up to this many alternative keys are tried. */
 const OTHERS = 3
 
 const code = await readObject(new URL('./folder.aso.ts', import.meta.url))
@@ -31,7 +31,7 @@ export interface Written {
 export class Archive {
   readonly #node: Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete'>
   #limit = IN_ALL
-  #underWay = 0
+  #inFlight = 0
   readonly #waiting: (() => void)[] = []
 
   constructor(node: Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete'>) {
@@ -42,11 +42,11 @@ export class Archive {
     return (await retried(() => this.#node.get<Folder>(key))).value
   }
 
-  /** Makes a folder, unless there is one. Returns the one that is there then. */
+  /** Creates a folder unless it exists. Returns the folder in either case. */
   async makeFolder(key: string, owner: string, files: Folder['files'] = {}): Promise<Folder> {
     const made = { owner, files, removed: {}, madeAt: Date.now() }
     return retried(async () => {
-      // An attempt without an answer may have made it.
+      // An earlier attempt may have created it without getting a response.
       const present = await this.#node.get<Folder>(key)
       if (present.value !== undefined) return present.value
       await this.#node.put(key, { code, value: made, ifAbsent: true })
@@ -62,16 +62,16 @@ export class Archive {
   }
 
   /**
-   * Names an upload, or deletes it if it cannot have the name.
-   * @returns whether it has the name
+   * Adds an upload to a folder under a name. If the folder refuses the name, the upload is deleted.
+   * @returns whether it was added
    */
   async add(folder: string, secret: string, name: string, upload: string): Promise<boolean> {
     const change = this.#change(folder, { secret, add: name, upload })
     const isAdded = await change.then(
       (present) => present === upload,
       async (error: HalleyError) => {
-        // After other errors the folder may have it.
-        if (!isPassing(error)) await this.discard(upload)
+        // After a transient error the folder may have the upload, so it is kept.
+        if (!isTransient(error)) await this.discard(upload)
         throw error
       }
     )
@@ -88,7 +88,10 @@ export class Archive {
     return (await retried(() => this.#node.put(folder, { value, update: true }))).value
   }
 
-  /** Stores pieces. The file is there when a folder has it. @param ttl for how long, in ms. Default: until it is discarded */
+  /**
+   * Stores a file's pieces. The file becomes visible once it is added to a folder.
+   * @param ttl its lifetime in ms. Default: until it is discarded
+   */
   async write(chunks: AsyncIterable<Uint8Array>, ttl?: number): Promise<Written> {
     const lifetime = ttl === undefined ? {} : { ttl }
     const id = randomBytes(12).toString('base64url')
@@ -103,7 +106,7 @@ export class Archive {
           others = Math.max(others, other)
         })
         writing.add(written)
-        // One that fails stays, so that the next wait throws its error.
+        // A failed write stays in the set, so that the next wait throws its error.
         written.then(
           () => writing.delete(written),
           () => {}
@@ -136,7 +139,7 @@ export class Archive {
     for (let at = next; at * PIECE < end; at++) {
       for (; reading.length < AT_ONCE && next * PIECE < end; next++) {
         const piece = this.#readPiece(upload, next)
-        // Nobody may wait for it any more when it fails.
+        // Avoid an unhandled rejection if the reader has already stopped.
         piece.catch(() => {})
         reading.push(piece)
       }
@@ -145,14 +148,14 @@ export class Archive {
     }
   }
 
-  /** The same as a stream. Its first piece is there, so that a client can be told if it is missing. */
+  /** Like `read`, but as a stream. Waits for the first piece, so that a missing file can still be reported to the client. */
   async stream(upload: string, start: number, end: number): Promise<Readable> {
     const body = Readable.from(this.read(upload, start, end))
     await new Promise((resolve, reject) => body.once('readable', resolve).once('error', reject))
     return body
   }
 
-  /** Whether the file is there, as far as its first piece tells. */
+  /** Whether the file exists, judging by its first piece. */
   async isThere(upload: string): Promise<boolean> {
     return sizeOf(upload) === 0 || (await this.#find(upload, 0)) !== undefined
   }
@@ -161,7 +164,7 @@ export class Archive {
     return this.#ask(async () => {
       const piece = await this.#find(upload, at)
       if (piece !== undefined) return piece
-      // Nodes that have just taken the place of others may not have their copies yet.
+      // Nodes that have just replaced others may not have their copies yet.
       throw new HalleyError('NO_REPLICA', `piece ${at} of ${upload} cannot be found`)
     })
   }
@@ -181,7 +184,7 @@ export class Archive {
       const key = keyOf(id, at, other)
       let attempts = 0
       try {
-        // A put costs less, but one that is repeated would leave a second version.
+        // A put is cheaper than a set, but retrying it would create a sibling.
         await this.#ask(() => {
           const isFirst = attempts++ === 0
           const put = isFirst
@@ -196,27 +199,27 @@ export class Archive {
     }
   }
 
-  /** Asks for a piece when it is its turn. */
+  /** Runs a request for a piece within the concurrency limit, with retries. */
   #ask<T>(act: () => Promise<T>): Promise<T> {
     return retried(async () => {
-      while (this.#underWay >= this.#limit) await new Promise<void>((resolve) => this.#waiting.push(resolve))
-      this.#underWay++
+      while (this.#inFlight >= this.#limit) await new Promise<void>((resolve) => this.#waiting.push(resolve))
+      this.#inFlight++
       try {
         const result = await act()
         this.#limit = Math.min(IN_ALL, this.#limit + 1 / this.#limit)
         return result
       } catch (error) {
-        if (isPassing(error as HalleyError)) this.#limit = Math.max(1, this.#limit / 2)
+        if (isTransient(error as HalleyError)) this.#limit = Math.max(1, this.#limit / 2)
         throw error
       } finally {
-        this.#underWay--
-        for (let free = this.#limit - this.#underWay; free > 0; free--) this.#waiting.shift()?.()
+        this.#inFlight--
+        for (let free = this.#limit - this.#inFlight; free > 0; free--) this.#waiting.shift()?.()
       }
     })
   }
 }
 
-/** Acts on some items at the same time, and returns the results in the order of the items. */
+/** Maps over items with limited concurrency. The results are in the order of the items. */
 export async function each<T, R>(items: readonly T[], act: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = []
   const rest = items.entries()
@@ -227,7 +230,7 @@ export async function each<T, R>(items: readonly T[], act: (item: T) => Promise<
   return results
 }
 
-/** Where a disk is full, another attempt does not help, but another key may have other nodes. */
+/** Retrying does not help if a disk is full, but another key may map to other nodes. */
 function asExceeded(error: HalleyError): never {
   const isFull = error.code === 'STORAGE_FAILED' && error.message.includes('no room')
   throw isFull ? new HalleyError('STORAGE_EXCEEDED', error.message) : error

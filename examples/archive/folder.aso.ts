@@ -1,4 +1,4 @@
-// A folder of the archive: which files there are, and where the pieces of each are. Only its owner can change it.
+// A folder of the archive: maps file names to the uploads that hold their pieces. Only its owner can change it.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -6,11 +6,11 @@ declare const comet: Comet
 export interface Folder {
   /** Hash of the owner's secret. */
   owner: string
-  /** By name, the upload that has the content. Each upload has a text of its own, so the pieces of two never mix. */
+  /** The upload of each file name. Each upload has a unique id, so the pieces of two never mix. */
   files: Record<string, string>
   /** When uploads were removed, so that a merge does not bring them back. */
   removed: Record<string, number>
-  /** When it was made, in ms. */
+  /** Its creation time, in ms. */
   madeAt: number
 }
 
@@ -33,7 +33,7 @@ export default {
   removed: {},
   madeAt: 0,
 
-  /** Answers the upload that the name stands for afterwards. */
+  /** Answers with the upload that the name refers to afterwards. */
   onUpdate({ secret, add, remove, upload }) {
     if (comet.hash(secret) !== this.owner) return null
     const name = `${add ?? remove}`
@@ -51,7 +51,7 @@ export default {
     return this
   },
 
-  // Two sides of a split network may each have made the folder. It belongs to whoever was first.
+  // Both sides of a partition may have created the folder. The earlier creator owns it.
   onMerge(siblings) {
     const { owner, madeAt } = siblings.reduce((a, b) => (b.state.madeAt < a.state.madeAt ? b : a)).state
     const [merged, ...others] = siblings.map(({ state }) => state).filter((state) => state.owner === owner)

@@ -1,7 +1,8 @@
-// The front end: restic's REST protocol (https://restic.readthedocs.io, "REST Backend"), and plain files for curl and web pages.
+// The archive's HTTP front end: restic's REST protocol (https://restic.readthedocs.io, "REST Backend"), and plain files for curl and web
+// pages.
 //
-// Each folder has an owner, which is whoever made it: the client's Authorization header, whatever is in it. Without the header, everybody
-// is.
+// A folder is owned by its creator, who is identified by the Authorization header, whatever that contains. A folder created without the
+// header belongs to everybody.
 import { createHash, scrypt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -10,7 +11,7 @@ import { promisify } from 'node:util'
 import { type Archive, each, sizeOf, type Written } from './archive.ts'
 import type { Folder } from './folder.aso.ts'
 
-/** An answer other than success. */
+/** An HTTP error response. */
 class Refusal extends Error {
   readonly status: number
   readonly headers: Record<string, string>
@@ -40,7 +41,7 @@ const CLIENTS = 1_000
 interface Asked {
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  /** Whoever knows it owns what was made with it. */
+  /** The client's secret, which proves ownership of what was created with it. */
   readonly secret: string
 }
 
@@ -55,7 +56,7 @@ export class Rest {
     this.#isAppendOnly = isAppendOnly
   }
 
-  /** Answers a request, whatever happens. @param trouble why the node cannot serve at present */
+  /** Answers a request. Never rejects. @param trouble why the node is not ready, if it is not */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,
@@ -66,7 +67,7 @@ export class Rest {
       if (notReady.length > 0) throw new Refusal(503, notReady.join('; '), { 'retry-after': '5' })
       await this.#answer(request, response)
     } catch (error) {
-      // The client has gone, or notices by the length that something is missing.
+      // The client has gone, or will notice the truncation from the content length.
       if (response.headersSent || request.socket.destroyed) return void response.destroy()
       const { status, message, headers } = refusalOf(error)
       if (status >= 500) console.error(`${request.method} ${request.url}: ${message}`)
@@ -185,7 +186,7 @@ export class Rest {
       return
     }
     if (request.method !== 'DELETE') return this.#send(asked, fileOf(folder, name))
-    // A client that got no answer deletes the file again.
+    // Deleting is idempotent, because a client that got no response retries.
     const upload = folder?.files[name]
     if (upload !== undefined) await this.#archive.remove(key, secret, name, upload)
     response.end()
@@ -216,7 +217,7 @@ export class Rest {
     throw new Refusal(400, `the name is not the SHA-256 of the content, which is ${written.hash}`)
   }
 
-  /** Sends the file, or the range of it that was asked for. @param tag names its content, so that nobody has to read it twice */
+  /** Sends the file, or the range of it that was asked for. @param tag the ETag */
   async #send({ request, response }: Asked, upload: string, tag?: string): Promise<void> {
     if (tag !== undefined) {
       response.setHeader('etag', tag).setHeader('cache-control', 'public, max-age=31536000, immutable')
@@ -237,7 +238,7 @@ export class Rest {
     await pipeline(body, response)
   }
 
-  /** Only somebody who knows the header can compute it, and guesses take long. */
+  /** Derives the client's secret from the header, with a slow hash that hinders guessing. */
   async #secretOf(authorization: string | undefined): Promise<string> {
     if (authorization === undefined) return ''
     const known = this.#secrets.get(authorization)
@@ -250,7 +251,7 @@ export class Rest {
   }
 }
 
-/** Errors of Halley that are no passing trouble of the network. */
+/** HTTP statuses for Halley errors that are not transient. */
 const STATUSES: Record<string, number> = { HANDLER_THREW: 507, REFUSED: 401, STORAGE_EXCEEDED: 507 }
 
 function refusalOf(error: unknown): Refusal {
@@ -281,7 +282,7 @@ function fileOf(folder: Folder | undefined, name: string): string {
   return upload
 }
 
-/** The names of a type are spread over several folders by their first digits, since one object holds some hundred. */
+/** The files of a type are sharded over several folders by their first digits, since one folder holds only a few hundred. */
 function shardsOf(type: string): readonly string[] {
   const digits = [...'0123456789abcdef']
   return type === 'data' ? digits.flatMap((first) => digits.map((second) => first + second)) : digits
@@ -292,7 +293,7 @@ function folderOf(repository: string, type: string, name: string): string {
   return `archive/${type}/${shard}/${repository}`
 }
 
-/** The asked bytes, `end` not included; undefined for all of them. */
+/** The requested byte range, excluding `end`. Undefined for the whole file. */
 function rangeOf(range: string | undefined, size: number): readonly [number, number] | undefined {
   const [, first = '', last = ''] = /^bytes=(\d*)-(\d*)$/.exec(range ?? '') ?? []
   if (first === '' && last === '') return undefined

@@ -1,4 +1,4 @@
-// The archive as restic and curl use it, and what it answers to requests that are wrong, too large or repeated.
+// Tests the archive as restic and curl use it, and with invalid, oversized and repeated requests.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
@@ -139,7 +139,7 @@ test('files for curl', async (t) => {
   assert.equal(refused.statusCode, 413)
   tooLarge.destroy()
 
-  // The node goes on when a client vanishes.
+  // The node survives a client that disconnects in mid-request.
   const halfDone = upload({ 'content-length': 1_000_000 })
   halfDone.on('error', () => {})
   await new Promise((resolve) => halfDone.write(content, resolve))

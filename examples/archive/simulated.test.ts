@@ -1,4 +1,4 @@
-// The archive in a simulated network: files outlast nodes, and folders agree after a split.
+// Tests the archive in a simulated network: files survive the loss of nodes, and folders converge after a partition.
 import assert from 'node:assert/strict'
 import { createHash, randomBytes } from 'node:crypto'
 import { test } from 'node:test'
@@ -77,7 +77,7 @@ test('only the owner changes a folder, and the first file of a name stays', asyn
   await assert.rejects(other!.remove('folder', 'guess', 'a', one), { code: 'REFUSED' })
   await assert.rejects(other!.removeFolder('folder', 'guess'), { code: 'REFUSED' })
   await other!.remove('folder', 'secret', 'a', one)
-  assert.equal(await archive!.add('folder', 'secret', 'a', one), false) // a late repetition
+  assert.equal(await archive!.add('folder', 'secret', 'a', one), false) // a late retry
   assert.deepEqual(await names(archive!), [])
 })
 

@@ -4,7 +4,7 @@ import type { ActiveObject, Comet } from 'halley-dht/object'
 declare const comet: Comet
 
 interface Message {
-  /** Drawn by the client, so that a put which is sent again says nothing twice. */
+  /** Chosen at random by the client, so that a retried put is idempotent. */
   id: string
   name: string
   text: string
@@ -31,7 +31,7 @@ export default {
     const { id, name, text } = said ?? {}
     if (!isText(id, 40) || !isText(name, 40) || !isText(text, 1_000)) return null
     if (this.messages.some((message) => message.id === id && message.user === user)) return this
-    // Nobody speaks in the name of another user whose messages are here.
+    // Prevent impersonation: a name belongs to the user who has messages under it.
     if (this.messages.some((message) => message.name.trim() === name.trim() && message.user !== user))
       return null
     const message = { id, name, text, ...(user === undefined ? {} : { user }), at: comet.getSystemTime() }
@@ -55,12 +55,12 @@ function isText(thing: unknown, most: number): thing is string {
   return typeof thing === 'string' && thing.trim() !== '' && thing.length <= most
 }
 
-/** An id counts for one user, so that nobody can replace the message of another. */
+/** Ids are scoped to a user, so that nobody can replace another user's message. */
 function keyOf({ id, user = '' }: Message): string {
   return `${user} ${id}`
 }
 
-/** The last messages in their order, as many as there is room for. */
+/** The latest messages that fit, in order. */
 function latest(messages: Message[]): Message[] {
   const kept = messages.sort((a, b) => a.at - b.at || (keyOf(a) < keyOf(b) ? -1 : 1)).slice(-KEPT)
   let characters = kept.reduce((sum, { name, text }) => sum + name.length + text.length, 0)

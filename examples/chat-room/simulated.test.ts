@@ -57,7 +57,7 @@ test('a full room forgets the oldest, and still merges', async () => {
   assert.deepEqual([(await heard(here)).length, (await heard(here))[0]], [50, '20'])
   await advance('1m')
   network.partition(nodes.slice(0, 3))
-  // In characters that take the most room.
+  // Uses the characters with the longest encoding.
   const fill = async (node: TestNode) => {
     for (let at = 0; at < 50; at++) await say(node, '漢'.repeat(115), `${node.id} ${at}`)
     for (let at = 0; at < 2; at++) await say(node, '漢'.repeat(1_000), `${node.id} long ${at}`)

@@ -1,4 +1,4 @@
-// The counter in a simulated network: splits, crashes, and requests of which nobody knows whether they counted.
+// Tests the counter in a simulated network: partitions, crashes, and requests with unknown outcomes.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -6,7 +6,7 @@ import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/t
 
 const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')
 
-/** What all nodes see: the same. */
+/** The count, which all nodes must agree on. */
 async function count({ nodes }: TestNetwork): Promise<number> {
   const [first, ...others] = await Promise.all(nodes.map(async (node) => (await node.get('count')).value))
   for (const other of others) assert.equal(other, first)
@@ -22,7 +22,7 @@ test('after a split, the counts of both sides are added once', async () => {
     await nodes[0]!.put('count', { code })
     let expected = 0
     for (let round = 0; round < 3; round++) {
-      // Another split each time: a share goes on where an older version of it is met again.
+      // A different partition each round, so that a replica meets older versions of its own share.
       network.partition(nodes.filter((_, at) => at % 3 === round || at === round))
       await Promise.all(nodes.map((node, at) => add(node, at % 2 === 0 ? at + 1 : -1)))
       expected += 1 + 3 + 5 - 3
@@ -78,7 +78,7 @@ test('despite crashes, acknowledged counts are kept, and none is counted twice',
     const total = await count(network)
     neverKnown += unknown
     assert.ok(total >= acknowledged && total <= acknowledged + unknown, `${acknowledged} ${total} ${unknown}`)
-    // In decimal digits, one for each node that asked: none counted more often than it was asked.
+    // Each node adds to its own decimal digit. No digit may exceed that node's number of requests.
     for (let at = 0, left = total; at < nodes.length; at++, left = Math.floor(left / 10))
       assert.ok(left % 10 <= 6)
   }

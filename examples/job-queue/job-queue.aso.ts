@@ -5,10 +5,10 @@ import type { ActiveObject, Comet } from 'halley-dht/object'
 declare const comet: Comet
 
 interface Job {
-  /** Drawn by the client, so that a put which is sent again adds nothing twice. */
+  /** Chosen at random by the client, so that a retried put is idempotent. */
   id: string
   work: string
-  /** Who took it last, how many have taken it, and until when it is theirs. */
+  /** The current lease: the last worker, the number of attempts, and the expiry time. */
   worker: string
   tries: number
   until: number
@@ -97,7 +97,7 @@ export default {
     return Object.assign(job, { worker, tries: job.tries + 1, until: now + LEASE_MS })
   },
 
-  /** Gives jobs to those who wait. */
+  /** Hands jobs to waiting workers. */
   serve() {
     this.waiting = this.waiting.filter(({ capability }) => comet.isWaiting(capability))
     for (const { worker, capability } of [...this.waiting]) {

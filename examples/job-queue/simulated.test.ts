@@ -83,7 +83,7 @@ test('both sides of a split go on working, and nothing that is done comes back',
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]
   await here.put('queue', { code })
-  // As much as the queue holds, in characters that take the most room.
+  // Fills the queue, using the characters with the longest encoding.
   for (let at = 0; at < 40; at++) await add(here, `${at}`, '漢'.repeat(200))
   await advance('1m')
   network.partition(nodes.slice(0, 3))

@@ -1,4 +1,5 @@
-// The lease in a simulated network: one holder, whichever node fails; on both sides of a split one each, told apart by number.
+// Tests the lease in a simulated network. It has one holder whichever node fails. In a partition each side may have one, with different
+// fencing tokens.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

@@ -1,4 +1,4 @@
-// Hours of simulated time, nodes that come and go, and what the object makes of it.
+// Tests the lifetimes object over hours of simulated churn.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -16,7 +16,7 @@ async function see(node: TestNode): Promise<Seen> {
 const minutes = (periods: Seen[string] = []) =>
   periods.map(([first, last]) => Math.round((last - first) / MINUTE))
 
-/** One life, as long as this at least; what was noted since the last collection is not yet known. */
+/** Asserts a single session of at least `least` minutes. Observations since the last collection are not included yet. */
 function assertOne(seen: Seen, id: string, least: number): void {
   const [life = 0, ...others] = minutes(seen[id])
   assert.deepEqual(others, [], id)

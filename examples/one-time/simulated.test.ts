@@ -1,4 +1,4 @@
-// The value for one reader in a simulated network: crashes do not bring it back, and what a split costs is counted.
+// Tests the one-time value in a simulated network: crashes do not bring it back, and extra reads in a partition are counted.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -7,14 +7,14 @@ import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/t
 const code = await readFile(new URL('./one-time.aso.js', import.meta.url), 'utf8')
 const SECRET = 'burn after reading'
 
-/** How many of these asks are answered, one after the other. */
+/** Reads through each node in order, and counts the reads that get the secret. */
 async function answered(nodes: readonly TestNode[], key = 'once'): Promise<number> {
   let count = 0
   for (const node of nodes) if ((await node.get(key)).value === SECRET) count++
   return count
 }
 
-/** What the disks hold of it. */
+/** The object's replicas on the disks, as JSON. */
 function onDisks(network: TestNetwork): string {
   return JSON.stringify(network.replicas('once'))
 }

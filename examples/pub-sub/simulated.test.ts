@@ -1,4 +1,4 @@
-// A topic in a simulated network: nobody who subscribed is forgotten because a node fails, or the network splits.
+// Tests a topic in a simulated network: no subscriber is forgotten after a node failure or a partition.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -7,7 +7,7 @@ import { createTestNetwork, type TestNode } from 'halley-dht/testing'
 
 const code = await readFile(new URL('./pub-sub.aso.js', import.meta.url), 'utf8')
 
-/** One who waits, and asks again with what it has seen for as long as there is nothing new. */
+/** A subscriber that long-polls, sending the names of the news that it has seen. */
 class Subscriber {
   readonly #node: TestNode
   readonly seen = new Map<string, string>()
@@ -81,7 +81,7 @@ test('a request that does not wait is answered at once, and is not stored', asyn
   const { nodes, advance } = network
   await nodes[0]!.put('topic', { code })
   await assert.rejects(new Subscriber(nodes[1]!).ask('10s'), { code: 'NO_REPLY' })
-  // Of so many at once, some are refused as BUSY.
+  // With this many concurrent requests, some are refused as BUSY.
   const count = async () => (await nodes[0]!.get('topic', { payload: 'count' })).value
   for (let round = 0; round < 10 && (await count()) !== 400; round++)
     await Promise.allSettled(

@@ -1,4 +1,4 @@
-// The limiter in simulated time: how tokens come back, what hostile callers get, and what a crash costs.
+// Tests the rate limiter in simulated time: refills, hostile callers and crashes.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

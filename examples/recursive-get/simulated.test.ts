@@ -1,4 +1,4 @@
-// Paths in a simulated network: over crashes, in circles, and deeper than handlers may wait for each other.
+// Tests recursive gets in a simulated network: with crashes, cycles, and paths beyond the depth limit.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Value } from 'halley-dht'

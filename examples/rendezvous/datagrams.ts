@@ -1,4 +1,4 @@
-// Takes the datagrams of programs that know nothing of this to the names that stand for other programs, and their answers back.
+// A UDP gateway for unmodified programs: forwards their datagrams to names, and brings the replies back.
 import { randomBytes } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
@@ -6,11 +6,11 @@ import { isIPv6 } from 'node:net'
 import type { Packet } from './trigger.aso.ts'
 import type { Triggers } from './triggers.ts'
 
-/** A program that is silent for so long has ended its session. */
+/** A session's idle timeout. */
 const SILENCE_MS = 300_000
 const SESSIONS = 1_000
 const PORTS = 100
-/** The same datagram is sent so often in a second only if it runs in a circle. */
+/** A datagram that repeats this often within a second is assumed to be in a forwarding loop. */
 const REPETITIONS = 50
 
 export interface Address {
@@ -70,7 +70,7 @@ export class Datagrams {
     return socket.address().port
   }
 
-  /** Gives a packet to a program, and its answers to whoever sent the packet. */
+  /** Delivers a packet to a local program, and forwards its replies to the sender. */
   deliver({ data, from }: Packet, to: Address): void {
     const count = `${to.address}\n${to.port}\n${Buffer.from(data).toString('latin1')}`
     const repetitions = (this.#counts.get(count) ?? 0) + 1
@@ -89,7 +89,7 @@ export class Datagrams {
     let session = this.#sessions.get(key)
     if (session === undefined) {
       if (this.#sessions.size >= SESSIONS) {
-        // Once a second, when the counts begin anew.
+        // Logged at most once a second, because the counts are reset that often.
         if (!this.#counts.has('full')) console.error(`datagrams are dropped: there are ${SESSIONS} sessions`)
         return void this.#counts.set('full', 1)
       }
@@ -106,7 +106,7 @@ export class Datagrams {
     session.give(data)
   }
 
-  /** Programs that use datagrams bear the loss of some. */
+  /** Errors are ignored, because UDP programs tolerate loss. */
   #send(name: string, packet: Packet): void {
     this.#triggers.send(name, { ...packet, data: new Uint8Array(packet.data) }).catch(() => {})
   }

@@ -1,4 +1,4 @@
-// The front end: names to which everybody can send, and which lead to whoever listens, wherever that is at the moment.
+// The rendezvous HTTP front end. Anybody can send to a name, and the packet reaches whoever listens to it, wherever they currently are.
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { HalleyError } from 'halley-dht'
@@ -12,7 +12,7 @@ const NAME_AT_MOST = 200
 /** Bytes of a body. */
 const LARGEST = 16_000
 const TARGETS = 1_000
-/** Through how many names a request may have come. */
+/** The most names that a request may pass through. */
 const HOPS = 8
 const HOPS_HEADER = 'rendezvous-hops'
 const ANSWER_MS = 10_000
@@ -30,7 +30,7 @@ export class Rendezvous {
   readonly #triggers: Triggers
   readonly #datagrams: Datagrams
   readonly #stopping: AbortSignal
-  /** What ends each delivery to a program. */
+  /** The controller that stops each forwarding to a program. */
   readonly #targets = new Map<string, AbortController>()
 
   constructor(triggers: Triggers, datagrams: Datagrams, stopping: AbortSignal) {
@@ -68,7 +68,7 @@ export class Rendezvous {
     const to = searchParams.get('to')
     const [, protocol, port = '', path = '/'] = /^(udp|http):(\d{1,5})(\/.*)?$/.exec(to ?? '') ?? []
     if (to !== null && protocol === undefined) throw new Refusal(400, 'to=udp:PORT, or to=http:PORT/PATH')
-    // Only the machine that asks is reached, so that nobody can send packets to others.
+    // Packets are forwarded only to the requester's own address, so that nobody can aim them at others.
     if (socket.remoteAddress === undefined) throw new Refusal(400, 'the connection is gone')
     const target = { address: socket.remoteAddress, port: Number(port) }
     const key = `${name} ${target.address} ${to}`
@@ -114,7 +114,7 @@ export class Rendezvous {
     response.writeHead(202, { 'content-type': 'text/plain' }).end(`sent to ${reached}\n`)
   }
 
-  /** Tells a client each packet as a line. */
+  /** Streams packets to a client, one per line. */
   async #tell(name: string, password: string, response: ServerResponse): Promise<void> {
     const gone = new AbortController()
     response.on('close', () => gone.abort())
@@ -128,7 +128,7 @@ export class Rendezvous {
   }
 }
 
-/** Gives a packet to an HTTP server. */
+/** Posts a packet to an HTTP server. */
 async function post(
   { data, type, hops = 0 }: Packet,
   { address, port }: Address,

@@ -1,4 +1,4 @@
-// Programs that send to names and listen to them, by HTTP and by datagrams.
+// Tests sending to names and listening to them, over HTTP and UDP.
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

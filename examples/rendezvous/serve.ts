@@ -1,4 +1,4 @@
-// Starts a Halley node with names that lead to programs, wherever these are.
+// Starts a Halley node with the rendezvous front end.
 //
 //   npx node examples/rendezvous/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT]
 import { serve } from '../front-end.ts'

@@ -1,4 +1,4 @@
-// Packets between the nodes of a simulated network, of which some die.
+// Tests packet delivery in a simulated network in which nodes die.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'

@@ -1,5 +1,6 @@
-// A trigger, as in the Internet Indirection Infrastructure (i3): what is sent to its name goes to all that listen. The node that runs the
-// object knows them in `local`. Nothing is stored for a packet, so a packet costs a message to the object, and one to each listener.
+// A trigger, as in the Internet Indirection Infrastructure (i3): what is sent to its name goes to all that listen. The listeners are kept
+// in `local` at the node that runs the object. Nothing is stored for a packet, so a packet costs a message to the object, and one to each
+// listener.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
@@ -7,15 +8,15 @@ declare const comet: Comet
 /** What is sent: the body of a request, or a datagram. */
 export interface Packet {
   readonly data: Uint8Array
-  /** Of the body. Absent: a datagram. */
+  /** The body's content type. Absent for a datagram. */
   readonly type?: string
-  /** Through how many names it has come. */
+  /** The number of names that it has passed through. */
   readonly hops?: number
   /** The name to which answers go. */
   readonly from?: string
 }
 
-/** Sends a packet, or listens. `listen` names the listener, and the signature proves that the owner lets it. */
+/** Sends a packet, or listens. `listen` names the listener, and the signature proves the owner's permission. */
 export type Request = { packet: Packet } | { listen: string; at: number; signature: Uint8Array }
 
 export interface Trigger {
@@ -26,7 +27,7 @@ export interface Trigger {
 interface Listener {
   seen: number
   capability?: string
-  /** What came while it was on its way with the packets before. */
+  /** Packets that arrived while the listener was not polling. */
   waiting: Packet[]
 }
 
@@ -41,9 +42,9 @@ const BYTES = 20_000
 export default {
   owner: '',
 
-  /** Answers how many listen, or gives the listener its packets, now or later. */
+  /** For a send, returns the number of listeners. For a listener, returns its packets, now or in a later reply. */
   onGet({ payload, capability, watching }) {
-    // Packets that a watcher takes would stay, and those that it sends would be lost.
+    // A watcher's changes are discarded, so it may neither send nor receive packets.
     if (watching || payload === undefined) return 0
     const now = comet.getSystemTime()
     const listeners = local.listeners ?? {}

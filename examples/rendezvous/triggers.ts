@@ -4,10 +4,10 @@ import { createPrivateKey, type KeyObject, randomBytes, scryptSync, sign } from 
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
-import { isPassing, retried } from '../front-end.ts'
+import { isTransient, retried } from '../front-end.ts'
 import type { Packet, Request } from './trigger.aso.ts'
 
-/** A listener asks again after this time, so that it is soon known to a node that has taken the place of another one. */
+/** The long-poll timeout. It is short so that a node that takes over the object soon learns of the listener. */
 const WAIT_MS = 5_000
 const PAUSE_MS = 200
 /** Names that are remembered. */
@@ -19,7 +19,7 @@ const code = await readObject(new URL('./trigger.aso.ts', import.meta.url))
 
 export class Triggers {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
-  /** The names that had listeners, by those that were asked for. */
+  /** Cache: for each requested name, the prefix that had listeners. */
   readonly #found = new Map<string, string>()
 
   constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
@@ -27,8 +27,8 @@ export class Triggers {
   }
 
   /**
-   * Sends a packet to all that listen to the name, or else to the longest beginning of it to which somebody listens: `a/b/c`, `a/b`, `a`.
-   * @returns how many there are
+   * Sends a packet to all that listen to the name, or else to its longest prefix that has listeners: `a/b/c`, `a/b`, `a`.
+   * @returns the number of listeners
    */
   async send(name: string, packet: Packet): Promise<number> {
     const known = this.#found.get(name)
@@ -61,7 +61,7 @@ export class Triggers {
   ): Promise<AsyncGenerator<Packet, void, void>> {
     const owner = password === '' ? undefined : keyOf(name, password)
     const listen = randomBytes(12).toString('base64url')
-    /** Asks for what has come, and waits if it is nothing. */
+    /** Fetches pending packets, or waits for some. */
     const hear = async (wait?: number): Promise<Packet[]> => {
       const at = Date.now()
       const signed = Buffer.from(`${pathOf(name)} ${listen} ${at}`)
@@ -86,7 +86,7 @@ export class Triggers {
         const { code: cause } = error as HalleyError
         if (cause === 'STOPPING') return
         if (cause === 'NO_REPLY') continue
-        if (!isPassing(error as HalleyError)) throw error
+        if (!isTransient(error as HalleyError)) throw error
         await delay(PAUSE_MS)
       }
     }

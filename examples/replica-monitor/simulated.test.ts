@@ -1,4 +1,4 @@
-// The monitor in a simulated network: homes fail, stand-ins take over, and what both sides of a split saw is united.
+// Tests the replica monitor in a simulated network: homes fail, fallbacks take over, and both sides of a partition are merged.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

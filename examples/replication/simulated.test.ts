@@ -1,4 +1,4 @@
-// An object at all of its nodes, in a simulated network: when its homes are lost, when there is a split, and when it is deleted.
+// Tests the self-replicating object in a simulated network: loss of its homes, a partition, and deletion.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

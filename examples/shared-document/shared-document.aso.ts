@@ -1,25 +1,25 @@
-// A document that several people write at once, line by line. Changes of different lines never meet. Two changes of one line are joined if they
-// touch different parts of it; otherwise both lines stay, one below the other. So concurrent edits do not overwrite each other.
+// A document that several people write at once, line by line. Changes of different lines never conflict. Two changes of one line are merged
+// if they touch different parts of it; otherwise both lines stay, one below the other. So concurrent edits do not overwrite each other.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
 
 interface Line {
-  /** Drawn by the client that added the line. */
+  /** Chosen at random by the client that added the line. */
   id: string
-  /** Null: the line was removed. Whoever still writes there brings it back. */
+  /** Null if the line was removed. A concurrent edit brings it back. */
   text: string | null
-  /** How often each node has changed the line, so that a merge knows which version is newer. */
+  /** The line's version vector: the number of changes by each node. */
   changes: Record<string, number>
 }
 
 interface Document {
   lines: Line[]
-  /** Adds a line behind another one, or at the beginning. */
+  /** Adds a line after another one, or at the beginning. */
   add(line: Line, above: Line | undefined): void
 }
 
-/** The new text of a line, and the one that the client saw before. For a new line, the latter is null, and `after` is the line above. */
+/** The new text of a line, and the text that the client last saw. For a new line, the latter is null, and `after` is the line above. */
 type Edit = { line?: unknown; from?: unknown; to?: unknown; after?: unknown } | null
 
 // Two versions of a full document have to fit into the limits of one onMerge.
@@ -47,7 +47,7 @@ export default {
     line.changes[node] = (line.changes[node] ?? 0) + 1
     if (line.text === from || line.text === null) line.text = to
     else if (to !== null && to !== line.text) {
-      // A new line that is sent again may have more text by then. What both texts begin with was there before.
+      // A retry of a new line may have more text by now. The common prefix of both texts serves as the base of the merge.
       const before = from ?? to.slice(0, changed(to, line.text)[0])
       const joined = join(before, to, line.text)
       // A line above the limit could never be named as `from` again.
@@ -87,7 +87,7 @@ export default {
 
   add(line, above) {
     if (this.lines.some(({ id }) => id === line.id)) return
-    // Of removed lines the first ones make room.
+    // Make room by dropping the first removed line.
     const removed = this.lines.length < LINES ? -1 : this.lines.findIndex(({ text }) => text === null)
     if (removed >= 0) this.lines.splice(removed, 1)
     this.lines.splice(above === undefined ? 0 : this.lines.indexOf(above) + 1, 0, line)
@@ -115,7 +115,7 @@ function includes(changes: Record<string, number>, others: Record<string, number
   return Object.entries(others).every(([node, count]) => (changes[node] ?? 0) >= count)
 }
 
-/** Both changes of a text; undefined if they touch the same part of it. */
+/** A three-way merge of a line. Undefined if both changes touch the same part. */
 function join(from: string, mine: string, theirs: string): string | undefined {
   const [start, end] = changed(from, mine)
   const [otherStart, otherEnd] = changed(from, theirs)
@@ -124,7 +124,7 @@ function join(from: string, mine: string, theirs: string): string | undefined {
   return undefined
 }
 
-/** The part of a text that is another one in `to`. */
+/** The range of `from` that differs in `to`. */
 function changed(from: string, to: string): [start: number, end: number] {
   const most = Math.min(from.length, to.length)
   let start = 0

@@ -1,4 +1,4 @@
-// The shared document in a simulated network: what people write at once at several nodes, and on both sides of a split.
+// Tests the shared document in a simulated network: concurrent edits at several nodes, and on both sides of a partition.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
@@ -90,7 +90,7 @@ test('a full document still merges, and takes no more', async () => {
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]
   await documentOf(network)
-  // In characters that take the most room.
+  // Uses the characters with the longest encoding.
   const lineOf = (at: number) => `${at}`.padEnd(60, '漢')
   for (let at = 0; at < 78; at++) await write(here, { line: `${at}`, to: lineOf(at), after: `${at - 1}` })
   await assert.rejects(write(here, { line: 'long', to: 'x'.repeat(500) }), { code: 'REFUSED' })

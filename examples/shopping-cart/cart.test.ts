@@ -1,4 +1,4 @@
-// The cart as its README tells it: on real nodes, and the removal that a merge must not undo.
+// Tests the cart on real nodes, as its README describes, and checks that a merge does not undo a removal.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
@@ -24,7 +24,7 @@ async function run(type: 'update' | 'merge' | 'get', state: State, more: object 
 
 test('concurrent adds on both sides of a split are never lost, with onMerge and without', async () => {
   const { merged, siblings, united } = await splitAndMeet()
-  // The scones of here were never seen by the removal there: they stay.
+  // The removal on the other side never saw these scones, so they stay.
   assert.deepEqual(merged, [
     ['cake', 'scones', 'tea'],
     ['cake', 'scones', 'tea']

@@ -1,4 +1,4 @@
-// The cart in a simulated network, where time is ours and the network can be cut: what was added is never lost.
+// Tests the cart in a simulated network with partitions: an added item is never lost.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -6,17 +6,17 @@ import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/t
 
 const code = await readFile(new URL('./cart.aso.js', import.meta.url), 'utf8')
 
-/** Each side of a split goes on alone. */
+/** Quorums of one, so that each side of a partition keeps working. */
 const ALONE = { nodes: 6, n: 3, r: 1, w: 1 } as const
 
-/** Enough for hints to go home, and for copies to be compared. */
+/** Enough time for hinted handoff and anti-entropy. */
 const SETTLED = '2m'
 
 async function add(node: TestNode, ...items: readonly string[]): Promise<void> {
   for (const item of items) await node.put('cart', { value: { add: item } })
 }
 
-/** What all nodes see: the same. */
+/** The cart, which all nodes must agree on. */
 async function seen({ nodes }: TestNetwork): Promise<unknown> {
   const [first, ...others] = await Promise.all(nodes.map(async (node) => (await node.get('cart')).value))
   for (const other of others) assert.deepEqual(other, first)

@@ -1,5 +1,4 @@
-// The object that counts its copies, in a simulated network: it adds some when nodes fail, and none when all is well; and what a
-// split leaves of it.
+// Tests smart replication in a simulated network: the object adds copies only when nodes fail, and survives a partition.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

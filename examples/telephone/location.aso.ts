@@ -1,19 +1,19 @@
-// A user of the telephones: the password, and where the user's telephones are at present.
+// A SIP user's record in the location service: the password, and the phones that are currently registered.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
 
 export interface Contact {
-  /** The address that the telephone gave itself. */
+  /** The phone's own contact address. */
   uri: string
-  /** The node at which it registered, and the flow there. Absent: each node reaches the telephone by its address. */
+  /** The flow through the node at which the phone registered. Absent if every node can reach the phone directly. */
   flow?: string
   node: string
   /** Those with the highest preference ring first. */
   preference: number
   /** When the registration ends, in ms. */
   until: number
-  /** Which request registered it. An older one that comes late changes nothing. */
+  /** The Call-ID and CSeq of the registration, so that a delayed older request changes nothing. */
   call: string
   sequence: number
 }
@@ -21,11 +21,11 @@ export interface Contact {
 export interface User {
   /** `MD5(name:realm:password)`, as SIP wants it. Empty: there is no password. */
   digest: string
-  /** By the name of the telephone, or by its address if it has no name. */
+  /** Keyed by the phone's name, or by its address if it has none. */
   contacts: Record<string, Contact>
 }
 
-/** Sets the password, or says where telephones are. `until` is a lifetime in ms here, and 0 removes the telephone. */
+/** Sets the password, or registers phones. Here `until` is a lifetime in ms, and 0 removes the phone. */
 export type Change = { digest: string; former: string } | { contacts: User['contacts'] }
 
 const CONTACTS = 20
@@ -34,7 +34,7 @@ export default {
   digest: '',
   contacts: {},
 
-  /** Answers the contacts that there are then. */
+  /** Answers with the resulting contacts. */
   onUpdate(change) {
     const now = comet.getSystemTime()
     if ('digest' in change) {

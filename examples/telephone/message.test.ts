@@ -1,4 +1,4 @@
-// How messages of SIP are read, whatever they contain. More cases: TELEPHONE_CASES=1000000 node --test examples/telephone/message.test.ts
+// Property tests of the SIP parser. More cases: TELEPHONE_CASES=1000000 node --test examples/telephone/message.test.ts
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'

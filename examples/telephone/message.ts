@@ -1,6 +1,6 @@
-// Messages of SIP (RFC 3261, sections 7 and 25): how they are read, changed and written.
+// Parses, edits and serialises SIP messages (RFC 3261, sections 7 and 25).
 
-/** Bytes of a message. Those of telephones have some 2,000. */
+/** The largest message in bytes. Those of real phones have about 2,000. */
 export const LARGEST = 65_535
 const HEADERS_AT_MOST = 200
 
@@ -26,14 +26,14 @@ const CONTROL = /[\0-\x08\x0a-\x1f\x7f]/
 const HEADER = new RegExp(`^(${TOKEN})[ \\t]*:(.*)$`, 's')
 
 export class Message {
-  /** Of a response: of the request that it answers. */
+  /** For a response: the method of the request that it answers. */
   readonly method: string
-  /** Undefined: a request. */
+  /** Undefined for a request. */
   readonly status: number | undefined
-  /** Of a response: what its status means. */
+  /** The request URI, or a response's reason phrase. */
   uri: string
   readonly body: Uint8Array
-  /** What is wrong with it, and the status that says so. Such a request can be answered, but not be carried out. */
+  /** The status and reason if the message is malformed. Such a request can be answered, but not processed. */
   fault: readonly [status: number, reason: string] | undefined
   #headers: readonly (readonly [name: string, value: string])[]
 
@@ -80,7 +80,7 @@ export class Message {
     return this.set(name, value, ...this.all(name))
   }
 
-  /** The response of this status to this request. @param tag names the one that answers, unless the request does already */
+  /** Creates a response to this request. @param tag the responder's tag, used unless the request already has one */
   answer(status: number, reason: string, tag: string): Message {
     const to = this.get('To')
     const headers = this.#headers.filter(([name]) =>
@@ -93,7 +93,7 @@ export class Message {
     ])
   }
 
-  /** The ACK of a refusal, or the CANCEL, of this request. The same `Via` shows what it belongs to. */
+  /** The ACK of an error response, or the CANCEL, of this request. The same `Via` shows what it belongs to. */
   follow(method: 'ACK' | 'CANCEL', to: string): Message {
     const kept = this.#headers.filter(([name]) =>
       /^(?:route|from|call-id|max-forwards)$/.test(longName(name))
@@ -118,10 +118,10 @@ export class Message {
 }
 
 /**
- * Reads the message at the start of these bytes.
- * @param isDatagram the message ends with the bytes. In a stream its header says how long it is
- * @returns undefined: it is not whole yet. After a message with a fault nobody knows where the next one begins
- * @throws Error if this is no message of SIP, or one with a fault of which nobody can be told
+ * Parses the message at the start of these bytes.
+ * @param isDatagram whether the message ends with the bytes. In a stream, Content-Length gives its length
+ * @returns undefined if it is incomplete. After a malformed message, the start of the next one is unknown
+ * @throws Error if this is not a SIP message, or is too malformed to answer
  */
 export function readMessage(
   bytes: Buffer,
@@ -208,7 +208,7 @@ export function uriOf(value: string): string {
   return inBrackets ?? bare
 }
 
-/** What stands behind a value, as `;name=value`. The URI in brackets has parameters of its own. */
+/** The `;name=value` parameters after a header value, excluding those of the URI in brackets. */
 export function parametersOf(value: string): Map<string, string> {
   const parts = value.replace(/^(?:"(?:[^"\\]|\\.)*"|[^"<])*<[^>]*>/, '').matchAll(PARAMETER)
   return new Map(Array.from(parts, ([, name = '', text = '']) => [name.toLowerCase(), unquoted(text)]))
@@ -223,14 +223,14 @@ function longName(name: string): string {
   return Object.hasOwn(SHORT, lower) ? SHORT[lower]! : lower
 }
 
-/** The values of a list, of which the commas in quotes and brackets are a part. Undefined: a quote or bracket does not end. */
+/** Splits a list at commas outside quotes and brackets. Undefined if a quote or bracket is not closed. */
 function partsOf(value: string): string[] | undefined {
   const parts = [...value.matchAll(/((?:"(?:[^"\\]|\\.)*"|<[^>]*>|[^,"<])+)(?:,|$)/gy)]
   const read = parts.reduce((length, [part]) => length + part.length, 0)
   return read === value.length ? parts.map(([, part = '']) => trimmed(part)) : undefined
 }
 
-/** Without spaces and tabs at its ends. Other spaces may be parts of letters, since the text is read byte by byte. */
+/** Trims only spaces and tabs. The text is Latin-1, so other whitespace may be part of a UTF-8 character. */
 function trimmed(text: string): string {
   let [start, end] = [0, text.length]
   while (text[start] === ' ' || text[start] === '\t') start++

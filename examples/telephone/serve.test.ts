@@ -1,4 +1,4 @@
-// Telephones that register and call through a node, and what it answers to requests that are wrong or not allowed.
+// Tests phones that register and call through a node, and requests that are invalid or forbidden.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { createSocket } from 'node:dgram'
@@ -9,10 +9,10 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { serveAlone } from '../served.ts'
 import { Message, readMessage } from './message.ts'
 
-const PATIENCE_MS = 60_000
+const TIMEOUT_MS = 60_000
 let last = 0
 
-/** A telephone that sends what the test says, and keeps what it gets. */
+/** A scripted phone that records what it receives. */
 class Phone {
   readonly name: string
   /** Where it can be called. */
@@ -76,7 +76,7 @@ class Phone {
 
   /** Waits for a request of this method, or for a response of this status, and takes it. */
   async gets(what: string | number): Promise<Message> {
-    for (let waited = 0; waited < PATIENCE_MS; waited += 10) {
+    for (let waited = 0; waited < TIMEOUT_MS; waited += 10) {
       const at = this.#got.findIndex(({ status, method }) => (status ?? method) === what)
       if (at >= 0) return this.#got.splice(at, 1)[0]!
       await delay(10)
@@ -126,7 +126,7 @@ test('a call rings at all telephones of a user, and ends at those that did not a
   home.answer(atHome, 487)
   await home.gets('ACK')
 
-  // It comes again if its answer was lost, and rings no more.
+  // A retransmitted INVITE gets the same response, and does not ring again.
   ann.send(invite)
   await ann.gets(200)
 
@@ -218,7 +218,7 @@ test('requests that are wrong or not allowed get the answer of SIP', async (t) =
   }
   for (const nonsense of ['nonsense', '\r\n\r\n', 'INVITE sip:bob@home SIP/2.0\r\n\r\n']) ann.send(nonsense)
 
-  // A telephone that sends back whatever it gets.
+  // A phone that echoes whatever it gets.
   await ann.register()
   ann.ask('MESSAGE', 'sip:ann@home')
   for (let time = 0; time < 2; time++) ann.send(await ann.gets('MESSAGE'))

@@ -1,4 +1,4 @@
-// Starts a Halley node with a registrar and proxy for telephones. Its HTTP server takes the passwords of users.
+// Starts a Halley node with a SIP registrar and proxy. Users set their passwords through its HTTP server.
 //
 //   npx node examples/telephone/serve.ts --listen HOST:PORT [--data FOLDER] [--bootstrap ADDRESS]... [--copies COUNT] [--redirect]
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -6,7 +6,7 @@ import { serve } from '../front-end.ts'
 import { Telephone } from './telephone.ts'
 import { digestOf, NAME, Users } from './users.ts'
 
-/** Of all registrations a minute that begin at this node. */
+/** Milliseconds of CPU per minute for all registrations through this node. */
 const CPU_MS = 60_000
 
 const PASSWORD_AT_MOST = 1_000

@@ -1,4 +1,4 @@
-// Where telephones are, in a simulated network that is split, and when their registrations end.
+// Tests the location service in a simulated network: partitions, and the expiry of registrations.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'

@@ -1,4 +1,4 @@
-// SIP over UDP and TCP, at the port of the HTTP server: the first bytes of a connection show which of the two it speaks.
+// The SIP transport: UDP and TCP, on the HTTP server's port. The first bytes of a TCP connection show whether it speaks SIP or HTTP.
 import { createSocket, type Socket as Datagrams } from 'node:dgram'
 import { once } from 'node:events'
 import type { Server } from 'node:http'
@@ -13,7 +13,7 @@ export interface Party {
   readonly port: number
 }
 
-/** Telephones send an empty line now and then to keep their connection. */
+/** The idle timeout. Phones send an empty line now and then as a keep-alive. */
 const SILENCE_MS = 600_000
 const CONNECT_MS = 3_000
 const HTTP = /^(?:GET|HEAD|PUT|POST|DELETE|OPTIONS|PATCH) [/*]/
@@ -31,7 +31,7 @@ export class Sockets {
 
   /**
    * @param stopping ends all connections
-   * @param receive is given each message that can be read
+   * @param receive called with each parsed message
    */
   constructor(server: Server, stopping: AbortSignal, receive: (message: Message, from: Party) => void) {
     this.#server = server
@@ -58,7 +58,7 @@ export class Sockets {
     })
   }
 
-  /** Resolves when the message is on its way. @throws Error if there is no connection to the party */
+  /** Resolves when the message is sent. @throws Error if there is no connection to the party */
   async send(message: Message, to: Party): Promise<void> {
     const bytes = message.toBytes()
     if (to.protocol === 'UDP') {
@@ -74,13 +74,13 @@ export class Sockets {
     this.self = `${inUri(reachable(address))}:${port}`
     this.#datagrams = createSocket(isIPv6(address) ? 'udp6' : 'udp4')
     this.#datagrams.on('message', (bytes, { address, port }) => {
-      // Telephones send empty lines or four zeros to keep a way through a router.
+      // Phones send empty lines or four zeros to keep a NAT mapping alive.
       if (bytes.length <= 4) return
       const from = { protocol: 'UDP', address: plain(address), port } as const
       try {
         this.#receive(readMessage(bytes, true)!.message, from)
       } catch {
-        // Nobody can be told: the sender's address may be forged.
+        // No error is sent, because the source address may be forged.
       }
     })
     this.#datagrams.on('error', (error) => this.#server.emit('error', error))
@@ -117,7 +117,7 @@ export class Sockets {
           if (read === undefined) return
           this.#receive(read.message, from)
           if (read.message.fault !== undefined) {
-            // Nobody knows where the next message begins. The answers to earlier ones may be on their way.
+            // The start of the next message is unknown, so stop reading. Stay connected briefly for responses to earlier ones.
             socket.removeAllListeners('data').resume()
             return void socket.setTimeout(CONNECT_MS)
           }
@@ -130,7 +130,7 @@ export class Sockets {
   }
 }
 
-/** What a telephone sends to see that its connection is alive (RFC 5626). It gets one empty line. */
+/** A phone's keep-alive ping (RFC 5626). The reply is one empty line. */
 const EMPTY_LINES = Buffer.from('\r\n\r\n')
 
 export function nameOf({ protocol, address, port }: Party): string {

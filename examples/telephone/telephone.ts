@@ -1,5 +1,5 @@
-// The front end: a registrar and proxy of SIP (RFC 3261, sections 10 and 16). Every node is one, and each knows where the telephones of
-// all users are.
+// The front end: a SIP registrar and proxy (RFC 3261, sections 10 and 16). Every node runs one, and each can locate the phones of all
+// users.
 import { createHash, createHmac, randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import type { Server } from 'node:http'
@@ -11,12 +11,12 @@ import { type Asked, Transactions } from './transactions.ts'
 import { NAME, type Users } from './users.ts'
 
 const PORT = 5060
-/** Seconds until a telephone has to register again, at most and usually. */
+/** The maximum and the default lifetime of a registration, in seconds. */
 const LONGEST_LEASE = 86_400
 const USUAL_LEASE = 3_600
 const ADDRESS_AT_MOST = 300
 
-/** A response of this program instead of another telephone's. */
+/** An error response from the proxy itself. */
 class Refusal extends Error {
   readonly status: number
   readonly headers: readonly (readonly [string, string])[]
@@ -32,9 +32,9 @@ class Refusal extends Error {
 interface Target {
   readonly uri: string
   readonly party: Party
-  /** The node through which the telephone is reached. */
+  /** The node through which the phone is reached. */
   readonly route?: string
-  /** The telephone is reached through this node. */
+  /** The phone is reached through this node. */
   readonly isFlow?: boolean
 }
 
@@ -45,7 +45,7 @@ export class Telephone {
   readonly #isRedirecting: boolean
   readonly #secret = randomBytes(16)
 
-  /** @param isRedirecting callers are told where the telephones are, and call them by themselves */
+  /** @param isRedirecting whether to redirect callers to the phones instead of proxying the call */
   constructor(
     node: Pick<HalleyNode, 'id' | 'peers'>,
     users: Users,
@@ -59,7 +59,7 @@ export class Telephone {
     this.#transactions = new Transactions(server, stopping, (asked) => void this.#answer(asked))
   }
 
-  /** Resolves when telephones can register. */
+  /** Resolves when phones can register. */
   get listening(): Promise<unknown> {
     return this.#transactions.sockets.listening
   }
@@ -160,7 +160,7 @@ export class Telephone {
     const isInCall = parametersOf(request.get('To')).has('tag')
     const next = routes[0] === undefined ? uri : readUri(uriOf(routes[0]))
     if (routes.length > 0 || (isInCall && !this.#isSelf(uri))) {
-      // Otherwise everybody could send requests to others through this node.
+      // Do not act as an open relay.
       if (next === undefined || !(isFromHere || (await this.#isKnown(request, from, uri))))
         throw new Refusal(403, 'Forbidden')
       return [[{ uri: request.uri, party: await partyAt(next) }]]
@@ -180,7 +180,7 @@ export class Telephone {
     return Promise.all(inOrder.map(([, group]) => Promise.all(group.map((one) => this.#targetOf(one)))))
   }
 
-  /** Only a user calls by the user's name. Guests call by names that have no password. */
+  /** A caller who uses a registered user's name must authenticate. Guests may use names that have no password. */
   async #checkCaller(request: Message): Promise<void> {
     const name = readUri(uriOf(request.get('From')))?.user ?? ''
     const user = await this.#users.read(name)
@@ -193,14 +193,14 @@ export class Telephone {
     if (flow === undefined || through === undefined) return { uri, party: await partyAt(readUri(uri)!) }
     const party = this.#isSelf(through) ? this.#flowOf(through) : undefined
     if (party !== undefined) return { uri, party, isFlow: true }
-    // Without the node at which it registered, the telephone may still answer at its own address.
+    // Without the node at which it registered, the phone may still answer at its own address.
     const isUp = this.#node.peers().some(({ id, connected }) => id === node && connected)
     return isUp
       ? { uri, party: await partyAt(through), route: flow }
       : { uri, party: await partyAt(readUri(uri)!) }
   }
 
-  /** Sends a request to all targets, and gives the caller the best answer. */
+  /** Forks a request to all targets, and returns the best response to the caller. */
   async #ring(asked: Asked, mark: string, groups: readonly Target[][]): Promise<void> {
     const { request, respond } = asked
     const cancels: (() => void)[] = []
@@ -219,7 +219,7 @@ export class Telephone {
         const cancel = this.#transactions.send(message, target.party, mark, (response) => {
           const status = response.status!
           const isSuccess = status >= 200 && status < 300
-          // Of two telephones that answer a call at once, the caller has to hang up one.
+          // If two phones answer at once, both responses are forwarded, and the caller hangs up one.
           if (isSuccess && (best?.status !== 200 || request.method === 'INVITE')) respond(response)
           else if (status > 100 && status < 200 && !isOver) respond(response)
           if (status < 200) return
@@ -243,7 +243,7 @@ export class Telephone {
     message.set('Proxy-Authorization')
     if (route !== undefined) message.add('Route', `<${route}>`)
     if (parametersOf(request.get('To')).has('tag')) return message
-    // The rest of the call passes through this node only if a telephone cannot be reached otherwise.
+    // The rest of the call passes through this node only if a phone cannot be reached otherwise.
     const isNeighbour = request.all('Via').length === 1
     if (isNeighbour && needsFlow(uriOf(request.get('Contact')), from))
       message.add('Record-Route', `<${this.#flowTo(from)}>`)
@@ -251,7 +251,7 @@ export class Telephone {
     return message
   }
 
-  /** The user names the connection. The signature keeps others from naming one. */
+  /** A URI whose user part identifies the connection. It is signed, so that others cannot forge one. */
   #flowTo(party: Party): string {
     const name = Buffer.from(nameOf(party)).toString('hex')
     const way = party.protocol === 'TCP' ? ';transport=tcp' : ''
@@ -276,7 +276,7 @@ export class Telephone {
     return `${host.includes(':') ? `[${host}]` : host}:${port}` === this.#transactions.sockets.self
   }
 
-  /** Whether the sender or the receiver in a call is a telephone that has registered. */
+  /** Whether the sender or the receiver in a call is a phone that has registered. */
   async #isKnown(request: Message, from: Party, uri: Uri): Promise<boolean> {
     for (const [header, host, port] of [
       ['From', from.address, from.port],
@@ -292,7 +292,7 @@ export class Telephone {
   }
 }
 
-/** Whether a telephone can be reached only through the node that it asked: its own address does not lead to it. */
+/** Whether a phone can be reached only through the node that it asked: its own address does not lead to it. */
 function needsFlow(contact: string, { protocol, address, port }: Party): boolean {
   const uri = readUri(contact)
   return protocol === 'TCP' || uri?.host !== address || (uri.port ?? PORT) !== port
@@ -306,13 +306,13 @@ async function partyAt({ host, port = PORT, isTcp }: Uri): Promise<Party> {
   }
 }
 
-/** The same for a request that comes back unchanged, and another one if it is on its way to somebody else. */
+/** A loop detection hash: the same for a request that returns unchanged, and different if it has been retargeted. */
 function markOf(request: Message): string {
   const parts = [request.uri, ...request.all('Route'), request.get('Call-ID'), request.get('From')]
   return createHash('sha256').update(parts.join('\n')).digest('hex').slice(0, 16)
 }
 
-/** Which of several answers tells the caller most (RFC 3261, section 16.7). */
+/** Ranks final responses, to choose the one for the caller (RFC 3261, section 16.7). */
 function rankOf(status: number): number {
   if (status < 300) return 0
   if (status >= 600) return 1

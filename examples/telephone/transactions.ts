@@ -1,5 +1,5 @@
-// Requests and responses of SIP over a network that loses datagrams (RFC 3261, section 17): what has no answer yet is sent again, and a
-// request that comes again gets the same answer.
+// The SIP transaction layer (RFC 3261, section 17): retransmits unanswered messages, and answers a duplicate request with the same
+// response.
 import { randomBytes } from 'node:crypto'
 import type { Server } from 'node:http'
 import { type Message, parametersOf } from './message.ts'
@@ -7,9 +7,9 @@ import { type Party, Sockets } from './sockets.ts'
 
 const RESEND_MS = 500
 const RESEND_AT_MOST_MS = 4_000
-/** A request without any answer has failed after this time. What is finished is forgotten after it. */
-const PATIENCE_MS = 32_000
-/** A telephone rings for so long. */
+/** The transaction timeout. A finished transaction is also forgotten after this time. */
+const TIMEOUT_MS = 32_000
+/** How long a phone may ring. */
 const RINGING_MS = 180_000
 
 /** A request that came in. */
@@ -17,22 +17,22 @@ export interface Asked {
   readonly request: Message
   readonly from: Party
   readonly respond: (response: Message) => void
-  /** The caller has given up, */
+  /** Whether the caller has cancelled the request. */
   isCancelled?: boolean
-  /** which this is told. */
+  /** Called when the caller cancels. */
   onCancel?: () => void
 }
 
 export class Transactions {
   readonly sockets: Sockets
   readonly #handle: (asked: Asked) => void
-  /** By what all requests of a transaction have in common, and the method. */
+  /** Server transactions, by transaction key and method. */
   readonly #asked = new Map<string, Asked & { last?: Message }>()
   /** By the method and the branch in our `Via`: a CANCEL has the same branch. */
   readonly #sent = new Map<string, (response: Message) => void>()
   readonly #tag = randomBytes(6).toString('hex')
 
-  /** @param handle is given each request once. An ACK has no response */
+  /** @param handle called once for each request. An ACK has no response */
   constructor(server: Server, stopping: AbortSignal, handle: (asked: Asked) => void) {
     this.#handle = handle
     this.sockets = new Sockets(server, stopping, (message, from) => {
@@ -41,7 +41,7 @@ export class Transactions {
     })
   }
 
-  /** A response of this program itself. */
+  /** Creates a response from the proxy itself. */
   answer(request: Message, status: number, reason: string): Message {
     return request.answer(status, reason, this.#tag)
   }
@@ -53,7 +53,7 @@ export class Transactions {
     const again = this.#asked.get(key(request.method))
     if (again !== undefined) return again.last && again.respond(again.last)
 
-    // Some telephones name another way in the ACK of a refusal.
+    // Some phones use a different branch in the ACK of an error response.
     const invited = this.#asked.get(key('INVITE')) ?? this.#asked.get(key('refused', ''))
     const isRefused = (invited?.last?.status ?? 0) >= 300
     if (request.method === 'ACK' && isRefused) return void this.#asked.delete(key('refused', ''))
@@ -90,10 +90,10 @@ export class Transactions {
   }
 
   /**
-   * Sends a request on.
-   * @param mark becomes a part of our `Via`
-   * @param answered is given each response. If none comes, it is a 408, and a 480 if the party cannot be reached
-   * @returns ends the ringing: the final response still comes
+   * Forwards a request.
+   * @param mark becomes part of our `Via`
+   * @param answered called with each response: 408 if none comes, 480 if the party is unreachable
+   * @returns a function that cancels the request; the final response still arrives
    */
   send(request: Message, to: Party, mark: string, answered: (response: Message) => void): () => void {
     const branch = `z9hG4bK.${mark}.${randomBytes(8).toString('hex')}`
@@ -112,7 +112,7 @@ export class Transactions {
       phase = response.status! >= 200 ? 'over' : 'ringing'
       clearTimeout(patience)
       if (phase === 'over') forget(this.#sent, key)
-      else patience = setTimeout(giveUp, isInvite ? RINGING_MS : PATIENCE_MS)
+      else patience = setTimeout(giveUp, isInvite ? RINGING_MS : TIMEOUT_MS)
       if (phase === 'ringing' && isCancelled) cancel()
       answered(response)
     }
@@ -131,14 +131,14 @@ export class Transactions {
       cancel()
       fail(408, 'Request Timeout')
     }
-    let patience = setTimeout(giveUp, PATIENCE_MS)
+    let patience = setTimeout(giveUp, TIMEOUT_MS)
     this.#sent.set(key, (response) => {
       const status = response.status!
       const wasOver = phase === 'over'
       if (isInvite && status >= 300) this.#send(request.follow('ACK', response.get('To')), to)
       received(response)
       take(response)
-      // A telephone repeats its success until it hears an ACK, which only the caller can send.
+      // A phone retransmits its 2xx until it gets an ACK, which only the caller can send.
       if (wasOver && isInvite && status >= 200 && status < 300) answered(response)
     })
     const again = () => this.sockets.send(request, to).catch(() => fail(480, 'Temporarily Unavailable'))
@@ -148,7 +148,7 @@ export class Transactions {
     return cancel
   }
 
-  /** Sends what has no answer. If it is lost, the other side asks again. */
+  /** Sends a message that expects no response. If it is lost, the other side retransmits. */
   #send(message: Message, to: Party): void {
     this.sockets.send(message, to).catch(() => {})
   }
@@ -159,10 +159,10 @@ function received(response: Message): Message {
   return response.set('Via', ...response.all('Via').slice(1))
 }
 
-/** Acts again and again, at growing intervals, until it is over or has taken too long. */
+/** Repeats an action with exponential backoff, until it is done or times out. */
 function repeat(act: () => void, isOver: () => boolean, interval = RESEND_MS, waited = 0): void {
   const next = setTimeout(() => {
-    if (isOver() || waited + interval >= PATIENCE_MS) return
+    if (isOver() || waited + interval >= TIMEOUT_MS) return
     act()
     repeat(act, isOver, Math.min(interval * 2, RESEND_AT_MOST_MS), waited + interval)
   }, interval)
@@ -170,5 +170,5 @@ function repeat(act: () => void, isOver: () => boolean, interval = RESEND_MS, wa
 }
 
 function forget<K>(map: Map<K, unknown>, key: K): void {
-  setTimeout(() => map.delete(key), PATIENCE_MS).unref()
+  setTimeout(() => map.delete(key), TIMEOUT_MS).unref()
 }

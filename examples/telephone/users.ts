@@ -1,4 +1,4 @@
-// The users of the telephones in a Halley network: their passwords, and where their telephones are.
+// Stores SIP users in a Halley network, with their passwords and registered phones, and authenticates their requests.
 import { createHash, createHmac, randomBytes } from 'node:crypto'
 import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
@@ -8,7 +8,7 @@ import { type Message, unquoted } from './message.ts'
 
 /** Part of each stored password, so it never changes. */
 const REALM = 'halley'
-/** A telephone uses the same challenge again for so long. */
+/** How long a challenge stays valid. */
 const CHALLENGE_MS = 300_000
 
 /** Names and numbers of users. */
@@ -19,7 +19,7 @@ const code = await readObject(new URL('./location.aso.ts', import.meta.url))
 export class Users {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
   readonly #secret = randomBytes(16)
-  /** How often a telephone has used each challenge: a copied request has an old count. */
+  /** The nonce count of each challenge, which detects replayed requests. */
   readonly #uses = new Map<string, number>()
 
   constructor(node: Pick<HalleyNode, 'get' | 'put'>) {
@@ -35,7 +35,7 @@ export class Users {
     return value && { ...value, contacts }
   }
 
-  /** @returns the telephones of the user, or undefined if the former password is wrong */
+  /** @returns the phones of the user, or undefined if the former password is wrong */
   async change(name: string, value: Change): Promise<User['contacts'] | undefined> {
     try {
       return (await update(this.#node, keyOf(name), code, value)) as User['contacts']

@@ -1,4 +1,4 @@
-// The sealed value in simulated time, with the nodes that hold it failing around its moments.
+// Tests the time-release value in simulated time, with nodes failing around its deadlines.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'

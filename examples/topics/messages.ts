@@ -1,4 +1,4 @@
-// What a request to ntfy's interface says: its parameters, which may be headers, in the query or in JSON, and the message that they make.
+// Parses requests to ntfy's API: their parameters, which may be in headers, the query or JSON, and the message that these describe.
 import type { IncomingMessage } from 'node:http'
 import { parseDuration } from 'halley-dht'
 
@@ -13,11 +13,11 @@ export interface Message {
   readonly actions?: readonly object[]
   readonly attachment?: Attachment
   readonly content_type?: string
-  /** What its publisher calls it: a later message of the same name takes its place at the subscribers. */
+  /** The publisher's name for the message. A later message with the same name replaces it at the subscribers. */
   readonly sequence_id?: string
   /** `message_clear` and `message_delete` concern earlier messages of that name. */
   readonly event?: string
-  /** Only for those who are connected. */
+  /** If false, only currently connected subscribers get the message. */
   readonly cache?: false
 }
 
@@ -30,7 +30,7 @@ export interface Attachment {
   readonly expires?: number
 }
 
-/** A request that is answered with an error, which has a number in ntfy's list. */
+/** An error response, with ntfy's error code. */
 export class Refusal extends Error {
   readonly status: number
   readonly code: number
@@ -51,7 +51,7 @@ export const FILENAME = ['x-filename', 'filename', 'file', 'f']
 const URL_START = /^https?:\/\//
 const ACTIONS = ['view', 'http', 'broadcast', 'copy']
 const ACTIONS_AT_MOST = 3
-/** What this front end does not do. ntfy refuses the same where its operator has not set it up. */
+/** Unsupported features. ntfy gives the same errors where they are not configured. */
 const ABSENT = [
   [['x-email', 'x-e-mail', 'email', 'e-mail', 'mail', 'e'], 40001, 'e-mail notifications are not enabled'],
   [['x-call', 'call'], 40032, 'calling is disabled'],
@@ -116,7 +116,7 @@ export class Parameters {
     return parts.map((part) => part.trim()).filter((part) => part !== '')
   }
 
-  /** Which messages the subscriber wants. Other events pass always. */
+  /** The subscriber's message filter. Other events always pass. */
   filter(): (told: Partial<Message> & { id: string }) => boolean {
     const id = this.get('x-id', 'id')
     const message = this.get('x-message', 'message', 'm')
@@ -200,7 +200,7 @@ function afterPause(text: string, now: number): number | undefined {
   }
 }
 
-/** `8:30am`, `tomorrow, 10am`, `friday 15:00`: the next time that it is so late. */
+/** `8:30am`, `tomorrow, 10am`, `friday 15:00`: the next occurrence of that time. */
 function atClock(text: string, now: number): number | undefined {
   const [, day, hours, minutes = '0', half] =
     /^(?:([a-z]+),? )?(?:at )?(\d{1,2})(?::(\d\d))?\s*(am|pm)?$/.exec(text) ?? []

@@ -1,4 +1,4 @@
-// The front end: ntfy's interface (https://docs.ntfy.sh, "Publishing" and "Subscribe via API").
+// The topics' HTTP front end, which implements ntfy's API (https://docs.ntfy.sh, "Publishing" and "Subscribe via API").
 import { isUtf8 } from 'node:buffer'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
@@ -23,10 +23,10 @@ import { idAt, KEPT_MS, type Since, type Topics, timeOf } from './topics.ts'
 
 const TOPIC = '[-_A-Za-z0-9]{1,64}'
 const PATH = new RegExp(`^/(${TOPIC}(?:,${TOPIC})*)(?:/(${TOPIC})(/clear|/read)?)?$`)
-/** An uploaded file, with the end of its name. */
+/** An uploaded file, with its extension. */
 const FILE = /^\/file\/([-_A-Za-z0-9]+\.\d{1,8}\.\d)(?:\.[A-Za-z0-9]{1,16})?$/
 const ID = /^[0-9a-z]{16}$/
-/** Ids of ntfy itself. It tells everything to whoever names one that is gone. */
+/** Message ids from a real ntfy server. ntfy sends all messages to a client that names an unknown id. */
 const FOREIGN_ID = /^[-_A-Za-z0-9]{12}$/
 const TOPICS_AT_ONCE = 100
 /** The longest message, in bytes. */
@@ -37,7 +37,7 @@ const FILE_MS = 3 * 3_600_000
 /** The longest body with a message as JSON. */
 const LARGEST_JSON = 16_384
 const KEEPALIVE_MS = 45_000
-/** Clients have so long to send a request. */
+/** The time allowed for sending a request. */
 const REQUEST_MS = 600_000
 
 interface Event {
@@ -49,7 +49,7 @@ interface Event {
 }
 type Told = Event & Partial<Message>
 
-/** How each kind of stream writes an event. `latest`: what a browser sends when it returns. */
+/** How each kind of stream writes an event. `latest`: the id that a browser sends when it reconnects. */
 const FORMATS: Record<string, readonly [type: string, write: (told: Told, latest: string) => string]> = {
   json: ['application/x-ndjson', (told) => `${JSON.stringify(told)}\n`],
   raw: ['text/plain', ({ message = '' }) => `${message.replaceAll('\n', ' ')}\n`],
@@ -72,7 +72,7 @@ export class Ntfy {
     this.#stopping = stopping
   }
 
-  /** Answers a request, whatever happens. @param trouble why the node cannot serve at present */
+  /** Answers a request. Never rejects. @param trouble why the node is not ready, if it is not */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,
@@ -82,7 +82,7 @@ export class Ntfy {
     try {
       response.setHeader('access-control-allow-origin', '*')
       const notReady = await trouble
-      // Its end would not be noticed any more.
+      // The socket has already closed, so no close event would end the request.
       if (request.socket.destroyed) return
       if (notReady.length > 0) throw new Refusal(503, 50301, notReady.join('; '))
       await this.#answer(request, response, head)
@@ -99,7 +99,7 @@ export class Ntfy {
 
   /** Answers a request for a WebSocket. */
   async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer, trouble: Promise<readonly string[]>) {
-    // It answers with an error if there is no WebSocket here.
+    // Used to send an HTTP error if this path has no WebSocket.
     const response = new ServerResponse(request)
     response.shouldKeepAlive = false
     response.assignSocket(request.socket)
@@ -163,7 +163,7 @@ export class Ntfy {
     response.end()
   }
 
-  /** Publishes a message. @param name what its publisher calls it, if the path says so */
+  /** Publishes a message. @param name the message's name, if the path has one */
   async #publish(
     response: ServerResponse,
     topic: string,
@@ -180,7 +180,7 @@ export class Ntfy {
     send(response, toldOf(topic, { id, text }))
   }
 
-  /** Publishes at once, and gives up messages for later of the same name. */
+  /** Publishes at once, and cancels scheduled messages with the same name. */
   async #tellAll(response: ServerResponse, topic: string, message: Partial<Message>): Promise<void> {
     const text = textOf(message)
     if (message.sequence_id !== undefined) await this.#topics.cancel(topic, message.sequence_id)
@@ -188,7 +188,7 @@ export class Ntfy {
     send(response, toldOf(topic, { id, text }))
   }
 
-  /** Reads what is published: a text, or a file if it is long, no text, or has a name. */
+  /** Reads the body as a message text, or as a file if it is long, binary or named. */
   async #receive(request: IncomingMessage, parameters: Parameters): Promise<string | Attachment> {
     const hasUrl = parameters.get(...ATTACH) !== ''
     const name = hasUrl ? '' : parameters.get(...FILENAME)
@@ -249,7 +249,7 @@ export class Ntfy {
     }
   }
 
-  /** Tells a subscriber what it has missed, and then what is new until it has gone. */
+  /** Sends a subscriber the messages that it has missed, and then new ones until it disconnects. */
   async #tell(
     topics: readonly string[],
     parameters: Parameters,
@@ -291,7 +291,7 @@ export class Ntfy {
           return (value?.entries ?? []).map((entry) => [reader, entry] as const)
         })
       )
-      // Whatever is published after this event is told.
+      // The subscriber gets everything that is published after this event.
       if (!parameters.isYes('x-poll', 'poll', 'po')) await tellAll('open')
       const oldest = Date.now() - KEPT_MS
       for (const [reader, entry] of missed.flat().sort(([, a], [, b]) => (a.id < b.id ? -1 : 1)))
@@ -329,9 +329,9 @@ function send(response: ServerResponse, body: object): void {
   response.end(`${JSON.stringify(body)}\n`)
 }
 
-/** Which messages the subscriber wants of those that were published before. */
+/** Which earlier messages the subscriber wants. */
 function sinceOf(parameters: Parameters): Since {
-  // A browser that returns sends the first one by itself, and the others again.
+  // A reconnecting browser adds Last-Event-ID to its original query, so the header takes precedence.
   const since = parameters.get('last-event-id', 'x-since', 'since', 'si')
   if (since === '') return parameters.isYes('x-poll', 'poll', 'po') ? 'all' : 'none'
   if (since === 'all' || since === 'none' || since === 'latest') return since

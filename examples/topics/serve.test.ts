@@ -1,4 +1,4 @@
-// Topics as clients of ntfy use them, and what they answer to requests that are wrong, too large or repeated.
+// Tests topics as ntfy clients use them, and with invalid, oversized and repeated requests.
 import assert from 'node:assert/strict'
 import { on, once } from 'node:events'
 import { connect } from 'node:net'
@@ -93,7 +93,7 @@ test('messages are published in each way, and subscribers get them in each form'
     ['/nothing/json?poll=1', []]
   ] as const)
     assert.deepEqual(await poll(url + path), messages, path)
-  // A browser that returns sends the last id beside the first query.
+  // A reconnecting browser sends the last id along with its original query.
   const again = await linesOf(t, `${url}/disk/sse?since=all`, { 'last-event-id': three.id })
   line = await again()
   while (!line.includes('"message"')) line = await again()

@@ -135,7 +135,7 @@ test('after a split, each side is told the messages of the other one, once', asy
   const all = [...numbers(0, 60), ...numbers(0, 100).flatMap((at) => [`here ${at}`, `there ${at}`])].sort()
   for (const { texts } of readers) assert.deepEqual(texts.toSorted(), all)
   assert.deepEqual((await read(t, here, 'all')).texts.toSorted(), all)
-  // Those who left during the split are told the messages of the other side.
+  // Subscribers that disconnected during the partition get the other side's messages.
   const missed = await Promise.all(before.map((id) => read(t, topics[2]!, [id])))
   assert.deepEqual(
     missed[0]!.texts,

@@ -1,39 +1,41 @@
-// A topic: its latest messages. Each names the messages before it, so that a subscriber who has one of them can be told all others, also
-// after a split of the network. Older messages are shelved: a front end moves them to values of their own, and the topic knows the keys of
-// these. Messages for later are such values from the start, and a timer of the topic publishes them.
+// A topic, holding its latest messages. Each message names its predecessors, so a subscriber that has one can be sent all that it missed,
+// even after a partition.
+//
+// Older messages are shelved: a front end moves them into a separate value, a shelf, and the topic keeps its key. Scheduled messages are
+// stored as separate values from the start, and a timer of the topic publishes them.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
 
 export interface Entry {
-  /** The time in milliseconds with 8 digits to the base 36, and what the publisher drew. So ids are in the order of time. */
+  /** The time in milliseconds as 8 base-36 digits, followed by the publisher's random suffix. So ids sort by time. */
   id: string
-  /** Ids of the messages that came right before: several after a split. */
+  /** Ids of the immediate predecessors: several after a partition. */
   after: string[]
-  /** The message as JSON. Empty: it was for later, so its text is a value of its own. */
+  /** The message as JSON. Empty for a scheduled message, whose text is a separate value. */
   text: string
 }
 
-/** A message for later. */
+/** A scheduled message. */
 export type Later = {
   /** When it is published, in ms. */
   at: number
   drawn: string
-  /** What its publisher calls it. */
+  /** The publisher's name for it. */
   name: string
 }
 
 export interface Topic {
   /** In the order of their ids. */
   entries: Entry[]
-  /** Ids of the entries that no other one names. */
+  /** Ids of the entries that have no successor. */
   latest: string[]
-  /** Keys of the shelves with the entries before, each with the keys of the shelves before it. */
+  /** Keys of the shelves with the preceding entries. Each shelf has the keys of the shelves before it. */
   shelves: string[]
   later: Later[]
 }
 
-/** Adds messages, replaces all by a shelf that has them, or gives up those for later that have a name, and adds others. */
+/** Adds messages, replaces all entries with a shelf that holds them, or cancels the scheduled messages of a name and schedules others. */
 export type Change =
   | { messages: { drawn: string; text: string }[] }
   | { shelf: string }
@@ -53,8 +55,8 @@ export default {
   later: [],
 
   /**
-   * Answers the ids of the messages, without those for which there is no room before others are shelved; of one for later, whether there is
-   * room.
+   * Answers with the ids of the added messages. Messages that do not fit until older ones are shelved are left out. For a scheduled
+   * message, answers whether there was room.
    */
   onUpdate(change) {
     if ('cancel' in change) {
@@ -121,7 +123,7 @@ export default {
   }
 } satisfies ActiveObject<Topic, unknown, Change>
 
-/** Publishes a message. Its id is higher than those of all before. */
+/** Publishes a message. Its id is higher than those of all earlier ones. */
 function add(topic: Topic, time: number, drawn: string, text: string): void {
   const before = Math.max(0, ...topic.latest.map((id) => Number.parseInt(id.slice(0, 8), 36)))
   const id =
@@ -132,7 +134,7 @@ function add(topic: Topic, time: number, drawn: string, text: string): void {
   topic.latest = [id]
 }
 
-/** Sets the timer for the next message that is for later. */
+/** Sets the timer for the next scheduled message. */
 function arm(later: readonly Later[]): void {
   if (later.length > 0) comet.setTimer('later', { at: Math.min(...later.map(({ at }) => at)) })
 }

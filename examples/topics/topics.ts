@@ -5,23 +5,23 @@ import { readObject } from 'halley-dht/object'
 import { retried } from '../front-end.ts'
 import type { Change, Entry, Topic } from './topic.aso.ts'
 
-/** Messages are kept for so long. */
+/** The retention time of messages. */
 export const KEPT_MS = 12 * 3_600_000
-/** The sides of a split network may have been apart for so long, and each reader is still told all that it missed. */
+/** After a partition of up to this long, each reader still gets everything that it missed. */
 const SPLIT_MS = 3_600_000
-/** Messages of which a reader remembers that it had them. */
+/** The number of delivered ids that a reader remembers, to suppress duplicates. */
 const REMEMBERED = 5_000
-/** Messages that are published together, and their characters. A topic takes no more at a time. */
+/** The most messages, and characters, in one batch. A topic accepts no more at a time. */
 const AT_ONCE = 20
 const CHARACTERS_AT_ONCE = 12_000
-/** Values that are remembered for other readers: shelves, and texts of messages that were for later. */
+/** The size of the cache of shelves and texts of scheduled messages, which readers share. */
 const VALUES = 100
 /** Messages that may wait to be published in one topic. */
 const WAITING = 1_000
 
 const code = await readObject(new URL('./topic.aso.ts', import.meta.url))
 
-/** Which messages a reader has not had: all, none, the last one, those from a time on (ms), or those after the ones with these ids. */
+/** Which earlier messages a reader wants: all, none, the last one, those since a time (ms), or those after these ids. */
 export type Since = 'all' | 'none' | 'latest' | number | readonly string[]
 
 interface Shelf extends Pick<Topic, 'entries' | 'shelves'> {}
@@ -32,10 +32,10 @@ interface Waiting extends PromiseWithResolvers<string> {
   readonly text: string
 }
 
-/** What a reader is told. */
+/** A batch of messages for a reader. */
 export interface News {
   readonly entries: readonly Entry[]
-  /** Ids with which the reader can return later, as it is before these entries. */
+  /** The ids from which the reader could resume, as of before these entries. */
   readonly latest: readonly string[]
 }
 
@@ -51,7 +51,7 @@ export class Topics {
   /** Publishes a message. Returns its id when it is durable. */
   publish(topic: string, text: string): Promise<string> {
     const key = keyOf(topic)
-    // An attempt without an answer may have published it, so all have the same end of the id.
+    // An unanswered attempt may have published the message, so all attempts use the same id suffix.
     const message = { drawn: randomBytes(4).toString('hex'), text, ...Promise.withResolvers<string>() }
     const waiting = this.#waiting.get(key)
     if (waiting?.length === WAITING)
@@ -66,9 +66,9 @@ export class Topics {
   }
 
   /**
-   * Publishes a message at a later time (ms), in place of those for later that have its name.
+   * Schedules a message for a later time (ms), replacing scheduled messages with the same name.
    * @param name Default: its id
-   * @returns the id that it will have, unless another message comes right before it
+   * @returns the id that it will have, unless another message immediately precedes it
    */
   async publishLater(topic: string, text: string, at: number, name?: string): Promise<string> {
     const drawn = randomBytes(4).toString('hex')
@@ -81,7 +81,7 @@ export class Topics {
     return id
   }
 
-  /** The messages for later. */
+  /** The scheduled messages. */
   async later(topic: string): Promise<Entry[]> {
     const { value } = await retried(() => this.#node.get<Topic>(keyOf(topic)))
     const later = value?.later ?? []
@@ -89,12 +89,12 @@ export class Topics {
     return this.#withTexts(topic, inOrder(entries))
   }
 
-  /** Gives up messages for later. */
+  /** Cancels the scheduled messages with this name. */
   async cancel(topic: string, name: string): Promise<void> {
     await retried(() => this.#put(keyOf(topic), { cancel: name, later: [] }))
   }
 
-  /** Publishes the messages that wait for a topic, many at a time, until there are none. */
+  /** Publishes a topic's queued messages in batches, until the queue is empty. */
   async #publishAll(key: string, waiting: Waiting[]): Promise<void> {
     while (waiting.length > 0) {
       let characters = 0
@@ -109,7 +109,7 @@ export class Topics {
         waiting.splice(0, ids.length)
         if (some.length > 0) await retried(() => this.#shelve(key))
       } catch (error) {
-        // Those that came later may succeed.
+        // Only this batch fails. Later ones may still succeed.
         for (const { reject } of waiting.splice(0, some.length)) reject(error)
       }
     }
@@ -137,7 +137,7 @@ export class Topics {
     await unless('PRECONDITION_FAILED', this.#put(key, { shelf }, context))
   }
 
-  /** First what the reader has missed, perhaps nothing, and then each new message, until the signal is aborted. */
+  /** Yields the missed messages, possibly none, and then each new message until the signal is aborted. */
   async *read(topic: string, since: Since, signal: AbortSignal): AsyncGenerator<News, void, void> {
     const had = new Set<string>()
     const shelves = new Set<string>()
@@ -180,14 +180,14 @@ export class Topics {
     return entries
   }
 
-  /** Reads the texts of messages that were for later. */
+  /** Loads the texts of messages that were scheduled. */
   #withTexts(topic: string, entries: readonly Entry[]): Promise<Entry[]> {
     const textOf = ({ id, text }: Entry) =>
       text === '' ? this.#value(laterKey(topic, drawnOf(id)), '{}') : text
     return Promise.all(entries.map(async (entry) => ({ ...entry, text: await textOf(entry) })))
   }
 
-  /** A value that never changes. @param absent what it is after its time */
+  /** Reads an immutable value through the cache. @param absent the result if it has expired */
   #value<T>(key: string, absent: T): Promise<T> {
     const known = this.#values.get(key)
     if (known !== undefined) return known as Promise<T>
@@ -213,7 +213,7 @@ function idOf(time: number, drawn: string): string {
   return time.toString(36).padStart(8, '0') + drawn
 }
 
-/** What the publisher drew: a message that was published twice after an error has two ids with the same end. */
+/** The publisher's random suffix. A message that a retry published twice has two ids with the same suffix. */
 function drawnOf(id: string): string {
   return id.slice(8)
 }
@@ -226,13 +226,13 @@ function laterKey(topic: string, drawn: string): string {
   return `topics/later/${topic}/${drawn}`
 }
 
-/** Each message once. */
+/** Sorts by id, and removes duplicates. */
 function inOrder(entries: readonly Entry[]): Entry[] {
   const sorted = entries.toSorted((a, b) => (a.id < b.id ? -1 : 1))
   return [...new Map(sorted.map((entry) => [entry.id, entry])).values()]
 }
 
-/** Older shelves have nothing that the reader missed. */
+/** The time before which shelves hold nothing that the reader missed. */
 function startOf(since: Since): number {
   if (since === 'all') return 0
   if (typeof since === 'number') return since

@@ -1,5 +1,5 @@
-// Swarms in a simulated network: peers that are far apart, come, go quiet, and meet again after a split; and, with the tracker that
-// learns, measure each other, and lie.
+// Tests both trackers in a simulated network, with distant peers, churn and partitions. For the learning tracker, peers also measure each
+// other, and some lie.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -10,7 +10,7 @@ const plain = await read('./tracker.aso.js')
 const learning = await read('./learning-tracker.aso.js')
 
 interface Said {
-  /** Where it says it is, on a line; otherwise its node's coordinates count. */
+  /** The position on a line that the peer claims. By default its node's coordinates count. */
   readonly at?: number
   readonly reports?: Readonly<Record<string, number>>
 }
@@ -32,7 +32,7 @@ async function line(node: TestNode, count: number, code: string): Promise<void> 
 
 for (const [name, code] of Object.entries({ tracker: plain, 'learning tracker': learning })) {
   test(`${name}: peers are offered peers on their own continent first`, async () => {
-    // Four nodes here and four there, a few milliseconds apart on each side of forty.
+    // Two sites of four nodes, 40 ms apart. Nodes within a site are a few milliseconds apart.
     const placeOf = (node: string) => [(Number(node.slice(1)) % 2) * 40, Number(node.slice(1))] as const
     const latencyMs = (from: string, to: string) => {
       const [[x, y], [a, b]] = [placeOf(from), placeOf(to)]
@@ -74,7 +74,7 @@ for (const [name, code] of Object.entries({ tracker: plain, 'learning tracker': 
       if (at % 10 === 0) await advance(100)
     }
     await advance('1s') // one of the copies may come half a second late
-    // A node that stood in for a moment may hold an older copy.
+    // A temporary fallback may hold an older copy.
     const copies = network
       .replicas('swarm')
       .map(({ versions }) => Object.keys((versions[0]!.state as { readonly peers: object }).peers))

@@ -5,7 +5,7 @@
 // chosen at random from those that the receiver needs. Two things limit a connection:
 //
 // - the round-trip time: it carries 56 KB per round trip, like TCP when one packet of a thousand is lost (segment × 1.22 / √loss);
-// - the line of the sender, which is shared by its active connections. What one cannot use, the others can.
+// - the sender's uplink, which is shared by its active connections. What one cannot use, the others can.
 import { createPrng } from '@halley/model'
 import { draw } from './trackers.ts'
 import type { World } from './world.ts'

@@ -57,7 +57,7 @@ export class Swarm {
     })
   }
 
-  /** Announces each peer at its gateway. They follow one after the other, so that the same seed gives the same result. */
+  /** Announces each peer at its gateway. They go one at a time, so that the same seed gives the same result. */
   async announce(): Promise<void> {
     const tokens: Buffer[] = []
     for (const gateway of this.#mainlines.keys())
@@ -82,7 +82,10 @@ export class Swarm {
     return offers
   }
 
-  /** Asks gateways in turn until each peer was found at another gateway than its own. Returns the number of questions, and the peers not found. */
+  /**
+   * Asks gateways in turn until each peer was found at a gateway other than its own. Returns the number of queries, and the peers not
+   * found.
+   */
   async findAll(most: number): Promise<{ questions: number; missing: number[] }> {
     const missing = new Set(this.#clients.keys())
     let questions = 0

@@ -1,5 +1,4 @@
-// The story of the README, its picture included, but for what the network draws; and what it claims, held in a smaller swarm of another
-// seed.
+// Checks the README's output and picture, apart from random variation, and checks its claims in a smaller swarm with another seed.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
@@ -16,12 +15,12 @@ test('trackerless: the script prints what the README shows, and draws its pictur
   const tellAll = async (say: Say) => {
     picture = await tell(say)
   }
-  // The questions end with the peer that is drawn last of 400, so their number has a long tail. The script itself limits it.
+  // The search ends when the last of 400 peers is sampled, so the number of queries has a long tail. The script itself caps it.
   await checkReadme(import.meta.url, tellAll, { questions: Number.POSITIVE_INFINITY, gateways: 0.25 })
   const shown = await readFile(new URL('trackerless.svg', import.meta.url), 'utf8')
   const [before, gateways, after] = panelsOf(picture)
   assert.deepEqual([before, after], [panelsOf(shown)[0], panelsOf(shown)[2]])
-  // Of the gateways' map widths and radii differ, when the network draws anew.
+  // In the gateways' map, widths and radii vary with the network's random choices.
   const places = (panel: string | undefined) => panel?.replace(/(width|r)="[\d.]+"/g, '')
   assert.equal(places(gateways), places(panelsOf(shown)[1]))
 })
@@ -71,7 +70,7 @@ test('trackerless: the slowest limit decides how long a download takes', () => {
   assert.equal(downloadTimes(world, [[], []], 100, 'two')[0], Number.POSITIVE_INFINITY)
 })
 
-/** Of the drawing: random, gateways, oracle. */
+/** The picture's three panels: random, gateways, oracle. */
 function panelsOf(picture: string): string[] {
   return picture.split('<g ').slice(1)
 }

@@ -1,4 +1,4 @@
-// What the DNS server answers, whatever it is asked.
+// Tests the DNS server with valid and malformed queries.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decode, encode, type RecordType } from 'dns-packet'

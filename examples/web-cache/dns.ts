@@ -1,4 +1,4 @@
-// Tells by DNS which proxies are near. Each proxy writes its address and its place in the network into a list that all share.
+// A DNS server that answers with the nearest proxies. Each proxy writes its address and network coordinates into a shared list.
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { isIPv4, isIPv6 } from 'node:net'
@@ -10,7 +10,7 @@ import type { Proxies } from './proxies.aso.ts'
 
 const KEY = 'web-cache/proxies'
 const RENEW_MS = 20_000
-/** Proxies within the first round trip that has any are near, as in Coral's levels. */
+/** Round-trip thresholds, like Coral's cluster levels. The proxies within the first threshold that has any count as near. */
 const LEVELS_MS = [20, 60, Number.POSITIVE_INFINITY]
 const ANSWERS = 4
 const SECONDS = 20
@@ -77,7 +77,7 @@ export async function serveDns(
   await once(socket, 'listening')
 }
 
-/** @returns undefined: this is no question */
+/** @returns undefined if the packet is not a query */
 export function answerOf(
   bytes: Buffer,
   sites: ReadonlyMap<string, URL>,

@@ -1,38 +1,37 @@
-// A page of a web site: where its content is, and which proxy fetches it at present, so that the others wait instead of asking the site,
-// too.
+// A cached web page: where its content is, and which proxy is currently fetching it. Other proxies wait for that fetch instead of hitting
+// the origin too.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
 
 export interface Page {
-  /** The attempt that fetched it. */
+  /** The id of the fetch that produced it. */
   id: string
-  /** What HTTP says about using it again, as the library `http-cache-semantics` writes it. */
+  /** The caching policy, as serialised by `http-cache-semantics`. */
   policy: string
   status: number
   /** The keys of the content, which is in pieces. */
   pieces: string[]
-  /** How many purges of the site the proxy knew of when it asked for the page. */
+  /** The site's purge count, as the proxy knew it when it requested the page. */
   purges: number
 }
 
 export interface State {
   page: Page | null
-  /** Which attempt to fetch the page is under way, and until when it may take, in ms. */
+  /** The lease on fetching the page: the fetch that holds it, and its expiry in ms. */
   claim: { by: string; until: number } | null
-  /** The page is not for everybody until then, so each client gets its own. */
+  /** Until this time the page counts as uncacheable, so each client fetches its own. */
   privateUntil: number
 }
 
 /**
- * Asks for the right to fetch the page, or says what came of it.
- * `seen`: the page that the proxy knows. It need not fetch what another one has fetched since.
- * `page: null`: it is not for everybody.
+ * Requests the lease on fetching the page, or reports the result. `seen` is the version that the proxy knows: it need not fetch if there is
+ * a newer one. `page: null` means that the page is uncacheable.
  */
 export type Change = { claim: string; seen: string | null; ms: number } | { by: string; page?: Page | null }
 
 const PRIVATE_MS = 60_000
-/** A page that nobody has fetched for so long is forgotten. */
+/** A page expires if it is not fetched for this long. */
 const KEPT = '7d'
 
 export default {
@@ -40,7 +39,7 @@ export default {
   claim: null,
   privateUntil: 0,
 
-  /** Answers whether the right was given. */
+  /** Answers whether the lease was granted. */
   onUpdate(change) {
     const now = comet.getSystemTime()
     const isTaken = this.claim !== null && this.claim.until > now

@@ -1,4 +1,4 @@
-// The pages that all proxies of a Halley network share, and what this proxy remembers of them.
+// The page store that all proxies of a Halley network share, with this proxy's in-memory cache in front of it.
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
@@ -11,13 +11,13 @@ import type { Purges } from './purges.aso.ts'
 const PIECE = 96 * 1024
 /** Larger pages are not kept. */
 export const LARGEST = 8 * 1024 * 1024
-/** This proxy remembers so many bytes of pages. */
+/** The size of the in-memory cache, in bytes. */
 const REMEMBERED = 64 * 1024 * 1024
 /** What each page costs besides its content. */
 const OVERHEAD = 2_000
 /** A stale page may still be of use when its site cannot be reached. */
 const STALE_MS = 24 * 3_600_000
-/** A proxy has so long to fetch a page. Then another one may try. */
+/** The lease on fetching a page. When it expires, another proxy may try. */
 export const CLAIM_MS = 30_000
 
 const [pageCode, purgesCode] = await Promise.all(
@@ -26,7 +26,7 @@ const [pageCode, purgesCode] = await Promise.all(
 
 /** A page as this proxy has it. */
 export interface Copy {
-  /** The attempt that fetched it. */
+  /** The id of the fetch that produced it. */
   readonly id: string
   readonly policy: CachePolicy
   readonly status: number
@@ -37,9 +37,9 @@ export interface Copy {
 /** What the network knows of a page. */
 export interface Known {
   readonly copy?: Copy
-  /** Names the page that is there, also if it was purged. */
+  /** The id of the stored page, even if it was purged. */
   readonly seen: string | null
-  /** Each client gets its own. */
+  /** Whether the page is uncacheable. */
   readonly isPrivate: boolean
 }
 
@@ -47,7 +47,7 @@ export class Pages {
   readonly #node: Pick<HalleyNode, 'get' | 'put' | 'watch'>
   readonly #purges = new Map<string, Promise<Purges>>()
   readonly #finding = new Map<string, Promise<Known>>()
-  /** Those used last are at the end. */
+  /** In LRU order, most recently used last. */
   readonly #copies = new Map<string, Copy>()
   #bytes = 0
   readonly #stopping: AbortSignal
@@ -57,7 +57,7 @@ export class Pages {
     this.#stopping = stopping
   }
 
-  /** The copy that this proxy remembers. */
+  /** The copy in the in-memory cache. */
   async remembered(site: string, path: string, key: string): Promise<Copy | undefined> {
     const copy = this.#copies.get(key)
     if (copy === undefined) return undefined
@@ -67,7 +67,7 @@ export class Pages {
     return copy
   }
 
-  /** Looks the page up in the network, once for all that ask at the same time. */
+  /** Looks the page up in the network. Concurrent lookups are coalesced. */
   find(site: string, path: string, key: string): Promise<Known> {
     const running = this.#finding.get(key)
     if (running !== undefined) return running
@@ -82,7 +82,7 @@ export class Pages {
     const page = value?.page
     if (!page || isPurged(page, path, purges)) return known
     const pieces = await Promise.all(page.pieces.map((piece) => this.#get<Uint8Array>(piece)))
-    // They may have ended.
+    // The pieces may have expired.
     if (pieces.includes(undefined)) return known
     const body = Buffer.concat(pieces as Uint8Array[])
     const policy = CachePolicy.fromObject(JSON.parse(page.policy))
@@ -92,9 +92,9 @@ export class Pages {
   }
 
   /**
-   * Whether this proxy may fetch the page now. Nobody else does meanwhile.
-   * @param by names the attempt
-   * @param seen names the page that this proxy knows
+   * Requests the lease on fetching the page, and returns whether it was granted.
+   * @param by the id of this fetch
+   * @param seen the id of the page that this proxy knows
    */
   async claim(key: string, by: string, seen: string | null): Promise<boolean> {
     return (await this.#change(key, { claim: by, seen, ms: CLAIM_MS })) === true
@@ -107,7 +107,7 @@ export class Pages {
       if (!value?.claim || value.claim.until < Date.now()) return
   }
 
-  /** Gives a page to all proxies, or says that it is not for everybody. */
+  /** Shares a page with all proxies, or marks it as uncacheable. */
   async store(key: string, by: string, copy?: Copy): Promise<void> {
     if (copy !== undefined) this.#remember(key, copy)
     await this.#change(key, { by, page: copy === undefined ? null : await this.#write(copy) })
@@ -118,15 +118,15 @@ export class Pages {
     await this.#change(key, { by })
   }
 
-  /** Makes all proxies forget a path. One that ends in `*` means all paths that begin so. */
+  /** Purges a path at all proxies. A trailing `*` makes it a prefix. */
   async purge(site: string, path: string): Promise<void> {
     const { count } = await this.purges(site)
     await update(this.#node, `web-cache/purges/${site}`, purgesCode!, { path })
-    // This proxy has to know before it answers.
+    // Wait until this proxy has seen the purge.
     while ((await this.purges(site)).count <= count) await delay(5, undefined, { signal: this.#stopping })
   }
 
-  /** What was purged of a site. It is watched from the first call on. */
+  /** A site's purge list. It is watched from the first call on. */
   purges(site: string): Promise<Purges> {
     const known = this.#purges.get(site)
     if (known !== undefined) return known

@@ -1,4 +1,4 @@
-// The proxies of the network: each renews its entry while it is up.
+// The list of live proxies. Each renews its entry while it is up.
 import type { Coordinate } from 'halley-dht'
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
@@ -13,7 +13,7 @@ const RENEWED_MS = 60_000
 export default {
   proxies: {},
 
-  /** Answers all that are up. */
+  /** Answers with all live proxies. */
   onUpdate({ id, address, place }) {
     const now = comet.getSystemTime()
     this.proxies[id] = { address, ...(place && { place }), until: now + RENEWED_MS }

@@ -1,11 +1,11 @@
-// What was purged of a web site. All proxies watch it. Purges are counted, so that no clock decides which copy is too old.
+// A web site's purge list, which all proxies watch. Purges are numbered, so that no clock decides which copy is too old.
 import type { ActiveObject } from 'halley-dht/object'
 
 export interface Purges {
   count: number
   /** Copies that were fetched before this purge are gone, whatever their path. */
   all: number
-  /** The latest purge of each path. One that ends in `*` means all paths that begin so. */
+  /** The latest purge of each path. A trailing `*` makes it a prefix. */
   paths: Record<string, number>
 }
 
@@ -18,7 +18,7 @@ export default {
 
   onUpdate({ path }) {
     this.count++
-    // Too many to remember: the rest of the site is fetched anew, too.
+    // Too many paths to remember, so purge the whole site.
     if (path === '/*' || Object.keys(this.paths).length >= PATHS) {
       this.all = this.count
       this.paths = {}

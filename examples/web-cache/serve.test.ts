@@ -1,4 +1,4 @@
-// Clients of the proxies, before a site that counts its requests.
+// Tests the proxy in front of a site that counts its requests.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
@@ -14,7 +14,7 @@ interface Answer {
   readonly headers: IncomingMessage['headers']
 }
 
-/** Starts a site and a proxy before it. `asked` has what the site was asked for. */
+/** Starts a site and a proxy in front of it. `asked` has what the site was asked for. */
 async function start(t: TestContext, answer: (request: IncomingMessage, response: ServerResponse) => void) {
   const asked: string[] = []
   const site = createServer((incoming, response) => {

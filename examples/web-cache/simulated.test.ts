@@ -1,4 +1,4 @@
-// The pages that proxies share, in a simulated network that is split.
+// Tests the shared page store in a partitioned simulated network.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTestNetwork } from 'halley-dht/testing'

@@ -1,4 +1,4 @@
-// The front end: a caching proxy before the web sites that its operator lists (RFC 9110 and 9111).
+// The front end: a caching reverse proxy in front of the web sites that its operator lists (RFC 9110 and 9111).
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import {
@@ -18,9 +18,9 @@ const STALE = 'stale-while-revalidate=60, stale-if-error=86400'
 const ORIGIN_MS = CLAIM_MS - 5_000
 const HOP_BY_HOP = /^(?:connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/
 
-/** The header under which a copy has `cache-control` as its site wrote it. */
+/** The header in which a copy keeps the origin's unmodified `cache-control`. */
 const SAID = 'x-halley-cache-control'
-/** The site says how long everybody may use the page. */
+/** Matches directives by which the origin explicitly allows caching. */
 const EXPLICIT = /\b(?:public|max-age|s-maxage)\b/i
 
 type Headers = Record<string, string>
@@ -31,7 +31,7 @@ interface Site {
   readonly origin: URL
 }
 
-/** What the site answered to one client, and whether others may have it. */
+/** The origin's response to one client, and whether it may be shared. */
 interface Fetched {
   readonly copy: Copy
   readonly isShared: boolean
@@ -40,7 +40,7 @@ interface Fetched {
 export class WebCache {
   readonly #sites: ReadonlyMap<string, URL>
   readonly #pages: Pages
-  /** What this proxy fetches at present. Clients that ask for the same wait for it. */
+  /** Fetches in flight. Clients that request the same page wait for them. */
   readonly #fetching = new Map<string, Promise<Fetched | undefined>>()
 
   /** @param sites the origin of each site, by its name */
@@ -73,7 +73,7 @@ export class WebCache {
     if (method !== 'GET' && method !== 'HEAD')
       return forward(site, request, response, async (status) => {
         if (status >= 400) return
-        // Whoever has changed a page sees the new one next.
+        // A client that has changed a page must see the new version next.
         const keys = ['gzip', 'identity'].map((encoding) => keyOf(site, url, encoding))
         const known = await Promise.all(keys.map((key) => this.#pages.find(name, url, key)))
         if (known.some(({ copy }) => copy !== undefined)) await this.#pages.purge(name, url)
@@ -102,12 +102,12 @@ export class WebCache {
       }
       const isFirst = !this.#fetching.has(key)
       const fetched = await this.#fetch(site, key, asked, seen, copy)
-      // Of what is not for everybody, the client that caused the request gets the answer, and the others ask for themselves.
+      // An uncacheable response goes only to the client that caused the fetch. The others make their own requests.
       if (fetched === undefined || !(isFirst || fetched.isShared)) return forward(site, request, response)
       if (isFirst) return send(request, response, fetched.copy, 'fwd=miss')
       copy = fetched.copy
     }
-    // The page depends on headers in which these clients differ.
+    // The page varies by headers in which these clients differ.
     return forward(site, request, response)
   }
 
@@ -124,10 +124,10 @@ export class WebCache {
   }
 
   /**
-   * Fetches a page for all proxies, unless another one does so already.
-   * @param seen names the page that this proxy knows
-   * @param copy an old copy: the site may say that it is still right
-   * @returns undefined: it is too large to be kept
+   * Fetches a page for all proxies, unless another proxy is already doing so.
+   * @param seen the id of the page that this proxy knows
+   * @param copy a stale copy to revalidate
+   * @returns undefined if the page is too large to cache
    */
   #fetch(
     site: Site,
@@ -151,7 +151,7 @@ export class WebCache {
     copy?: Copy
   ): Promise<Fetched | undefined> {
     const by = randomBytes(8).toString('hex')
-    // Without the network each proxy asks the site for itself.
+    // If the network fails, each proxy fetches from the origin itself.
     const trouble = (error: Error) => console.error(`${site.name}${asked.url}: ${error.message}`)
     const isOurs = await this.#pages.claim(key, by, seen).catch((error) => {
       trouble(error)
@@ -166,7 +166,7 @@ export class WebCache {
     }
     try {
       const fetched = await this.#ask(site, asked, by, copy)
-      // The client need not wait until all others can have it.
+      // The client does not wait until the page is stored for the others.
       this.#pages.store(key, by, fetched?.isShared ? fetched.copy : undefined).catch(trouble)
       return fetched
     } catch (error) {
@@ -191,7 +191,7 @@ export class WebCache {
     const revalidated = copy?.policy.revalidatedPolicy(asked, response)
     if (copy !== undefined && revalidated?.matches)
       return { copy: { ...copy, id, policy: revalidated.policy, purges: count }, isShared: true }
-    // A site that says nothing may have answered for this user alone.
+    // Without explicit caching directives, a response to a request with cookies may be personal.
     const isPersonal =
       asked.headers.cookie !== undefined && !EXPLICIT.test(answer.headers['cache-control'] ?? '')
     return {
@@ -207,7 +207,7 @@ export class WebCache {
   }
 }
 
-/** Where a page is in the network. It has a copy for clients that read compressed ones, and one for the others. */
+/** A page's key. Compressed and uncompressed variants are stored separately. */
 function keyOf({ name }: Site, url: string, encoding: string): string {
   const text = [name, url, encoding].join('\n')
   return `web-cache/page/${createHash('sha256').update(text).digest('base64url')}`
@@ -225,7 +225,7 @@ function upstream(name: string, headers: IncomingHttpHeaders): Headers {
   return { ...flat(Object.fromEntries(own)), host: name, 'accept-encoding': encodingOf(headers) }
 }
 
-/** Without the headers that are about one connection. */
+/** Removes hop-by-hop headers. */
 function flat(headers: IncomingHttpHeaders): Headers {
   const named = `${headers.connection ?? ''}`.toLowerCase().split(/\s*,\s*/)
   const passed = Object.entries(headers).filter(
@@ -235,8 +235,8 @@ function flat(headers: IncomingHttpHeaders): Headers {
 }
 
 /**
- * Lets a page be shown while a new one is fetched, unless its site forbids it. The library would never use a page again that has
- * `must-revalidate`, though that speaks of stale ones alone. The client gets the header as the site wrote it.
+ * Adds stale-while-revalidate unless the origin forbids it. The library would never reuse a page with `must-revalidate`, although that
+ * directive only concerns stale pages. The client gets the origin's unmodified header.
  */
 function lenient(headers: Headers): Headers {
   const said = headers['cache-control'] ?? ''
@@ -294,7 +294,7 @@ function ask(origin: URL, path: string, method: string, headers: Headers): Clien
   return asking.on('timeout', () => asking.destroy(new Error('the site does not answer')))
 }
 
-/** @returns no body: it is larger than what is kept */
+/** @returns no body if it is too large to cache */
 async function askOrigin(origin: URL, path: string, headers: Headers) {
   const asking = ask(origin, path, 'GET', headers).end()
   const [answer] = (await once(asking, 'response')) as [IncomingMessage]
@@ -311,7 +311,7 @@ async function askOrigin(origin: URL, path: string, headers: Headers) {
   return { ...got, body: size > LARGEST ? undefined : Buffer.concat(chunks) }
 }
 
-/** Gives a request to the site, and its answer to the client, as they are. */
+/** Proxies a request and its response without caching. */
 async function forward(
   { name, origin }: Site,
   request: IncomingMessage,

@@ -53,7 +53,7 @@ export interface Comet {
   reply(capability: string, data?: unknown): void
   /** Answers all of these waiting callers, at most 1,024, with the same data. It is one action. */
   replyAll(capabilities: readonly string[], data?: unknown): void
-  /** Whether the caller with this capability may still be waiting. It turns false at most a minute after the caller's deadline. */
+  /** Whether the caller with this capability may still be waiting. It turns false about a minute after the caller's deadline. */
   isWaiting(capability: string): boolean
   /** Sets the answer that the client gets once the event is durable. For a put, a delete, or a get whose `onGet` returns nothing. */
   answer(value?: unknown): void

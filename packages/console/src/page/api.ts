@@ -107,7 +107,7 @@ export async function findAccess(): Promise<Access> {
   }
 }
 
-/** The node checks the token's right before the address. So this requests a route that even the lowest right may use. */
+/** The node checks the token's right before it checks the address. So this requests the status, which needs only the `monitor` right. */
 async function isOnlyForObjects(): Promise<boolean> {
   try {
     await ask('GET', '/v1/status')
