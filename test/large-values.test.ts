@@ -1,4 +1,5 @@
-// Values of 1 MiB in a network of real nodes: small requests go on beside them, and what was acknowledged survives `kill -9` of all nodes.
+// Values of 1 MiB in a network of real nodes: small requests proceed alongside them, and what was acknowledged survives `kill -9` of all
+// nodes.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'

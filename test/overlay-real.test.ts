@@ -15,7 +15,7 @@ import { keyPosition, nearest, nodePosition } from '../packages/network/src/over
 import { OVERLAY_DEFAULTS, Overlay } from '../packages/simulator/src/world/network/overlay.ts'
 
 const NODES = 12
-/** Smaller than the number of nodes, so that lookups have something to find out. */
+/** Smaller than the number of nodes, so that lookups are not trivial. */
 const K = 4
 const ALPHA = 3
 

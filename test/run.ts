@@ -3,8 +3,8 @@
 //   npm test                 all steps
 //   npm test -- types unit   only these steps
 //
-// Each step is a command that can be run alone, as it is printed. The unit tests run beside the other steps, which run one after the other.
-// The output appears step by step, in the order of the list. A step that hangs is ended.
+// Each step is a command that can be run alone, as it is printed. The unit tests run beside the other steps, which run in sequence. The
+// output appears step by step, in the order of the list. A step that hangs is ended.
 import { availableParallelism } from 'node:os'
 import { PassThrough } from 'node:stream'
 import { interrupt, run, type Step } from './limits/step.ts'

@@ -3,7 +3,7 @@
 //   node test/unit.ts            all files
 //   node test/unit.ts FILE …     only these files; the files of a pattern share a process
 //
-// A test that fails makes the run fail. Only the files of second-try.ts run once more, alone; their first failure is reported all the same.
+// A test that fails makes the run fail. Only the files of second-try.ts run once more, alone; their first failure is reported anyway.
 import { globSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join, matchesGlob, relative } from 'node:path'
@@ -12,9 +12,9 @@ import { spec } from 'node:test/reporters'
 import { SECOND_TRY } from './second-try.ts'
 
 /**
- * The files of each pattern share a process and run one after the other, because loading the common code takes longer than most tests.
- * Files that are slow, start processes, or change or measure their own process are left out. The slowest patterns come first, so that all
- * cores are busy until the end.
+ * The files of each pattern share a process and run in sequence, because loading the common code takes longer than most tests. Files that
+ * are slow, start processes, or change or measure their own process are left out. The slowest patterns come first, so that all cores are
+ * busy until the end.
  */
 const TOGETHER = [
   'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
@@ -33,7 +33,7 @@ const TOGETHER = [
   '{test/architecture,test/paper,packages/aso/test}/*.test.ts'
 ]
 
-/** All test files. Those that wait much come first, so that the run does not end with them alone. */
+/** All test files. Those that mostly wait come first, so that the run does not end with them alone. */
 const ALL = [
   'test/**/*.test.ts',
   'packages/*/test/**/*.test.ts',

@@ -1,4 +1,4 @@
-// Holds the rules of the architecture for every source file and document. rules.test.ts tests the rules themselves.
+// Enforces the architecture rules on every source file and document. rules.test.ts tests the rules themselves.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'

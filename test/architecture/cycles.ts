@@ -1,5 +1,5 @@
-// Finds import cycles between files. Imports of types count, because two files that need each other's types cannot be understood one after
-// the other either.
+// Finds import cycles between files. Imports of types count, because two files that need each other's types cannot be understood separately
+// either.
 import { type Complaint, isRelative, PACKAGES, resolve, type Source } from './packages.ts'
 
 export function checkCycles(sources: readonly Source[]): Complaint[] {

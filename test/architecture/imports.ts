@@ -69,7 +69,7 @@ function clauseAt(tokens: readonly Token[], at: number): Import[] {
   return []
 }
 
-/** Whether the token may stand between `import` or `export` and the path. If not, this is a declaration. */
+/** Whether the token may appear between `import` or `export` and the path. If not, this is a declaration. */
 function isClause({ kind, text }: Token): boolean {
   const declares = ['const', 'let', 'function', 'class', 'interface', 'enum', 'abstract', 'async'].includes(
     text

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the sources under test are strings
-// Tests the rules with small sources: some break a rule, and others look alike and do not.
+// Tests the rules with small sources: some break a rule, and others look similar but do not.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { checkCycles } from './cycles.ts'

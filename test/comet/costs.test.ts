@@ -7,7 +7,7 @@ import { createSandbox, type Outcome } from '@halley/sandbox'
 const sandbox = await createSandbox({ workers: 0 })
 after(() => sandbox.close())
 
-/** A call as it was counted, by how its row begins. */
+/** The measured call for each row of the table, by the row's first column. */
 const CALLS = {
   'getSystemTime()': 'getSystemTime()',
   'getNodeID()': 'getNodeID()',

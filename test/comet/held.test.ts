@@ -1,4 +1,4 @@
-// Promises of Comet's paper that Comet's public code does not keep. Each test shows that Halley keeps one.
+// Tests the promises of Comet's paper that Comet's public code does not keep, but Halley does.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'

@@ -1,4 +1,4 @@
-// What `comet` offers to handlers beyond Comet's extension API.
+// Tests the parts of `comet` that go beyond Comet's extension API.
 import assert from 'node:assert/strict'
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { after, before, describe, it } from 'node:test'

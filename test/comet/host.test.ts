@@ -1,4 +1,4 @@
-// What `comet` offers to handlers, call by call, as in the table of Comet's extension API.
+// Tests each call of `comet`, following the table of Comet's extension API.
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'

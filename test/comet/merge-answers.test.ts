@@ -1,10 +1,10 @@
-// What onMerge may return and do: the table in docs/objects/on-merge.md.
+// Tests what onMerge may return and do: the table in docs/objects/on-merge.md.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNode } from '@halley/testing'
 
 describe('onMerge answers', () => {
-  /** What two versions come to, `a` with the higher counter and `b` written later. */
+  /** The result of merging two versions: `a` has the higher counter, and `b` was written later. */
   async function merged(body: string): Promise<unknown> {
     await using split = await createTestNetwork({ nodes: 4, r: 1, w: 1 })
     const [one, other] = split.nodes as [TestNode, TestNode]

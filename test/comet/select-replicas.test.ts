@@ -15,7 +15,7 @@ async function placed(body: string): Promise<TestNetwork> {
 
 const holders = (network: TestNetwork) => network.replicas('k').map(({ node }) => node)
 
-/** How many hold a copy besides the three homes. */
+/** The number of nodes that hold a copy, besides the three homes. */
 async function besides(expression: string): Promise<number> {
   await using network = await placed(`n: 1, selectReplicas (neighbors) { ${expression} }`)
   assert.deepEqual((await (network.nodes[1] as TestNode).get('k')).value, { n: 1 })

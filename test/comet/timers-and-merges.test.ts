@@ -1,4 +1,4 @@
-// The handlers that run without a request: onTimer and onMerge.
+// Tests the handlers that run without a request: onTimer and onMerge.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'

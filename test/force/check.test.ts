@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { check } from './check.ts'
 import type { Call, History, Shown } from './history.ts'
 
-/** Builds a history of calls, one after the other, each 10 ms long. */
+/** Builds a history of sequential calls, each 10 ms long. */
 class Written {
   readonly #calls: Call[] = []
   readonly #lastLook: Call[] = []

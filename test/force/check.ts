@@ -1,4 +1,4 @@
-// The checkers. Each is a function of what clients saw, and finds what they must never see.
+// Consistency checkers for the fault tests. Each examines the clients' history for one kind of anomaly.
 import { type Call, type History, type Shown, shownTo, tagOf, useOf } from './history.ts'
 
 export interface Violation {
@@ -67,7 +67,8 @@ const kept: Checker = (story) => {
     for (const { tags } of shownTo(call)) for (const tag of tags) if (!shown.has(tag)) shown.set(tag, call.id)
   const safe = new Set(final)
   const violations: Violation[] = []
-  // A write begins after those that its client has seen. So, from the last write to the first, the successors of each are already judged.
+  // A write begins after those that its client has seen. So when going from the last write to the first, each write's successors are
+  // already judged.
   const successors = successorsOf(story)
   for (const write of calls.toSorted((a, b) => b.startedAt - a.startedAt)) {
     const tag = tagOf(write)

@@ -1,4 +1,4 @@
-// Clients that read and write over HTTP, each through a random node for every request. They write down all requests and answers.
+// The workload of the fault tests: HTTP clients that pick a random node for each request, and record all requests and answers.
 import { setTimeout } from 'node:timers/promises'
 import type { Prng } from '@halley/model'
 import { type Answer, type Call, type Shown, shownTo, useOf } from './history.ts'
@@ -12,7 +12,7 @@ const HASTY_MS = 1_000
 /** Returns the URL of a node, or undefined if it is down. */
 export type Nodes = (name: string) => string | undefined
 
-/** Sends requests, and writes down each with its answer. */
+/** Sends requests, and records each with its answer. */
 export class Journal {
   readonly calls: Call[] = []
   readonly #nodes: Nodes
@@ -21,7 +21,7 @@ export class Journal {
     this.#nodes = nodes
   }
 
-  /** Sends a request. Returns undefined if the node is down, and writes down nothing. */
+  /** Sends a request. Returns undefined if the node is down, and records nothing. */
   async ask(asked: Asked, patienceMs = PATIENT_MS): Promise<Call | undefined> {
     const { basis, ...rest } = asked
     const http = this.#nodes(asked.node)

@@ -37,7 +37,7 @@ export class Cluster {
   readonly names: readonly string[]
   readonly proxies: Proxies
   readonly processes: Processes
-  /** What a node must never do: end by itself, write an error to stderr, or stay unhealthy. */
+  /** Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy. */
   readonly faults: string[] = []
   readonly #placement: string
   readonly #members = new Map<string, Member>()
@@ -135,7 +135,7 @@ export class Cluster {
     return id
   }
 
-  /** Removes a lost member from the ring, as an operator does. In the overlay, nothing is to do. */
+  /** Removes a lost member from the ring, as an operator does. In the overlay, nothing needs doing. */
   async forget(id: string): Promise<void> {
     if (this.#placement !== 'ring') return
     const http = this.names.map((name) => this.http(name)).find((http) => http !== undefined)
@@ -234,7 +234,7 @@ export class Cluster {
   #said(name: string, text: string): void {
     const member = this.#member(name)
     member.said = `${member.said}${text}`.slice(-2_000)
-    // Messages of the storage engine about failed commits are expected. The clients see what became of those.
+    // Messages of the storage engine about failed commits are expected. Clients see the outcome of those writes.
     for (const line of text.split('\n'))
       if (/^\s+at .*:\d+:\d+|"event":"fault"|unhandled|uncaught|fatal|abort/i.test(line))
         this.faults.push(`${name} says: ${line}`)

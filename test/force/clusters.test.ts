@@ -1,4 +1,4 @@
-// Real nodes that are started with a wrong address, or without a flag. What one operator types must not change another cluster.
+// Tests real nodes that are started with a wrong address or a missing flag. One operator's mistake must not affect another cluster.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
@@ -28,7 +28,7 @@ async function membersAt({ http }: Started): Promise<number> {
   return members.length
 }
 
-/** Waits until a node has said it. */
+/** Waits until a node's log matches. */
 async function says(log: () => string, text: RegExp): Promise<void> {
   const end = performance.now() + 60_000
   while (!text.test(log())) {

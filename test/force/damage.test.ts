@@ -11,7 +11,7 @@ import { get, Processes, put, type Started } from './processes.ts'
 
 const KEYS = Array.from({ length: 30 }, (_, at) => `key-${at}`)
 
-/** So long that most of the damaged bytes belong to values. */
+/** Long enough that most of the damaged bytes belong to values. */
 const VALUE = 'v'.repeat(1_500)
 
 /** Changes a byte in every third value in the file, also in free pages. Returns how many values were changed. */

@@ -1,4 +1,4 @@
-// Faults of the disks of real nodes: full disks and damaged data files.
+// Injects disk faults into real nodes: full disks and damaged data files.
 import { execFileSync } from 'node:child_process'
 import { closeSync, fstatSync, openSync, readSync, statSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// The faults that hurt a cluster of real nodes. Each one returns a function that ends it.
+// The faults that can be injected into a cluster of real nodes. Each returns a function that heals it.
 import type { Prng } from '@halley/model'
 import type { Cluster } from './cluster.ts'
 import { damageFile, fillDisk, freeDisk, lockDisk } from './disk-faults.ts'

@@ -1,4 +1,4 @@
-// Real nodes: one has a small file system of its own, which fills up. The node goes on serving, and stores what it has missed once there is
+// Real nodes: one has a small file system of its own, which fills up. The node keeps serving, and stores what it has missed once there is
 // room again. The test needs the right to mount in a namespace of its own.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// What clients saw: their requests and answers. The checkers look at nothing else.
+// The history of a fault test: the clients' requests and answers. The checkers see nothing else.
 
 /** A version in the answer of a get. Its last tag is that of the put that wrote it. */
 export interface Shown {

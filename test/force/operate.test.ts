@@ -1,3 +1,4 @@
+// Tests `npm run force -- operate` (operate.ts).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Answer, Call } from './history.ts'

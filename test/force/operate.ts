@@ -1,7 +1,7 @@
 // npm run force -- operate [--minutes 5] [--seed S] [--placement xor|ring] [--faults restart,kill] [--json]
 //
-// Operates a cluster under load: one fault after the other, and the next one only when `halley health` allows to stop another node. The
-// result is a table with a row for each fault.
+// Operates a cluster under load: injects one fault at a time, and waits until `halley health` allows stopping another node. The result is a
+// table with a row for each fault.
 import { columns } from '../../packages/cli/src/print.ts'
 import type { Violation } from './check.ts'
 import { Cluster } from './cluster.ts'
@@ -26,7 +26,7 @@ export interface Row {
   readonly failedAtReachable: number
   /** How requests failed, and how many. */
   readonly failures: Readonly<Record<string, number>>
-  /** Writes that clients had made sure of, during this fault or before it, and that were lost. */
+  /** Acknowledged or observed writes, from this fault or earlier, that were lost. */
   readonly writesLost: number
   /** From the end of the fault until all copies were there. Of several restarts, the longest time. */
   readonly secondsUntilHealthy: number
@@ -78,7 +78,7 @@ function nameOf({ check, key, message }: Violation): string {
   return `${check} ${key} ${message}`
 }
 
-/** The same fault, which is over when all copies are there again. A fault that lasts is given this time. */
+/** Wraps a fault so that it ends only when all copies are restored. A fault with a duration lasts `lastingMs`. */
 function untilHealthy(fault: Fault, lastingMs: number): Fault {
   const ms = fault.most === 0 ? 0 : lastingMs
   return {

@@ -1,5 +1,5 @@
 // Real nodes for tests. Each is a process of the launcher on loopback, with a data folder of its own. At the end, all processes that still
-// run are killed, and the folders are removed, also if the test is broken off.
+// run are killed, and the folders are removed, also if the test is interrupted.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -29,7 +29,7 @@ export interface Surroundings {
   readonly http?: string
   /** The program. Default: that of this checkout. */
   readonly launcher?: string
-  /** Is called with the node's stderr. Default: what is no event of the log is printed with that of the test. */
+  /** Called with the node's stderr. By default, lines that are not log events go to the test's stderr. */
   readonly onError?: (text: string) => void
   /** A command that runs the node's command, which is appended to it. */
   readonly within?: readonly string[]

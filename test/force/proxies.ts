@@ -32,12 +32,12 @@ export class Proxies {
     await this.#ask({ do: 'node', name, ...behind })
   }
 
-  /** Sets the weather from the nodes `from` to the nodes `to`, in this direction only. */
+  /** Sets the link conditions from the nodes `from` to the nodes `to`, in this direction only. */
   async weather(from: Names, to: Names, weather: Partial<Weather>): Promise<void> {
     await this.#ask({ do: 'weather', from, to, weather: { ...FAIR, ...weather } })
   }
 
-  /** Sets the weather in both directions. */
+  /** Sets the link conditions in both directions. */
   async between(some: Names, others: Names, weather: Partial<Weather>): Promise<void> {
     await this.weather(some, others, weather)
     await this.weather(others, some, weather)

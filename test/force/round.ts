@@ -1,5 +1,5 @@
-// One round: clients work while faults happen one after the other. Then all faults end, every key is read through every node, and the
-// checkers look at what the clients saw.
+// One round: clients work while faults happen one at a time. Then all faults end, every key is read through every node, and the checkers
+// look at what the clients saw.
 import { setTimeout } from 'node:timers/promises'
 import { createPrng, type Prng } from '@halley/model'
 import { check, type Violation } from './check.ts'

@@ -1,8 +1,8 @@
 // The network in which the fuzzer and its nodes run. Messages that name an address make a node dial it, and a mutation can name any
-// address. So they run in a network namespace that has no way out:
+// address. So they run in a network namespace that has no route out:
 //
 //   10.9.0.0/24       the local network: the nodes, the router and near peers
-//   198.51.100.0/24   far peers: routed to loopback, but no network of the machine, so that nodes take them for the internet
+//   198.51.100.0/24   far peers: routed to loopback, but no network of the machine, so that nodes treat them as the internet
 //
 // Without a namespace everything is on loopback, messages with addresses are not mutated, and they name only ports that the fuzzer holds.
 import { execFileSync, spawnSync } from 'node:child_process'

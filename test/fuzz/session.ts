@@ -1,4 +1,5 @@
-// What the protocols of one node's run share: the random numbers, the journal of the last messages, and the count of what was reached.
+// What the protocols of one node's run share: the random numbers, the journal of the last messages, and the coverage marks that were
+// reached.
 import { once } from 'node:events'
 import { inspect } from 'node:util'
 import { createPrng, type Prng } from '@halley/model'
@@ -12,7 +13,7 @@ export interface Turn {
   readonly random: Prng
   readonly place: Place
   readonly round: number
-  /** Aborts after so many beats of the session. */
+  /** Aborts after this many beats (see `beat`). */
   after(beats: number): AbortSignal
   /** Records a message in the journal. */
   sent(message: unknown): void
@@ -26,7 +27,9 @@ export interface Turn {
 export interface Protocol {
   /** Flags that the node needs. */
   readonly flags?: readonly string[]
-  /** What the node says only after a message has passed its first checks. A run fails unless it has reached them all. */
+  /**
+   * Coverage marks: responses that the node gives only after a message has passed its first checks. A run fails unless it reaches them all.
+   */
   readonly marks: readonly string[]
   /** Another protocol, without which the node does not say all of these. */
   readonly helper?: string

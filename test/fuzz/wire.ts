@@ -10,7 +10,7 @@ import { json, rarelyDamaged } from './odd.ts'
 import type { Turn } from './session.ts'
 import type { Target } from './target.ts'
 
-/** The node has closed the connection or does not answer. That ends a turn, and is no failure. */
+/** The node has closed the connection or does not answer. That ends a turn, and is not a failure. */
 export class Gone extends Error {}
 
 /** For calls of libp2p, which reject with many different errors when the node hangs up. */
@@ -104,12 +104,12 @@ export class Wire {
     this.#transport.write(bytes)
   }
 
-  /** Writes the bytes behind their length as a varint, as libp2p's protocols do. */
+  /** Writes the bytes prefixed with their length as a varint, as libp2p's protocols do. */
   writePrefixed(bytes: Uint8Array, shown: unknown = bytes): void {
     this.write(Buffer.concat([varint(bytes.length), bytes]), shown)
   }
 
-  /** Writes the bytes behind their length in four bytes, as greetings and the node protocol do. */
+  /** Writes the bytes prefixed with their length in four bytes, as greetings and the node protocol do. */
   writeFrame(bytes: Uint8Array, shown: unknown = bytes): void {
     const length = Buffer.alloc(4)
     length.writeUInt32BE(bytes.length)

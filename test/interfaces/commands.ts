@@ -1,4 +1,4 @@
-// The commands of `halley` with their arguments and flags, as commander knows them.
+// Lists the commands of `halley` with their arguments and flags, from commander's definitions.
 import type { Command } from 'commander'
 import { createProgram } from '../../packages/cli/src/program.ts'
 

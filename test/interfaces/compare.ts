@@ -1,5 +1,5 @@
-// What a new report breaks of an older one. A line is `NAME: TYPE`, or `NAME?: TYPE` of what may be absent, or `NAME!: TYPE` of what has
-// to be given.
+// Compares two interface reports, and finds the breaking changes. A line is `NAME: TYPE`, or `NAME?: TYPE` for something optional, or
+// `NAME!: TYPE` for something that callers must supply.
 
 interface Line {
   readonly text: string
@@ -13,7 +13,7 @@ export function broken(before: string, now: string): string[] {
   const lost = [...old].flatMap(([name, one]) => {
     const other = present.get(name)
     if (other !== undefined) return isKept(name, one, other) ? [] : `changed: ${one.text}  →  ${other.text}`
-    // Whether a method has a line of its own depends on whether anything takes such an object; those of its arguments and result say more.
+    // A method has a line of its own only if some function accepts its object. The lines for its arguments and result are what count.
     if (one.type === 'function' && isIn(present, name)) return []
     const [whole = name] = /^\S+ [^\s.(:[]+/.exec(name) ?? []
     return `gone: ${isIn(present, whole) ? one.text : whole}`
@@ -46,9 +46,9 @@ function isIn(lines: ReadonlyMap<string, Line>, owner: string): boolean {
 
 function isKept(name: string, old: Line, present: Line): boolean {
   const mayLack = (line: Line) => line.mark === '?'
-  // An argument that may be left out now still may be given.
+  // An argument may become optional, because callers can still pass it.
   if (mayLack(old) !== mayLack(present) && !(name.endsWith(')') && mayLack(present))) return false
-  // Where one of several words is allowed, there may be more of them.
+  // A union of string literals may gain members.
   const known = new Set(present.type.match(WORD))
   return (
     withoutWords(old) === withoutWords(present) &&

@@ -1,4 +1,5 @@
-// What a gateway offers by HTTP, asked of one that runs: its routes, with the queries, headers and bodies that they take, and its metrics.
+// Surveys the HTTP interface by querying a running gateway: its routes, with the queries, headers and bodies that they accept, and its
+// metrics.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
 import { BittorrentCounts, figuresOf } from '../../packages/bittorrent/src/counts.ts'
@@ -16,10 +17,10 @@ export interface Route {
 
 /** Headers that are about objects, rather than about connections, caches and browsers. */
 const OURS = /^(?:halley-|if-|etag$)/
-/** Of prom-client, which reads them where there is /proc. */
+/** Metrics that prom-client reports only where /proc exists. */
 const LINUX_ONLY = /^process_(?:open_fds|max_fds|virtual_memory_bytes|heap_bytes)$/
 
-/** No handler had a part in it, so that clients may ask whether it is still the same. */
+/** An answer without handler usage, so that the gateway allows conditional requests for it. */
 const ANSWER = { ...GOT, usage: { instructions: 0, steps: 0, memory: 0 } }
 const RING = { partitions: 1, copies: 3, digest: '', gossipRounds: 0, members: [] }
 
@@ -27,12 +28,12 @@ export interface Metric {
   readonly name: string
   readonly kind: string
   readonly help: string
-  /** Of those that are ours: which labels the others have depends on the process. */
+  /** Listed only for Halley's own metrics. The labels of the others depend on the process. */
   readonly labels: readonly string[]
 }
 
 export interface GatewaySurvey {
-  /** Of the report. */
+  /** The lines for the report. */
   readonly lines: readonly string[]
   readonly routes: readonly Route[]
   readonly metrics: readonly Metric[]
@@ -41,7 +42,7 @@ export interface GatewaySurvey {
 export async function surveyGateway(): Promise<GatewaySurvey> {
   const routes: Route[] = []
   const read = new Set<string>()
-  // Fastify tells of each server that is made.
+  // Fastify announces each new server on a diagnostics channel.
   const watch = (made: unknown) => {
     const { fastify: app } = made as { fastify: FastifyInstance }
     app.addHook('onRoute', ({ method, url, config }) => {
@@ -57,7 +58,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
     })
   }
   subscribe('fastify.initialization', watch)
-  // So that the label for it is there.
+  // Set, so that the metric has its commit label.
   process.env.HALLEY_COMMIT ??= 'commit'
   const node = Object.assign(new FakeNode(), { ringing: () => RING, getting: async () => ANSWER })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 }).finally(() =>
@@ -68,7 +69,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
     for (const { method, path } of routes) {
       const name = `route ${method} ${path}`
       if (method === 'HEAD') {
-        // Like a GET, but for the body.
+        // HEAD is a GET without the body.
         lines.push(`${name}: route`)
         continue
       }
@@ -88,7 +89,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
           .filter((one) => OURS.test(one))
           .map((one) => `${name} header ${one}: answered`),
         ...answerLines(name, text),
-        // What is unknown is refused, with the names that are known.
+        // The error for an unknown parameter lists the known ones.
         ...namesIn(await ask(gateway.url, method, `${at}?unknown`)).map(
           (one) => `${name} query ${one}: text`
         ),
@@ -106,7 +107,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
   }
 }
 
-/** The names in an answer that is a JSON object, and no error. What they hold is the library's. */
+/** The property names of a successful JSON answer. Their types are covered by the library's part of the report. */
 function answerLines(name: string, text: string): string[] {
   if (!text.startsWith('{') || text.startsWith('{"error"')) return []
   return Object.entries(JSON.parse(text)).map(([field, value]) => `${name} answer ${field}: ${typeof value}`)

@@ -1,5 +1,5 @@
-// What a released version offered works in every later one. The report lists what there is; `released` keeps those of released versions.
-// The reference pages of docs are as the code has them.
+// Checks backward compatibility: everything that a release offered still exists. The report lists today's interfaces, and `released` holds
+// the reports of earlier versions. Also checks that the reference pages in docs match the code.
 import assert from 'node:assert/strict'
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -8,7 +8,7 @@ import { added, broken } from './compare.ts'
 import { makePages } from './pages/pages.ts'
 import { makeReport, REPORT, survey } from './report.ts'
 
-/** Changes since a release that break no program, with the reason. Correcting a wrong result is none. */
+/** Changes since a release that break no program, with the reason. Correcting a wrong result is not a breaking change. */
 const CORRECTED: Readonly<Record<string, string>> = {
   '@halley/aso Storable': 'it takes what it took; what it refuses is now named in the message',
   '@halley/testing TestNetwork.drop(2)?': 'it takes what it took, and everything else that has an id',

@@ -1,4 +1,4 @@
-// What objects may use where they run, asked of the sandbox: the host's functions, and the globals.
+// Surveys the handler API by running code in the sandbox: the host functions and the globals.
 import assert from 'node:assert/strict'
 import { createSandbox } from '@halley/sandbox'
 

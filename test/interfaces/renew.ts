@@ -1,6 +1,7 @@
-// `npm run interfaces`: adds to the report what is new, and says what it added. What is gone or has changed it only names, and leaves the
-// report as it is, so that nobody takes back an interface by chance: `npm run interfaces -- --broken` accepts that. The reference pages of
-// docs it makes anew.
+// `npm run interfaces`: adds new interfaces to the report, prints them, and regenerates the reference pages in docs.
+//
+// If an interface is gone or has changed, it only prints that and leaves the report unchanged, so that nobody breaks one by accident. `npm
+// run interfaces -- --broken` accepts such changes.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { added, broken } from './compare.ts'

@@ -1,7 +1,7 @@
-// All that programs, operators and objects may build on, a line each. Every part is asked of the code itself.
+// Builds the interface report: one line for everything that programs, operators and objects may depend on, extracted from the code.
 //
-// A release keeps its report: copy report.txt to released/VERSION.txt. Where the form of the lines changes, make those anew: put this folder
-// into a checkout of the version, without `pages` and what renew.ts does with them, and run `node test/interfaces/renew.ts` there.
+// At each release, copy report.txt to released/VERSION.txt. If the line format changes, regenerate those files: copy this folder into a
+// checkout of that version, remove `pages` and its use in renew.ts, and run `node test/interfaces/renew.ts` there.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { statusOf } from '@halley/gateway'
@@ -10,12 +10,12 @@ import { type GatewaySurvey, surveyGateway } from './gateway.ts'
 import { objectLines } from './objects.ts'
 import { type Declared, declared } from './types.ts'
 
-/** As it was committed last. */
+/** The committed report. */
 export const REPORT = join(import.meta.dirname, 'report.txt')
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** What the code says of itself: the report and the reference pages are made from it. */
+/** Everything extracted from the code. The report and the reference pages are generated from it. */
 export interface Survey {
   readonly declared: Declared
   readonly gateway: GatewaySurvey
@@ -38,7 +38,9 @@ export async function makeReport({ declared, gateway }: Survey): Promise<string>
   return `${[...new Set(lines)].sort().join('\n')}\n`
 }
 
-/** Codes of errors that have no type for them. Like all that HTTP clients are never answered, they have the status 500 in the report. */
+/**
+ * Error codes that are thrown but not declared in a type. Like all codes that HTTP clients never see, they have status 500 in the report.
+ */
 function thrownCodes(): string[] {
   return globSync('packages/*/src/**/*.ts', { cwd: ROOT }).flatMap((path) => {
     const text = readFileSync(join(ROOT, path), 'utf8')

@@ -1,9 +1,9 @@
-// What the libraries export, as the compiler understands it, down to the members of each type.
+// Surveys the libraries' exports with the TypeScript compiler, down to the members of each type.
 //
 //   halley createNode(): Promise<HalleyNode>
 //   halley createNode(1)?: CreateNodeOptions        the first argument may be left out
 //   halley GetOptions.pin?: string                  a member that may be absent
-//   halley PutOptions.value!: Value                 `!`: one that callers have to give
+//   halley PutOptions.value!: Value                 `!`: one that callers must supply
 //
 // A type that is not exported has no name that anybody could use, so its members are listed where it is used.
 import { join } from 'node:path'
@@ -28,7 +28,7 @@ const LIBRARIES = {
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** Files that declare codes, in a type whose name says so. */
+/** Files that declare error codes, in a type named accordingly. */
 const CODES = /\/(?:errors|failure|outcome|source)\.ts$/
 
 export interface Declared {
@@ -42,7 +42,7 @@ export interface DeclaredOption {
   /** The type, as in the report: `halley PutOptions`. */
   readonly of: string
   readonly name: string
-  /** What its declaration says of it. */
+  /** Its doc comment. */
   readonly text: string
 }
 
@@ -89,7 +89,7 @@ function optionsIn(checker: Checker, of: string, type: Type | undefined): Declar
   return members.flatMap((member) => {
     const text = checker.getDocumentationCommentOfSymbol(member)
     const own = { of, name: member.name, text }
-    // The type of its options has no name outside.
+    // The type of `tuning` is not exported, so its members are listed here.
     if (member.name !== 'tuning') return [own]
     const inner = checker.getTypeOfSymbol(member)
     return [own, ...optionsIn(checker, `${of}.tuning`, inner && checker.getNonNullableType(inner))]
@@ -101,18 +101,18 @@ interface Exported {
   readonly target: Sign
 }
 
-/** Where a type is met. */
+/** The position at which a type occurs. */
 interface Place {
   readonly path: string
-  /** Callers have to make one, rather than being given it. */
+  /** Whether callers supply a value of this type, rather than receive one. */
   readonly taken?: boolean
-  /** A constant: what it says may change, such as a sentence or a limit. */
+  /** Whether it is a constant, whose value may change, such as a message or a limit. */
   readonly constant?: boolean
-  /** Types without a name that are being listed: one that holds itself is listed once. */
+  /** The anonymous types currently being listed, so that a recursive one is listed once. */
   readonly within?: readonly number[]
 }
 
-/** Several types as one: each once, in order, `undefined` last. */
+/** Formats a union: sorted, without duplicates, and with `undefined` last. */
 function joined(texts: Iterable<string>): string {
   const all = new Set(texts)
   if (all.has('true') && all.has('false')) all.add('boolean')
@@ -126,7 +126,7 @@ class Walk {
   readonly #checker: Checker
   readonly #exported: readonly Exported[]
   readonly #names: ReadonlyMap<number, string>
-  /** Of each exported union, what it is made of: where it is part of a larger union, nothing else tells of it. */
+  /** The members of each exported union. The compiler flattens nested unions, so only its members reveal it inside a larger one. */
   readonly #unions: readonly (Exported & { readonly parts: ReadonlySet<number> })[]
   readonly #texts = new Map<string, Set<string>>()
   readonly #marks = new Map<string, '?' | '!'>()
@@ -170,7 +170,7 @@ class Walk {
     const text = this.#text(type, place)
     if (mayLack) this.#marks.set(place.path, '?')
     else if (place.taken && !this.#marks.has(place.path)) this.#marks.set(place.path, '!')
-    // Lines of its result, or of its members, say that it is there.
+    // A function or object needs no line of its own: the lines of its result or members imply it.
     if (!['function', 'object'].includes(text) || this.#marks.has(place.path))
       this.#note(place.path, mayLack ? text.replace(/ \| undefined$/, '') : text)
   }
@@ -186,18 +186,18 @@ class Walk {
     return this.#open(type, place)
   }
 
-  /** What a type parameter stands for where nobody says anything else. */
+  /** A type parameter's default. */
   #defaultOf(type: Type): Type | undefined {
     const declared = type.isTypeParameter() ? type.getSymbol()?.declarations[0]?.resolve() : undefined
     const node = (declared as TypeParameterDeclaration | undefined)?.defaultType
     return node && this.#checker.getTypeFromTypeNode(node)
   }
 
-  /** Lists the members of a type below its place. @returns what is left to say of it */
+  /** Lists the members of a type under its path. @returns the remaining description of the type itself */
   #open(type: Type, place: Place): string {
     if (type.isUnionType()) return this.#union(type.getTypes(), place)
     if (type.isIntersectionType()) {
-      // What only the compiler sees, such as the brand of a string, has no say.
+      // Compile-time markers, such as the brand of a string, are ignored.
       const base = type
         .getTypes()
         .find(
@@ -231,7 +231,7 @@ class Walk {
       this.#export({ name, target }, place.taken)
       texts.push(name)
     }
-    // Nobody has to give what only one of several forms has.
+    // A member of only one alternative of a union is not required.
     const { taken, ...either } = place
     const isOne = rest.filter((one) => one.isObjectType()).length <= 1
     return joined([...texts, ...rest.map((one) => this.#text(one, isOne ? place : either))])
@@ -247,7 +247,7 @@ class Walk {
     ] as const)
       for (const signature of this.#checker.getSignaturesOfType(type, kind)) {
         isFunction = true
-        // A function that callers are to give is given its arguments.
+        // The direction reverses for arguments: a callback that callers supply receives its arguments.
         const taken = place.taken !== true
         const declaration = this.#checker.signatureToSignatureDeclaration(signature, SyntaxKind.FunctionType)
         const { parameters } = declaration as FunctionTypeNode
@@ -281,7 +281,7 @@ class Walk {
     )
   }
 
-  /** Neither of a library nor of the language. */
+  /** Whether the symbol is Halley's own, rather than a library's or the language's. */
   #isOurs(symbol: Sign | undefined): boolean {
     const paths = symbol?.declarations.map(({ path }) => path) ?? []
     return (

@@ -48,7 +48,7 @@ async function ask(
   }
 }
 
-/** A busy machine may lose packets, so the question is repeated. */
+/** A busy machine may lose packets, so the query is repeated. */
 const AGAIN_MS = 1_000
 const TIMES = 15
 

@@ -164,7 +164,7 @@ export function isInstalled({ probe: [command, ...args] }: ForeignClient): boole
   return spawnSync(command, args, { stdio: 'ignore' }).status === 0
 }
 
-/** What a client prints, in the folder of its own. */
+/** The file with a client's output, in its own folder. */
 export const LOG = 'printed'
 
 function run(command: string, args: readonly string[], own: string): ChildProcess {

@@ -7,12 +7,12 @@
 //   npm run interop -- restic 1000      restic alone, with a folder of 1,000 MB
 //   npm run interop -- ntfy             the clients of topics alone: ntfy and curl
 //   npm run interop -- telephone        SIPp and baresip alone
-//   npm run interop -- web-cache        curl, dig and Chromium before a site of nginx alone
+//   npm run interop -- web-cache        curl, dig and Chromium in front of nginx alone
 //
-// restic.ts, ntfy.ts, telephone.ts and web-cache.ts have the tests of these, which run first. The others are BitTorrent clients. Each row
-// of their result is one client that finds one seeder in one way: by the DHT, or by a tracker over HTTP or UDP. The seeder (seeder.ts) is
-// announced at the first gateway, and must be found at the second one. Then the client starts, which knows the third gateway only. So
-// everything that it finds has passed through the network. All rows run at the same time, because clients mostly wait.
+// The tests of the last four are in restic.ts, ntfy.ts, telephone.ts and web-cache.ts, and run first. The others are BitTorrent clients.
+// Each row of their result is one client that finds one seeder in one way: by the DHT, or by a tracker over HTTP or UDP. The seeder
+// (seeder.ts) is announced at the first gateway, and must be found at the second one. Then the client starts, which knows the third gateway
+// only. So everything that it finds has passed through the network. All rows run at the same time, because clients mostly wait.
 //
 // The exit code is 1 if an installed client fails, and 2 if there is no right to make a namespace.
 import { CLIENTS, isInstalled, WAYS, type Way } from './clients.ts'

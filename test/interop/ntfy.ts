@@ -8,7 +8,7 @@ import { hostAt } from './namespace.ts'
 
 const PORT = 8_100
 const MESSAGES = 60
-/** A subscriber has so long to get the last message. */
+/** The time allowed for a subscriber to get the last message. */
 const PATIENCE_MS = 30_000
 
 /** The clients that are installed: each subscribes, and publishes a message. */

@@ -1,4 +1,4 @@
-// SIPp and baresip against the telephones (examples/telephone) on three machines, one of which dies.
+// SIPp and baresip against the SIP proxy (examples/telephone) on three machines, one of which dies.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ import { hostAt } from './namespace.ts'
 const PORT = 5060
 const CALLS = 100
 const CALLS_A_SECOND = 20
-/** A telephone has so long to register, or to be called. */
+/** The time allowed for a phone to register or to be called. */
 const PATIENCE_MS = 60_000
 
 const REGISTER = `<?xml version="1.0"?>

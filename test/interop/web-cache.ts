@@ -1,5 +1,5 @@
 // curl, dig and Chromium against the web cache (examples/web-cache) on three machines, one of which dies. The site is nginx, whose log
-// has what it was asked for.
+// shows the requests that reached it.
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// `npm test` ends and names the culprit, whatever hangs.
+// Tests that `npm test` ends and names the culprit, whatever hangs.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { globSync } from 'node:fs'

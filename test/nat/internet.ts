@@ -1,21 +1,25 @@
-// An Internet of its own for tests: network namespaces joined by a bridge, some of them behind routers of four kinds. Nothing in it
-// reaches the network of the machine, and all of it ends with this process.
+// A simulated Internet for tests: network namespaces joined by a bridge, some of them behind routers of four kinds. Nothing in it reaches
+// the network of the machine, and all of it ends with this process.
 //
 //     203.0.113.0/24   bridge ── server 203.0.113.10 …
 //                             ── router 203.0.113.101 ── 192.168.1.0/24 ── home 192.168.1.10 …
 //                             ── carrier 203.0.113.102 ── 100.64.0.0/24 ── router 100.64.0.11 ── 192.168.1.0/24 ── home …
 //
-// All routers but those of carriers give their homes the same private addresses, as those of a shop do.
+// All routers but those of carriers give their homes the same private addresses, as consumer routers do.
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { readlinkSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 
 /**
- * Whom a router lets in over UDP, once a machine behind it has sent something from a port:
- * `full-cone` everybody, `restricted` the addresses that the machine has sent to, `port-restricted` also only their ports. `symmetric` is
- * like that, and gives the machine another port for each destination. `forgetful` is like `port-restricted`, and forgets connections on
- * which nothing was sent for 30 seconds, over TCP as well. None of them lets TCP connections in, or packets of connections that it does not
- * know.
+ * The kinds of NAT, by who may send UDP packets in once a machine has sent from a port:
+ *
+ *   full-cone         anybody
+ *   restricted        the addresses that the machine has sent to
+ *   port-restricted   only those addresses and ports
+ *   symmetric         the same, and each destination sees a different source port
+ *   forgetful         like port-restricted, but drops mappings after 30 idle seconds, also for TCP
+ *
+ * None admits inbound TCP connections, or packets of unknown connections.
  */
 export type Router = 'full-cone' | 'restricted' | 'port-restricted' | 'symmetric' | 'forgetful'
 
@@ -23,7 +27,7 @@ export type Router = 'full-cone' | 'restricted' | 'port-restricted' | 'symmetric
 export interface Machine {
   readonly name: string
   readonly pid: number
-  /** Of a router: the network behind it, without the last number. */
+  /** For a router: its LAN's address without the last octet. */
   readonly lan?: string
 }
 
@@ -88,7 +92,7 @@ export class Internet {
     return this.#router(name, kind, host, HOME, carrier)
   }
 
-  /** A router for routers, as of a carrier that has too few addresses for all customers. */
+  /** A carrier-grade NAT, with routers behind it. */
   async carrier(name: string, kind: Router, host: number): Promise<Machine> {
     return this.#router(name, kind, host, CARRIER)
   }
@@ -111,7 +115,7 @@ export class Internet {
     if (router !== undefined) this.run(machine, `ip route add default via ${lan}.1`)
   }
 
-  /** The router begins anew: it has forgotten all connections. @param host the last number of its new outer address, if that changes */
+  /** Restarts a router, which forgets all mappings. @param host the last number of its new outer address, if that changes */
   restart(router: Machine, host?: number): void {
     // Linux forgets what it has translated for a device that goes down.
     this.run(router, 'ip link set wan down')

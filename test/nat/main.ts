@@ -1,6 +1,6 @@
-// `npm run nat`: ten real nodes in an Internet of their own (internet.ts), six of them behind routers. Every node puts, gets and runs
-// handlers, while one of the servers, which relay for the homes, is killed. Then a router restarts and machines move, while their nodes
-// put objects. In the end programs that know nothing of Halley do the same (rendezvous.ts).
+// `npm run nat`: ten real nodes in a simulated Internet (internet.ts), six of them behind routers. Every node puts, gets and runs handlers,
+// while one of the servers, which relay for the homes, is killed. Then a router restarts and machines move, while their nodes put objects.
+// Finally, unmodified programs do the same (rendezvous.ts).
 //
 //   npm run nat                            all routers
 //   npm run nat -- symmetric restricted    only these, and three servers
@@ -22,15 +22,15 @@ const ROUTERS: readonly (readonly [Router, number])[] = [
   ['symmetric', 2],
   ['forgetful', 1]
 ]
-/** Of a thousand requests, so many may fail. The aim is one, but ten nodes share the cores of one machine here. */
+/** The failures allowed per thousand requests. The goal is one, but here ten nodes share one machine. */
 const FAILURES_OF_1000 = 20
 const ROUNDS = 4
 const SETTLE_MS = 60_000
-/** Puts that are under way when the network changes. */
+/** Puts in flight when the network changes. */
 const PUTS = 20
 /**
- * After a change of the network, a node has to be served again after this time. A move takes some seconds. That a router has restarted is
- * noticed after twenty.
+ * The time within which a node must be served again after a network change. A move takes a few seconds, and a router restart is noticed
+ * after twenty.
  */
 const CHANGE_MS = 45_000
 
@@ -103,7 +103,7 @@ class Tally {
     })
   }
 
-  /** The time that a share of the requests needed at most, in milliseconds. */
+  /** A latency quantile, in milliseconds. */
   tookMs(share: number): number {
     const sorted = this.#tookMs.toSorted((a, b) => a - b)
     return Math.round(sorted[Math.floor(sorted.length * share)] ?? 0)

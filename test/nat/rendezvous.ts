@@ -7,7 +7,7 @@ import type { Internet, Machine } from './internet.ts'
 
 const PORT = 8_100
 const SERVE = new URL('../../examples/rendezvous/serve.ts', import.meta.url).pathname
-/** On a machine that is not busy, the session goes on after some seconds. */
+/** On a machine that is not busy, the session resumes after some seconds. */
 const MOVE_MS = 60_000
 
 /** @throws Error if a packet does not arrive */

@@ -25,7 +25,7 @@ interface Target {
   readonly fill?: readonly [times: number, request: (attacker: Handle, at: number) => Promise<unknown>]
   /** Checks that the object still does what it promises. */
   readonly check: (maker: Handle) => Promise<void>
-  /** What a watcher is shown who was there before the object. */
+  /** What a watcher sees if it started before the object existed. */
   readonly watcher?: { readonly payload?: Value; readonly sees: Value }
 }
 

@@ -1,4 +1,4 @@
-// docs/lab.md: its experiment can be read, and its table has the metrics that there are.
+// Checks docs/lab.md: its experiments parse, and its table lists exactly the existing metrics.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { metricFault, readExperiment } from '@halley/lab'

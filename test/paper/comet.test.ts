@@ -8,10 +8,10 @@ import { handlersOf, sourceOf } from '../../packages/model/test/words.ts'
 import { Cluster, type ClusterOptions } from '../../packages/node/test/cluster.ts'
 import { contextOf, told, values } from '../../packages/node/test/words.ts'
 
-/** What a handler does: it gets what it was invoked with, and its state and local state decoded. */
+/** A handler: gets the invocation, with its state and local state decoded. */
 type Handler = (invocation: Invocation, state: Value, local: Value) => Partial<Outcome>
 
-/** A cluster whose objects have these handlers, by event; their code is `get.update`-like text. */
+/** A cluster whose objects have these handlers, by event. The objects' code is just the event names, such as `get.update`. */
 function active(
   handlers: Partial<Record<Invocation['event'], Handler>>,
   options: ClusterOptions = {}

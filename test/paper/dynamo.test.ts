@@ -14,7 +14,7 @@ function holders(cluster: Cluster, key = 'k'): string {
   return cluster.list.filter((name) => show(cluster.held(name, key)) !== '{}').join('')
 }
 
-/** The questions that nodes sent for the last requests, as `A>B read`, each once. */
+/** The RPCs that nodes sent for the last requests, as `A>B read`, each once. */
 function sent(cluster: Cluster, type: string): string[] {
   return [...new Set(cluster.traffic.filter((line) => line.endsWith(` ${type}`)))]
 }

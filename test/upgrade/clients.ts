@@ -1,18 +1,18 @@
-// Clients of a network whose nodes come and go: a request that fails is asked again at another node. What was acknowledged is noted with
-// what has to be seen of it in the end, at every node.
+// The clients of the rolling upgrade test. They retry a failed request at another node. Each acknowledged write is recorded with a
+// condition that must hold at every node in the end.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 
-/** A request is given up by its node after 8 s; the rest is for a machine that has other things to do. */
+/** A node gives up on a request after 8 s. The rest allows for a busy machine. */
 const ANSWER_MS = 12_000
 
-/** So long a client asks again. */
+/** How long a client keeps retrying. */
 const RETRY_MS = 60_000
 
-/** So long nodes may take to agree, once all run. */
+/** How long the nodes may take to converge once all are running. */
 const REST_MS = 45_000
 
-/** Requests at once when everything is read in the end. */
+/** Concurrent requests in the final read of everything. */
 const READERS = 16
 
 export interface Asked {
@@ -32,7 +32,7 @@ export interface Answer {
 }
 
 export interface Body {
-  /** What a put made. */
+  /** The versions that a put created. */
   readonly versions?: readonly string[]
   readonly value?: unknown
   readonly version?: string
@@ -46,19 +46,19 @@ interface Shown {
   readonly version?: string
 }
 
-/** What was asked while one thing happened. */
+/** The statistics of one step. */
 export interface Tally {
   readonly step: string
   readonly startedAt: number
   endedAt: number
   requests: number
-  /** Those that were asked again. */
+  /** Requests that were retried. */
   retried: number
-  /** Those that were asked again and again in vain. */
+  /** Requests that failed despite all retries. */
   unanswered: number
-  /** From the first attempt to the answer, at the most. */
+  /** The longest time from a first attempt to the answer. */
   longestMs: number
-  /** What was acknowledged, and of that what some node does not show in the end. */
+  /** Acknowledged writes, and those of them that some node does not show in the end. */
   acknowledged: number
   lost: number
 }
@@ -72,9 +72,9 @@ interface Promised {
 
 export class Clients {
   readonly tallies: Tally[] = []
-  /** How attempts failed, and what else is worth a line, with how often it was. */
+  /** Failures and other remarks, with their counts. */
   readonly remarks = new Map<string, number>()
-  /** With what the nodes say instead that do not show it. */
+  /** Lost writes, with what the nodes show instead. */
   readonly losses = new Map<string, readonly string[]>()
   readonly #urls: readonly string[]
   readonly #promised: Promised[] = []
@@ -84,7 +84,7 @@ export class Clients {
     this.#urls = urls
   }
 
-  /** What is asked from now on belongs to another row of the table. */
+  /** Starts a new step, which gets its own row in the table. */
   begin(step: string): void {
     this.end()
     const startedAt = steadyMs()
@@ -92,7 +92,7 @@ export class Clients {
     this.tallies.push({ step, startedAt, endedAt: startedAt, ...counts })
   }
 
-  /** The last step is over. */
+  /** Ends the last step. */
   end(): void {
     const [last] = this.tallies.slice(-1)
     if (last !== undefined) last.endedAt = steadyMs()
@@ -102,7 +102,7 @@ export class Clients {
     return this.tallies.at(-1) as Tally
   }
 
-  /** Asks one node after the other until there is an answer. Nothing: there was none. */
+  /** Tries the nodes in order until one answers. Undefined if none does. */
   async ask(asked: Asked): Promise<Answer | undefined> {
     const tally = this.#tally
     const begun = steadyMs()
@@ -121,7 +121,7 @@ export class Clients {
     }
   }
 
-  /** Asks one node, the next one each time. @returns how it failed, if so */
+  /** Makes one attempt, at the next node in round-robin order. @returns the answer, or a description of the failure */
   async once(asked: Asked, url = this.#urls[this.#next++ % this.#urls.length]): Promise<Answer | string> {
     const { method, path, body, context, fine = [] } = asked
     try {
@@ -145,13 +145,13 @@ export class Clients {
     }
   }
 
-  /** Something was acknowledged. @param holds whether the object's concurrent versions show it; there are none where it is gone */
+  /** Records an acknowledged write. @param holds whether the object's versions reflect it; a deleted object has none */
   promise(key: string, what: string, holds: Promised['holds']): void {
     this.#tally.acknowledged++
     this.#promised.push({ key, what, holds, tally: this.#tally })
   }
 
-  /** Reads all that was acknowledged at every node, until each shows it or patience ends. */
+  /** Reads every acknowledged write at every node, until all show it or the time is up. */
   async check(): Promise<void> {
     const keys = [...Map.groupBy(this.#promised, ({ key }) => key)]
     const end = steadyMs() + REST_MS
@@ -171,7 +171,7 @@ export class Clients {
     )
   }
 
-  /** What a node does not show, and what it says instead. */
+  /** The writes that a node does not show, and what it shows instead. */
   async #missing(
     key: string,
     promised: readonly Promised[],
@@ -201,7 +201,7 @@ export class Clients {
   }
 }
 
-/** None where the object is not there. */
+/** The versions in an answer. Empty if the object does not exist. */
 function shownIn({ status, body }: Pick<Answer, 'status' | 'body'>): readonly Shown[] {
   return status === 404 ? [] : (body.siblings ?? [body])
 }

@@ -1,9 +1,9 @@
-// One node alone, whose folder is opened by one version after the other: each has to read whole what the other one wrote. In a network the
-// other nodes would stand in for a copy that is not there.
+// Tests data compatibility: two versions take turns opening a single node's folder, and each must read everything that the other wrote. The
+// node runs alone, because in a network other replicas would mask a lost copy.
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
 
-/** A handler's state, its replica's own, and timers that wait. */
+/** An object with state, local state and pending timers. */
 const ACTIVE = `export default {
   sum: 0,
   onPut() {
@@ -16,7 +16,7 @@ const ACTIVE = `export default {
   }
 }`
 
-/** What is asked of a node with an empty folder: one of each kind of thing that it stores. */
+/** The initial writes: one of each kind of thing that a node stores. */
 const WRITES: readonly (readonly [method: string, path: string, body?: object])[] = [
   ['PUT', 'text', { value: 'Öl' }],
   ['PUT', 'nested', { value: { list: [1, -0.5, null, { deep: true }], bytes: { $bytes: 'aGk=' } } }],
@@ -32,8 +32,8 @@ const WRITES: readonly (readonly [method: string, path: string, body?: object])[
 ]
 
 /**
- * @param versions the programs of two versions, by their names
- * @returns what was read otherwise than it was written
+ * @param versions the launchers of two versions, by name
+ * @returns the objects that were not read back as written
  */
 export async function exchangeFolder(
   processes: Processes,
@@ -75,7 +75,7 @@ async function ask(node: Started, method: string, path: string, body?: object): 
   return told
 }
 
-/** All that a client can learn of the object. */
+/** Everything that a client can learn about the object. */
 async function read(node: Started, key: string): Promise<unknown> {
   const { value, siblings, version } = (await ask(node, 'GET', key)) as Record<string, unknown>
   const { versions } = (await ask(node, 'GET', `${key}/inspect`)) as Record<string, unknown>

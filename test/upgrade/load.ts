@@ -1,17 +1,17 @@
-// What the clients do while nodes are replaced: every kind of thing that a user could lose.
+// The workload of the rolling upgrade test: every kind of data that a user could lose.
 import { setTimeout } from 'node:timers/promises'
 import type { Clients } from './clients.ts'
 
 type Worker = (clients: Clients, name: string, until: () => boolean) => Promise<void>
 
-/** Each value follows the one that was read before. */
+/** Each put supersedes the value that was read before it. */
 const values: Worker = async (clients, name, until) => {
   for (let count = 1; !until(); count++) {
     const key = `value-${name}-${count % 10}`
     const read = await clients.ask({ method: 'GET', path: key, fine: [404] })
     if (read === undefined) continue
     const put = await clients.ask({ method: 'PUT', path: key, body: { value: count }, context: read.context })
-    // An earlier attempt at a later value may have been made, too.
+    // An unacknowledged attempt to put a later value may have succeeded too.
     if (put !== undefined)
       clients.promise(key, `value ${count}`, (seen) => seen.some((value) => Number(value) >= count))
     await setTimeout(20)
@@ -32,7 +32,7 @@ const COUNTER = `export default {
   }
 }`
 
-/** Objects that count, and merge what was counted at two places. */
+/** Counters, which merge concurrent increments. */
 const counters: Worker = async (clients, name, until) => {
   const keys = ['counter-1', 'counter-2', 'counter-3']
   for (const key of keys)
@@ -65,7 +65,7 @@ const alarms: Worker = async (clients, name, until) => {
   }
 }
 
-/** Some live for a moment, others longer than the test. */
+/** Objects with lifetimes: some expire at once, and others outlive the test. */
 const lifetimes: Worker = async (clients, name, until) => {
   for (let count = 1; !until(); count++) {
     const [brief, lasting] = [`brief-${name}-${count}`, `lasting-${name}-${count}`]
@@ -80,8 +80,8 @@ const lifetimes: Worker = async (clients, name, until) => {
 }
 
 /**
- * A put that two coordinators made has two versions, and its client knows of one: it is that one which has to stay away. A node of the first
- * release may refuse to delete it by that context, and says what to do.
+ * A retried put may have created two versions at two coordinators. The client knows only one, and only that one must stay deleted. A node
+ * of the first release may refuse a delete with that context, and says what to do instead.
  */
 const deletions: Worker = async (clients, name, until) => {
   for (let count = 1; !until(); count++) {
@@ -96,7 +96,7 @@ const deletions: Worker = async (clients, name, until) => {
       clients.remark('DELETE CONFLICT, mended by the context of a get')
       deleted = await remove((await clients.ask({ method: 'GET', path: key, fine: [404] }))?.context)
     }
-    // Where nothing is found, an earlier attempt may have deleted it, or it is not in reach at the moment.
+    // NOT_FOUND proves nothing: an earlier attempt may have deleted the object, or it may be unreachable for now.
     const gone = put.body.versions ?? []
     if (deleted?.status === 200)
       clients.promise(
@@ -108,12 +108,12 @@ const deletions: Worker = async (clients, name, until) => {
   }
 }
 
-/** What a node answers that knows no conditions, and one that had to ask such a node. */
+/** The statuses from a node that does not support conditions, and from one that forwarded to such a node. */
 const UNSUPPORTED = [400, 501]
 
 /**
- * Three create one object at once; the query is refused by released nodes, where they would pass over the header. While a node comes or goes
- * two may be told that they did (docs/objects.md, Conditions): then both values have to be there.
+ * Three clients race to create one object. The condition is in the query, which old nodes refuse, whereas they would ignore the header.
+ * While a node joins or leaves, two clients may both succeed (docs/objects.md, Conditions); both values must then be present.
  */
 const claims: Worker = async (clients, name, until) => {
   for (let count = 1; !until(); count++) {
@@ -134,7 +134,7 @@ const claims: Worker = async (clients, name, until) => {
 
 const WORKERS: Readonly<Record<string, Worker>> = { values, counters, alarms, lifetimes, deletions, claims }
 
-/** All of them, until `until` says so. @param names of clients that nobody had before */
+/** Runs all workers until `until` returns true. @param names unused client names */
 export async function load(clients: Clients, names: readonly string[], until: () => boolean): Promise<void> {
   const working = Object.values(WORKERS).flatMap((work) => names.map((name) => work(clients, name, until)))
   await Promise.all(working)

@@ -1,9 +1,9 @@
-// npm run upgrade [COMMIT …]: replaces the five nodes of each earlier version by current ones and back again, one after the other and under
-// load, and looks whether anything was lost. Then one folder is opened by both versions in turn.
+// npm run upgrade [COMMIT …]: tests rolling upgrades. It replaces five nodes of each earlier version with current ones and back, one at a
+// time and under load, and checks that nothing was lost. Then one folder is opened by both versions in turn.
 //
 //   --placement ring|xor    only this one
 //
-// Every second node is killed, the others stop as an operator stops them.
+// Every second node is killed, and the others are stopped cleanly.
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -20,7 +20,7 @@ const EARLIER = ['2a835b8', 'e101958']
 const CURRENT = fileURLToPath(new URL('../../packages/cli/bin/halley.js', import.meta.url))
 const PLACEMENTS = ['ring', 'xor']
 
-/** How long the load goes on while nothing is replaced, before and after. */
+/** How long the load runs while nothing is replaced, before and after. */
 const CALM_MS = 3_000
 
 /** A program that starts nodes, by the name of its version. */

@@ -7,10 +7,10 @@ import type { Processes, Started } from '../force/processes.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
 
-/** Not where dialling sockets are bound, if this system has another address of loopback: ports stay free while their node is down. */
+/** Outgoing sockets are not bound to this address, where the system has it, so a node's ports stay free while it is down. */
 const HOST = process.platform === 'linux' ? '127.0.0.3' : '127.0.0.1'
 
-/** For a node to be connected to all others, on a machine that has other things to do. */
+/** The time for a node to connect to all others on a busy machine. */
 const HEALTHY_MS = 60_000
 
 interface Place {
@@ -23,7 +23,7 @@ interface Place {
 
 export class Network {
   readonly names = NAMES
-  /** What no node should have done: an end with a failure, a fault on stderr. */
+  /** Things that no node should do: exit with a failure, or log a fault. */
   readonly faults: string[] = []
   readonly #processes: Processes
   readonly #placement: string
@@ -50,7 +50,7 @@ export class Network {
     return [...this.#places.values()].map(({ http }) => `http://${http}`)
   }
 
-  /** Another version takes the place of a node. @param how an operator stops it, or it is killed */
+  /** Restarts a node with another version. @param how whether it is stopped cleanly or killed */
   async replace(name: string, launcher: string, how: 'stop' | 'kill'): Promise<void> {
     const { up } = this.#place(name)
     assert.ok(up !== undefined, `${name} is not up`)

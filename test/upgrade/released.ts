@@ -1,5 +1,5 @@
-// A released version as its users have it: its files from the git history, and its own dependencies. It is kept in a folder for
-// temporary files, since its installation takes most of the time.
+// Installs a released version as its users have it: its files from the git history, with its own dependencies. The result is cached in a
+// temporary folder, since installing takes most of the time.
 import { execFile, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, statSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
@@ -47,7 +47,7 @@ function commitOf(name: string): string {
 
 const run = promisify(execFile)
 
-/** Complete or not there: it gets its name when everything is in it. */
+/** Installs into a temporary name and then renames, so that the folder is either complete or absent. */
 async function install(commit: string, folder: string, signal: AbortSignal): Promise<void> {
   process.stdout.write(`installing ${commit.slice(0, 7)} in ${folder}\n`)
   const draft = mkdtempSync(`${folder}.draft-`)
@@ -56,7 +56,7 @@ async function install(commit: string, folder: string, signal: AbortSignal): Pro
     await run('git', ['archive', '--output', files, commit], { cwd: ROOT, signal })
     await run('tar', ['xf', files], { cwd: draft, signal })
     rmSync(files)
-    // An answer that does not come in a minute will not come.
+    // Fail fetches after a minute instead of hanging.
     const words = ['ci', '--no-audit', '--no-fund', '--loglevel=error', '--fetch-timeout=60000']
     await run('npm', words, { cwd: draft, signal, shell: process.platform === 'win32' }).catch((error) => {
       if (signal.aborted) throw error

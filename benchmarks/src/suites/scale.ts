@@ -143,7 +143,7 @@ async function start(size: number, { seconds }: Plan, quorum?: StartOptions['quo
 
 /**
  * The costs of gets and of puts, through the first node.
- * @param isFresh whether the puts create objects. If not, they replace one, and there are no warm-up puts
+ * @param isFresh whether the puts create objects. If not, they replace existing ones, and the objects are not created first
  */
 async function costsOf(
   network: Network,

@@ -1,4 +1,4 @@
-// Finds out which process has dialled a connection on this machine. Linux tells it in /proc/net/tcp and /proc/PID/fd (proc(5)).
+// Finds out which process has dialled a connection on this machine. Linux shows that in /proc/net/tcp and /proc/PID/fd (proc(5)).
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 
 /** The process among `pids` that has the socket from `port` to `toPort`, or undefined if there is none any more. */

@@ -1,4 +1,5 @@
-// The process of the proxies. Each node has a port on loopback, and each direction between two nodes has a weather (weather.ts).
+// The process that runs the fault-injecting TCP proxies. Each node has a port on loopback, and each direction between two nodes has its own
+// link conditions (weather.ts).
 import { type AddressInfo, createConnection, createServer, type Server, type Socket } from 'node:net'
 import { createPrng } from '@halley/model'
 import { dialler } from './dialler.ts'

@@ -1,5 +1,5 @@
-// One direction of a connection. The bytes arrive in order, as late as the weather says. The end of a connection is delayed in the same
-// way: if the link is cut, the other side does not learn that a node has died.
+// One direction of a connection. The bytes arrive in order, with the delay that the link conditions give (weather.ts). The end of a
+// connection is delayed in the same way: if the link is cut, the other side does not learn that a node has died.
 import type { Socket } from 'node:net'
 import type { Prng } from '@halley/model'
 import { type Weather, wayMs } from './weather.ts'
@@ -30,7 +30,7 @@ export class Pipe {
     sink.on('drain', () => this.flow())
   }
 
-  /** Sends all pieces that are due. To be called when the weather changes. */
+  /** Sends all pieces that are due. To be called when the link conditions change. */
   flow(): void {
     clearTimeout(this.#timer)
     for (let piece = this.#pieces[0]; piece !== undefined; piece = this.#pieces[0]) {

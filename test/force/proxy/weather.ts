@@ -1,6 +1,6 @@
-// The weather of one direction between two nodes: delays, losses and cuts.
+// The link conditions, or "weather", of one direction between two nodes: delays, losses and cuts.
 //
-// TCP hides a loss from its users, who only notice a delay. So a loss is simulated as the time until TCP sends again. All bytes behind the
+// TCP hides a loss from its users, who only notice a delay. So a loss is simulated as the time until TCP retransmits. All bytes after the
 // lost ones wait as well.
 import type { Prng } from '@halley/model'
 

@@ -12,7 +12,7 @@ export type Order =
       readonly host: string
       readonly port: number
     }
-  /** Sets the weather from the nodes `from` to the nodes `to`. */
+  /** Sets the link conditions from the nodes `from` to the nodes `to`. */
   | {
       readonly do: 'weather'
       readonly from: readonly string[]

@@ -1,4 +1,4 @@
-// docs/errors.md: each error code, as the table of the package that throws it explains it.
+// Generates docs/errors.md from each package's table of error codes.
 import { SOURCE_ERRORS } from '../../../packages/aso/src/source.ts'
 import { BITTORRENT_ERRORS } from '../../../packages/bittorrent/src/errors.ts'
 import { CLI_ERRORS } from '../../../packages/cli/src/errors.ts'
@@ -16,7 +16,7 @@ import { SANDBOX_ERRORS } from '../../../sandbox/src/machine/outcome.ts'
 import { REWRITE_ERRORS } from '../../../sandbox/src/wasm/errors.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 
-/** What a package says of a code. */
+/** A package's description of an error code. */
 interface Explanation {
   /** What happened, and the names of the details that come with it. */
   readonly means: string
@@ -32,9 +32,9 @@ const REQUESTS: readonly Table[] = [FAILURES, MODEL_ERRORS, LIBRARY_ERRORS, GATE
 const COMMANDS: readonly Table[] = [CLI_ERRORS, LAB_ERRORS, SOURCE_ERRORS]
 const CLIENT: readonly Table[] = [CLIENT_ERRORS]
 const BITTORRENT: readonly Table[] = [BITTORRENT_ERRORS]
-/** What handlers meet; they are told what clients are, too. */
+/** Errors that handlers get, in addition to those that clients get. */
 const HANDLERS: readonly Table[] = [CALL_ERRORS]
-/** What a node does not answer to requests: the rest of the tables above, and those below the library. */
+/** Errors that never reach a client: the rest of the tables above, and those of the lower layers. */
 const NODE: readonly Table[] = [
   ...REQUESTS.map((one) => Object.fromEntries(Object.entries(one).filter(([code]) => !isAnswered(code)))),
   ...[NETWORK_ERRORS, STORAGE_ERRORS, REWRITE_ERRORS]
@@ -44,7 +44,7 @@ function isAnswered(code: string): code is keyof typeof STATUSES {
   return Object.hasOwn(STATUSES, code)
 }
 
-/** @param codes all that the code throws @throws Error where one is not explained */
+/** @param codes all error codes in the source @throws Error if one is undocumented */
 export function errorsPage(codes: Iterable<string>): string {
   const explained = new Set(
     [...REQUESTS, ...HANDLERS, ...NODE, ...CLIENT, ...COMMANDS, ...BITTORRENT].flatMap(Object.keys)
@@ -114,7 +114,7 @@ ${others(BITTORRENT)}
 `
 }
 
-/** What there is to say of each code, in their order. Several packages may throw the same one for reasons of their own. */
+/** The description of each code, sorted. Several packages may throw the same code for different reasons. */
 function explain(tables: readonly Table[]): (readonly [code: string, ...rest: string[]])[] {
   const either = (texts: readonly string[]) => [...new Set(texts)].join(' Or: ')
   return [...new Set(tables.flatMap(Object.keys))].sort().map((code) => {

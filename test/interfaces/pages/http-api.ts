@@ -1,4 +1,4 @@
-// docs/http-api.md: each route of the gateway, as the route describes itself.
+// Generates docs/http-api.md from the description that each route of the gateway carries.
 import { ERRORS_OF, type RouteDescription } from '../../../packages/gateway/src/routes.ts'
 import { STATUSES } from '../../../packages/gateway/src/statuses.ts'
 import { RIGHTS } from '../../../packages/gateway/src/tokens.ts'
@@ -6,12 +6,12 @@ import type { Route } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 
 /**
- * @param lines of the report: what the routes were seen to read and to answer
- * @throws Error where something of that, or an error code, is not described
+ * @param lines the report's lines, which show what the routes accept and return
+ * @throws Error if any of that, or an error code, is undocumented
  */
 export function httpApiPage(routes: readonly Route[], lines: readonly string[]): string {
   const described = routes.flatMap(({ method, path, about }) => {
-    // Like a GET, but for the body.
+    // HEAD is a GET without the body.
     if (method === 'HEAD') return []
     if (about === undefined) throw new Error(`${method} ${path} does not describe itself in its config`)
     return [{ method, path, about }]
@@ -104,7 +104,7 @@ function linked(codes: readonly (keyof typeof STATUSES)[]): string {
   return codes.map((code) => `${link(code)} (${STATUSES[code]})`).join(', ')
 }
 
-/** What a line of the report says that a route does not. */
+/** Whatever a line of the report mentions that the route's description lacks. */
 function undescribed(line: string, routes: readonly Route[]): string[] {
   const [, method, path, kind = '', name = '', type] =
     /^route (\S+) (\S+) (header|answer) (\S+): (.*)$/.exec(line) ?? []

@@ -1,4 +1,4 @@
-// docs/lab.md: the list of the fields of an experiment file, between two marks. The rest of the page is written by hand.
+// Generates the list of experiment fields in docs/lab.md, between two markers. The rest of the page is written by hand.
 import { readFileSync } from 'node:fs'
 import {
   FIELDS,

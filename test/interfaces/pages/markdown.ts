@@ -1,4 +1,4 @@
-// The parts that the generated pages share.
+// Markdown helpers for the generated pages.
 
 /** Under the title of each page. */
 export const MADE =
@@ -14,7 +14,7 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   ].join('\n')
 }
 
-/** A text as a sentence: with a capital where it begins with a word, and a full stop. */
+/** Formats a text as a sentence, with a capital letter and a full stop. */
 export function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`
 }
@@ -23,7 +23,7 @@ function cell(text: string): string {
   return text.replaceAll('|', '\\|').replace(/\s*\n\s*/g, ' ')
 }
 
-/** What `#name` after the address of the page leads to. */
+/** An HTML anchor for links to `#name`. */
 export function anchor(name: string): string {
   return `<a id="${name}"></a>`
 }

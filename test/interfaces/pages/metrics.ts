@@ -1,4 +1,4 @@
-// docs/metrics.md: each metric of a node, with the sentence that the node itself gives beside the figure.
+// Generates docs/metrics.md from the help text that a node reports with each metric.
 import { COUNTERS, TROUBLE } from 'halley'
 import type { Metric } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
@@ -50,7 +50,7 @@ function split(all: readonly Metric[], is: (metric: Metric) => boolean): [Metric
   return [all.filter(is), all.filter((metric) => !is(metric))]
 }
 
-/** The name in \`halley status\` of a counter of the node; gauges and what the gateway itself counts have none. */
+/** A node counter's name in `halley status`. Gauges and the gateway's own counters have none. */
 function countOf({ name }: Metric): string | undefined {
   const [, snake] = /^halley_(.*)_total$/.exec(name) ?? []
   const camel = snake?.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase())

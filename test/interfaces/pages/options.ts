@@ -1,4 +1,4 @@
-// docs/options.md: the flags of the command line, as `--help` has them, and the options of the libraries, as their declarations have them.
+// Generates docs/options.md from the flags' `--help` texts and the doc comments of the libraries' options.
 import { type OptionTable, TUNING_OPTIONS } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/node'
 import { DEFAULT_LIMITS, MAXIMAL_LIMITS } from '@halley/sandbox'
@@ -8,7 +8,7 @@ import { commandsOf } from '../commands.ts'
 import type { DeclaredOption } from '../types.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 
-/** @throws Error where an option is not described */
+/** @throws Error if an option is undocumented */
 export function optionsPage(options: readonly DeclaredOption[]): string {
   const named = commandsOf(createProgram({ out: () => {}, err: () => {}, colour: false }, []))
   const commands = named.map(([, command]) => command)
@@ -96,7 +96,7 @@ ${limitsTable(of('@halley/sandbox Limits'))}
 `
 }
 
-/** Those that most commands describe in the same words. */
+/** The options that most commands share, with the same description. */
 function commonOptions(commands: readonly Command[]): readonly Option[] {
   const all = commands.flatMap(({ options }) => options)
   return all.filter((option) => {
@@ -120,7 +120,7 @@ function commandSection(name: string, command: Command, common: readonly Option[
   ].join('\n\n')
 }
 
-/** @param command what the links to its flags begin with */
+/** @param command the prefix of its flags' anchors */
 function flagTable(command: string, options: readonly Option[]): string {
   return table(
     ['flag', 'allowed', 'default', 'meaning'],
@@ -137,7 +137,7 @@ function flagTable(command: string, options: readonly Option[]): string {
   )
 }
 
-/** A description ends in brackets with what is allowed and the default, unless commander knows these itself. */
+/** A description ends with the allowed values and the default in brackets, unless commander adds these itself. */
 function explained({ description, argChoices, defaultValue, defaultValueDescription }: Option) {
   const [, text = '', brackets = ''] = /^(.*?)(?: \(([^()]*)\))?$/.exec(description) ?? []
   const [, allowed = '', unset = ''] = /^(.*?)(?:(?:^|; )default: (.*))?$/.exec(brackets) ?? []

@@ -1,4 +1,4 @@
-// The reference pages of docs, made from the code like the report.
+// Generates all reference pages in docs, from the same survey as the report.
 
 import { join } from 'node:path'
 import type { Survey } from '../report.ts'
@@ -16,7 +16,7 @@ export interface ReferencePage {
   readonly text: string
 }
 
-/** @param report as makeReport has just made it */
+/** @param report the current result of makeReport */
 export function makePages(report: string, { declared, gateway }: Survey): ReferencePage[] {
   const { lines, routes, metrics } = gateway
   const errorCodes = [...report.matchAll(/^error (\w+):/gm)].map(([, code = '']) => code)
