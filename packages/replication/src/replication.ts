@@ -1,14 +1,17 @@
-// The replication core: hands each input to the part that it concerns. What the parts need from outside, they ask for by effects
-// (effects.ts).
+// The replication core: routes each input to the part that handles it. The parts request everything external through effects (effects.ts).
 //
 //   the objects core ──► reads ──► a quorum of replicas ──► the merged record
 //                   └──► writes ──► this node's copy and the other replicas, at the same time
-//   another node's question ──► background ──► this node's copy
-//   another node's answer ──► questions ──► the part that asked
+//   another node's RPC ──► background ──► this node's copy
+//   another node's answer ──► rpc.ts ──► the part that asked
 //
-// The folders: coordinate/ (quorum reads and writes), replica/ (this node's copies), hints/ (copies kept for homes that
-// were down), repair/ (what keeps homes alike), duties/ (what objects do without being asked), leases/ (copies besides the homes), watch/
-// (who is told of changes).
+//   coordinate/   quorum reads and writes
+//   replica/      this node's copies
+//   hints/        hinted handoff: copies kept for homes that were down
+//   repair/       anti-entropy, scrubbing and garbage collection
+//   duties/       background events of objects: timers and merges
+//   leases/       extra copies besides those at the homes
+//   watch/        notifications of changes
 import {
   type Actor,
   type Commit,
@@ -49,23 +52,23 @@ export interface ReplicationInit {
   readonly database?: Actor | undefined
   /** The highest epoch that the disk knows of (see model/record/version.ts). */
   readonly epoch: number
-  /** When this node was running, as the disk remembers it. */
+  /** The stored record of when this node was running. */
   readonly uptime: UptimeRecord | undefined
-  /** Where message ids begin: drawn again at each start (see rpc.ts). */
+  /** The first message id, chosen at random at each start (see rpc.ts). */
   readonly boot: number
   readonly options: ReplicationOptions
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis
   /** By how much the clock that most nodes agree on is ahead of it. */
   readonly clockAhead?: () => Millis
-  /** Whether the program of a node reads a form (see model/peer-version.ts). Absent: each node reads all. */
+  /** Whether a node's version reads a form (see model/peer-version.ts). Absent: each node reads all. */
   readonly reads?: (node: NodeId, form: number) => boolean
   /** Whether it is known not to. Absent: each node reads all. */
   readonly lacks?: (node: NodeId, form: number) => boolean
   readonly emit: (effect: ReplicationEffect) => void
 }
 
-/** A replica may take this many times longer for background work, which waits in a queue there, than for a request. */
+/** Background RPCs wait in a queue at the replica, so their timeout is this many times that of a request. */
 const BACKGROUND_TIMEOUT_FACTOR = 5
 
 export class Replication {
@@ -111,13 +114,13 @@ export class Replication {
     const { counts } = this
     const now = (): Millis => this.#now
     const send = (to: NodeId, message: Message): void => emit({ type: 'message.send', to, message })
-    // The caller needs the node, and has to do without it. Membership is told, so that it looks whether the node is back.
+    // The caller needs the node, and has to do without it. Membership is told, so that it probes whether the node is back.
     const isDown = (node: NodeId): boolean => {
       const isMissing = this.#down.has(node)
       if (isMissing) emit({ type: 'missed', peer: node })
       return isMissing
     }
-    // Tombstones are purged by the clock that most nodes agree on. By a clock that is far ahead they would go at once.
+    // Tombstones are purged by the clock that most nodes agree on. A clock that is far ahead would purge them at once.
     const agreedTime = (): Millis => wall() + clockAhead()
     const isPurgeable = createIsPurgeable(options.graceMs, agreedTime)
     const trees = new Trees(new StoredBytes(options, counts))
@@ -228,7 +231,7 @@ export class Replication {
   /**
    * Reads the object from a quorum. Answered by the effect `reconciled` or `unread`.
    *
-   * @param told what another node of the quorum has said already
+   * @param origin the versions that the request's origin has sent along
    */
   read(turn: number, key: Key, scope: ReadScope, now: Millis, origin?: OriginKnowledge): void {
     this.#now = now
@@ -252,7 +255,7 @@ export class Replication {
 
   // ── from other nodes ──
 
-  /** A question about this node's copies, or an answer to one of its own questions. */
+  /** An RPC about this node's copies, or an answer to one of its own RPCs. */
   receive(from: NodeId, message: Message, now: Millis): void {
     this.#now = now
     if (this.#background.receive(from, message, now)) return
@@ -261,7 +264,7 @@ export class Replication {
     this.#rpcs.answer(from, message)
   }
 
-  /** A node is down. Whatever it was asked is asked elsewhere. */
+  /** A node is down. Its pending RPCs fail, so that their callers ask elsewhere. */
   down(node: NodeId, now: Millis): void {
     this.#now = now
     this.#down.add(node)
@@ -277,7 +280,7 @@ export class Replication {
     this.#rpcs.lost(node)
   }
 
-  /** A large message is on its way to the node, or from it. Its answers are waited for from now on. */
+  /** A large message is being transferred to or from the node. The timeouts of its pending RPCs are extended. */
   transferring(node: NodeId, now: Millis): void {
     this.#now = now
     this.#rpcs.postpone(node, now + this.#options.replicaTimeoutMs)
@@ -298,7 +301,7 @@ export class Replication {
     this.#preferences.changed(lost)
   }
 
-  /** Keys have other nodes than before: no cached preference list is right. */
+  /** The placement of keys has changed: all cached preference lists are invalid. */
   placementMoved(): void {
     this.#preferences.forget()
     this.#watchedKeys.moved()
@@ -343,7 +346,7 @@ export class Replication {
     this.#replica.unwritten(id, failure)
   }
 
-  /** A hint that the disk has from before the start. */
+  /** A hint that was stored before this start. */
   hinted(home: NodeId, key: Key, now: Millis): void {
     this.#now = now
     this.#background.handoff.restore(home, key)
@@ -367,7 +370,7 @@ export class Replication {
     return this.#background.timers
   }
 
-  /** This node leaves the ring for good, and hands everything over. Returns how many copies are left here, or may still come. */
+  /** This node leaves the ring permanently, and hands everything over. Returns how many copies are left here, or may still come. */
   vacate(now: Millis): number {
     this.#now = now
     return this.#background.vacate() + this.#writes.late
@@ -385,7 +388,7 @@ export class Replication {
     )
   }
 
-  /** Gives up the questions whose time is up. */
+  /** Fails the RPCs that have timed out. */
   expire(now: Millis): void {
     this.#now = now
     for (const peer of this.#rpcs.expire(now)) {

@@ -1,5 +1,5 @@
-// Open questions to other nodes: who was asked, how long to wait, and who gets the answer. Every message that expects an answer
-// goes through here, so an answer that is late, forged or repeated finds no open question and is dropped.
+// Pending RPCs to other nodes: which node was asked, the deadline, and the caller that gets the answer. Every message that expects an
+// answer goes through here, so an answer that is late, forged or duplicated finds no pending RPC and is dropped.
 import {
   type Cancel,
   type Deadline,
@@ -14,14 +14,14 @@ import {
   VALUE_BYTES
 } from '@halley/model'
 
-/** Who asked. One of `answered` and `unanswered` is called, once. */
+/** The callbacks of an RPC. One of `answered` and `unanswered` is called, once. */
 export interface RpcCaller {
   /** No request waits for the answer: it belongs to background work. */
   readonly background?: boolean
-  /** The node asked for permission to write (see packages/node/src/request/permission.ts). If it is granted, returns until when to wait for the answer. */
+  /** The node asks for permission to write (see packages/node/src/request/permission.ts). Returns the new deadline if it is granted. */
   confirm?(): Millis | undefined
   answered(answer: Message): void
-  /** The node was lost, or its time is up. */
+  /** The node was lost, or the RPC timed out. */
   unanswered(): void
 }
 
@@ -29,7 +29,7 @@ interface PendingRpc {
   readonly id: MessageId
   readonly to: NodeId
   readonly caller: RpcCaller
-  /** The question hands a client's request over. The object may be busy for long, so a timeout does not mean that the node is down. */
+  /** The RPC forwards a client's request. The object may be busy for a long time, so a timeout does not mean that the node is down. */
   readonly isRequest: boolean
   /** Only this node can answer: it has, or gives, the permission to write. Suspicion alone does not end the wait. */
   isSole: boolean
@@ -46,15 +46,15 @@ export class Rpcs {
   #background = 0
 
   /**
-   * @param boot where ids begin. It is drawn again at each start, so that an answer to a question from before a crash is not taken
-   * for the answer to a new one.
+   * @param boot the first id. It is random at each start, so that the answer to an RPC from before a crash is not mistaken for the answer
+   * to a new one.
    */
   constructor(boot: number, send: (to: NodeId, message: Message) => void) {
     this.#next = boot + 1
     this.#send = send
   }
 
-  /** Sends the message that `message` makes for the question's id, and waits for the answer until `until`. */
+  /** Sends the message that `message` builds for the RPC's id, and waits for the answer until `until`. */
   ask(to: NodeId, until: Millis, message: (id: MessageId) => Message, caller: RpcCaller): void {
     const id = this.#next++
     const rpc = message(id)
@@ -74,7 +74,7 @@ export class Rpcs {
     this.#send(to, rpc)
   }
 
-  /** An answer arrived. It is ignored if no question is open for it, or if another node was asked. */
+  /** An answer arrived. It is ignored if no such RPC is pending, or if another node was asked. */
   answer(from: NodeId, answer: Message): void {
     const rpc = this.#open.get(answer.id)
     if (rpc?.to !== from) return
@@ -82,7 +82,7 @@ export class Rpcs {
     rpc.caller.answered(answer)
   }
 
-  /** The node that was asked wants permission to write. Returns whether the question is open and its asker grants it. */
+  /** The node that was asked wants permission to write. Returns whether the RPC is pending and its caller grants it. */
   confirm(from: NodeId, id: MessageId): boolean {
     const rpc = this.#open.get(id)
     const until = rpc?.to === from ? rpc.caller.confirm?.() : undefined
@@ -94,7 +94,7 @@ export class Rpcs {
     return true
   }
 
-  /** The node cannot answer earlier: it is waited for at least until then. */
+  /** Extends the deadlines of the node's pending RPCs to at least `until`. */
   postpone(node: NodeId, until: Millis): void {
     for (const id of this.#byNode.get(node) ?? []) {
       const rpc = this.#open.get(id)
@@ -105,18 +105,18 @@ export class Rpcs {
     }
   }
 
-  /** The channel to the node broke: none of the questions to it will be answered. */
+  /** The channel to the node broke: all RPCs to it fail. */
   lost(node: NodeId): void {
     for (const id of [...(this.#byNode.get(node) ?? [])]) this.#giveUp(id)
   }
 
-  /** The node is silent: it may be down, or slow. Questions that only it can answer stay open. */
+  /** The node is silent: it may be down, or slow. RPCs that only it can answer stay pending; the others fail. */
   silent(node: NodeId): void {
     for (const id of [...(this.#byNode.get(node) ?? [])])
       if (this.#open.get(id)?.isSole === false) this.#giveUp(id)
   }
 
-  /** Gives up the questions whose time is up. Returns the nodes that should have answered. */
+  /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
   expire(now: Millis): NodeId[] {
     return this.#deadlines.due(now).flatMap((id) => this.#giveUp(id))
   }
@@ -125,12 +125,12 @@ export class Rpcs {
     return this.#deadlines.next()
   }
 
-  /** Open questions that requests wait for. */
+  /** Pending RPCs that requests wait for. */
   get size(): number {
     return this.#open.size - this.#background
   }
 
-  /** Open questions of background work. */
+  /** Pending background RPCs. */
   get background(): number {
     return this.#background
   }
@@ -153,14 +153,14 @@ export class Rpcs {
   }
 }
 
-/** Who reads a copy at another node. One of the two is called, once. */
+/** The callbacks of a remote read. One of the two is called, once. */
 export interface RemoteReader {
   copied(record: ObjectRecord): void
   /** The node cannot read the copy, was lost, or is too slow. */
   failed(): void
 }
 
-/** Who writes a copy at another node. One of the two is called, once. */
+/** The callbacks of a remote write. One of the two is called, once. */
 export interface RemoteWriter {
   /** The copy is durable there. */
   stored(): void
@@ -168,21 +168,21 @@ export interface RemoteWriter {
   failed(): void
 }
 
-/** A copy on its way to another node. With a hint, that node keeps it for the home that the hint names. */
+/** A copy that is sent to another node. With a hint, that node keeps it for the home that the hint names. */
 export interface SentCopy {
   readonly key: Key
   readonly record: ObjectRecord
   readonly hint?: NodeId
 }
 
-/** Reads and writes copies at other nodes: one question each. */
+/** Reads and writes copies at other nodes, with one RPC each. */
 export class RemoteCopies {
   readonly #rpcs: Rpcs
   readonly #rpcDeadline: (until: Millis) => Millis
   readonly #mark: { readonly background?: true }
 
   /**
-   * @param patience until when to wait for one replica, given until when the whole request may take
+   * @param rpcDeadline the deadline for one replica, given the deadline of the whole request
    * @param background no request waits for these copies, so requests go first, here and at the other node
    */
   constructor(rpcs: Rpcs, rpcDeadline: (until: Millis) => Millis, background = false) {

@@ -1,6 +1,6 @@
-// Background work gives way to requests, at both ends. `Throttle` limits the background work that this node begins itself. `BackgroundQueue`
-// limits the background questions of other nodes: a node that compares copies, or is being filled, may have nothing else to do, while the
-// node that it asks is busy.
+// Makes background work yield to requests, at both ends. `Throttle` limits the background work that this node starts. `BackgroundQueue`
+// limits the background RPCs of other nodes: a node that runs anti-entropy, or is being filled, may be idle while the node that it asks is
+// busy.
 import type { Deadline, Failure, Message, MessageId, Millis, NodeId } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 
@@ -20,10 +20,10 @@ export interface ThrottleInit {
   readonly free: () => void
 }
 
-/** A node with more operations than this in progress is busy. */
+/** A node with more operations than this in flight is busy. */
 const FEW_OPERATIONS = 4
 
-/** A node is busy, too, if so many requests a second begin, here or at other nodes that read or write a copy here. */
+/** A node is busy, too, if this many requests start per second, here or at other nodes that read or write a copy here. */
 const MANY_REQUESTS = 1_000
 
 /** Requests are counted over about this time. */
@@ -32,14 +32,14 @@ const COUNTED_MS = 250
 /** The longest time from the beginning of one piece to that of the next. */
 const MOST_INTERVAL_MS = 100
 
-/** The shortest piece, for the length of the pause after it: clocks show whole milliseconds. */
+/** The minimum duration of a piece when the pause after it is computed, because clocks count whole milliseconds. */
 const LEAST_PIECE_MS = 1.25
 
 /**
- * Background work is counted in pieces: one question to another node, one copy on its way, one answer to another node's background work.
+ * Background work is counted in pieces: one RPC to another node, one copy in flight, one answer to another node's background work.
  *
  *   no requests        `transfersAtOnce` pieces at a time
- *   some requests      the fewer, the more there are
+ *   some requests      fewer pieces as the request rate grows
  *   busy               one piece at a time, and a pause after each
  *
  * The more a busy node has to do, the longer a piece takes, and so the longer is the pause: the share of background work shrinks just when
@@ -47,7 +47,7 @@ const LEAST_PIECE_MS = 1.25
  */
 export class Throttle {
   readonly #init: ThrottleInit
-  /** Requests a second, when the last one began. */
+  /** The request rate per second when the last request began. */
   #requestRate = 0
   #requestAt = Number.NEGATIVE_INFINITY
   #begunAt: Millis = 0
@@ -117,19 +117,19 @@ export class Throttle {
   }
 }
 
-/** Questions that wait at a time. The throttle lets at least ten a second pass, so none waits for more than 3 s. */
+/** Maximum number of queued RPCs. The throttle lets at least ten a second pass, so none waits for more than 3 s. */
 const QUEUE_LENGTH = 32
 
 export interface BackgroundQueueInit extends Omit<ThrottleInit, 'free'> {
   readonly counts: ReplicationCounts
-  /** Answers the question, and calls `answered` with the same id, once. */
+  /** Answers the RPC, and calls `answered` with the same id, once. */
   readonly serve: (from: NodeId, message: Message) => void
   readonly send: (to: NodeId, message: Message) => void
 }
 
 /**
- * Background questions of other nodes. They are served in order, as a throttle of their own allows. Because answers come later, the nodes
- * that wait for them ask less meanwhile.
+ * The queue of other nodes' background RPCs. They are served in order, under a separate throttle. Delayed answers act as backpressure on
+ * the callers.
  *
  *   arrives ──► the throttle is open, none waits ──► served ──► answered
  *     ├──► waits in the queue ─────────────────────────┘
@@ -139,7 +139,7 @@ export class BackgroundQueue {
   readonly #init: BackgroundQueueInit
   readonly #throttle: Throttle
   readonly #queue: { readonly from: NodeId; readonly message: Message }[] = []
-  /** Questions being served, and how often: one that arrived twice is answered twice. */
+  /** RPCs being served, and how often: one that arrived twice is answered twice. */
   readonly #served = new Map<string, number>()
 
   constructor(init: BackgroundQueueInit) {
@@ -161,7 +161,7 @@ export class BackgroundQueue {
     this.#advance()
   }
 
-  /** An answer was sent. If it was to a question from this queue, the next one may be served. */
+  /** An answer was sent. If it was to an RPC from this queue, the next one may be served. */
   answered(to: NodeId, id: MessageId): void {
     // All answers pass here, and most are to requests.
     if (this.#served.size === 0) return

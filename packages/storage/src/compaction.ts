@@ -1,13 +1,13 @@
-// Gives the space of deleted entries back to the disk. LMDB uses free pages again, but never makes its file smaller. So a copy without them
-// takes the place of the file: before the database is opened (`compactFile`), or while it is in use (`Compaction`).
+// Compaction: reclaims the disk space of deleted entries. LMDB reuses free pages, but never shrinks its file. So the file is replaced by a
+// copy without them: before the database is opened (`compactFile`), or while it is in use (`Compaction`).
 //
-//   1. LMDB copies the database. Commits continue, and the old database notes which keys they change.
-//   2. The copy gets the present values of these keys, again and again until few are left.
-//   3. Commits wait. All that only the log has is written to the old database, and the log ends. The copy gets the last values, and then the name
-//      of the old file.
+//   1. LMDB copies the database. Commits continue, and the keys that they change are recorded.
+//   2. The copy gets the current values of these keys, repeatedly, until few are left.
+//   3. Commits wait. Everything that only the log has is written to the old database, and the log ends. The copy gets the last values, and
+//      is renamed to replace the old file.
 //
-// The process may end at any time. Before the new name the old file has everything, and after it the copy has. A copy that is left without
-// the name is removed at the next start.
+// The process may crash at any time. Before the rename the old file has everything, and after it the copy has. A copy that was never
+// renamed is removed at the next start.
 import { renameSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
@@ -25,7 +25,7 @@ import { closeLog } from './log/recovery.ts'
 import { type Change, SPACES } from './port.ts'
 import { toText } from './sorted-map.ts'
 
-/** So few changed keys are written to the copy while commits wait. */
+/** At most this many changed keys are left for step 3, in which commits wait. */
 const FEW = 1_000
 /** If the copy does not catch up in this many rounds, it never will. */
 const ROUNDS = 20
@@ -37,7 +37,7 @@ function draftOf(file: string): string {
   return `${file}.new`
 }
 
-/** Removes what a process has left that ended during a compaction. */
+/** Removes the files that a crash during a compaction has left. */
 export async function removeDraft(file: string): Promise<void> {
   for (const name of [draftOf(file), `${draftOf(file)}-lock`]) await removeFile(name)
   await removeHidden(draftOf(file))
@@ -75,7 +75,7 @@ export class Compaction {
   /** The old database, to be used in its place: it notes which keys are changed. */
   readonly source: LmdbEngine
   readonly #file: string
-  /** Each key behind the number of its space. */
+  /** Each key, prefixed with the number of its space. */
   #changed = new Set<string>()
   #copy: LmdbEngine | undefined
 
@@ -91,7 +91,7 @@ export class Compaction {
         `it needs ${megabytes(needed)} MB of the disk for a while, and ${megabytes(free)} MB are free`
       )
     const noted = async (changes: readonly Change[], committed: Promise<void>): Promise<void> => {
-      // Not before: otherwise the copy could get the value of before, and nobody would know of the new one.
+      // Noted only after the commit. Otherwise the copy could get the old value, and miss the new one.
       await committed.finally(() => this.#note(changes))
     }
     this.#file = file
@@ -154,14 +154,17 @@ export class Compaction {
     }
   }
 
-  /** Gives the complete copy the name of the old file. That is durable when the folder is synced. @param rename the system's own; tests replace it */
+  /**
+   * Renames the complete copy over the old file. That is durable when the folder is synced. @param rename the system's own; tests replace
+   * it
+   */
   rename(rename: (from: string, to: string) => void = renameSync): void {
     const draft = draftOf(this.#file)
     rename(`${draft}-lock`, `${this.#file}-lock`)
     rename(draft, this.#file)
   }
 
-  /** Removes the copy, which has not got the name. */
+  /** Removes a copy that was not renamed. */
   async discard(): Promise<void> {
     await this.#copy?.close()
     await removeDraft(this.#file)

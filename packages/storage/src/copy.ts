@@ -1,6 +1,6 @@
-// A copy of a database that is in use, as bytes that can be sent to another machine:
+// The backup format: a snapshot of a live database, as a byte stream that can be sent to another machine.
 //
-//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this form, and the actor of the database
+//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the actor of the database
 //   frames as in the log                   with all entries of one moment, and the actor as their salt
 //   a frame without entries                so that a copy that was cut off is noticed
 //

@@ -3,7 +3,7 @@
 // these.
 import type { Change, Entry, Space } from './port.ts'
 
-/** The keys between two others, without these two. `undefined` means no bound on that side. */
+/** A key range with exclusive bounds. `undefined` means no bound on that side. */
 export interface Span {
   readonly after: Uint8Array | undefined
   readonly before: Uint8Array | undefined

@@ -1,6 +1,6 @@
 // The errors of the storage: one class, with a stable code for each kind of failure. Programs and scripts of operators act on the codes.
 
-/** docs/errors.md is made from this table. */
+/** docs/errors.md is generated from this table. */
 export const STORAGE_ERRORS = {
   KEY_EMPTY: {
     means: 'a key of the database has no bytes',
@@ -117,7 +117,7 @@ export type StorageErrorDetails = Readonly<Record<string, string | number>>
 /** A failure that comes from outside: bad input, a disk, another process. Our own bugs are assertion errors. */
 export class StorageError extends Error {
   readonly code: StorageErrorCode
-  /** The figures and names behind the message; the table lists them for each code. */
+  /** The numbers and names behind the message; the table lists them for each code. */
   readonly details: StorageErrorDetails
 
   constructor(code: StorageErrorCode, message: string, details: StorageErrorDetails = {}, cause?: unknown) {

@@ -1,8 +1,8 @@
 // Group commit: writes that arrive while a commit is in progress wait, and share the next commit. A durable commit costs one or two trips
 // to the disk, no matter how much it carries.
 //
-// A commit begins a few turns of the event loop after its first write. In an idle process they take some 10 µs. In a busy one, where the
-// CPU time of commits matters, they take up to GATHER_MS, and bring further writes.
+// A commit begins a few iterations of the event loop after its first write. In an idle process they take about 10 µs. In a busy one, where
+// the CPU time of commits matters, they take up to GATHER_MS, and bring further writes.
 //
 // Full disk. If there is no room for a group, its writes are tried one by one. Small writes and removals may still succeed.
 //
@@ -35,7 +35,7 @@ export interface GroupCommit {
   idle(): Promise<void>
 }
 
-/** This many turns of the event loop, but no new one after this many milliseconds. */
+/** A commit gathers writes for this many iterations of the event loop, but starts no new one after GATHER_MS. */
 const GATHER_TURNS = 4
 const GATHER_MS = 2
 
@@ -53,7 +53,7 @@ export function createGroupCommit(engine: Engine): GroupCommit {
   let broken: StorageError | undefined
 
   async function run(): Promise<void> {
-    // Whoever calls this has to note the promise before it can be over.
+    // Yields first, so that the caller can store the promise before it settles.
     await null
     while (tasks.length + waiting.length > 0) {
       if (tasks.length === 0) await gather()

@@ -1,4 +1,4 @@
-// What other packages may use of `@halley/storage`. Files of this package import each other directly.
+// The public interface of `@halley/storage`. Files of this package import each other directly.
 export { StorageError } from './errors.ts'
 export { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from './memory.ts'
 export { openLmdbStorage, saveCopy } from './open.ts'

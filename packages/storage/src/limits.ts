@@ -10,8 +10,8 @@ const KIB = 1024
 const MIB = 1024 * KIB
 
 /**
- * The size of a page in a new database, which keeps it for good. LMDB would take the page size of the system, for example 16 KiB on Apple
- * Silicon. With the same size everywhere, a data folder can be moved between machines.
+ * The size of a page in a new database, which keeps it permanently. LMDB would take the page size of the system, for example 16 KiB on
+ * Apple Silicon. With the same size everywhere, a data folder can be moved between machines.
  */
 export const PAGE_BYTES = 4 * KIB
 
@@ -61,7 +61,7 @@ export const LOG_FRAME_MAX_BYTES = 1 * MIB
 /** How long a change stays only in the log before it is written to the database, in milliseconds. */
 export const LOG_WAIT_MS = 1_000
 
-/** A log is made at the 16th commit without a pause of LOG_WAIT_MS in between. A node that writes seldom needs none. */
+/** A log is created at the 16th commit without a pause of LOG_WAIT_MS in between. A node that seldom writes needs none. */
 export const LOG_FIRST_COMMIT = 16
 
 /** If the disk has no room for a log, the next attempt to make one follows after this many commits. */
@@ -69,7 +69,7 @@ export const LOG_RETRY_COMMITS = 1_000
 
 /**
  * How much of the log is written to the database in one commit. That takes about a millisecond of the event loop, and new frames of the log
- * do not wait long for the disk. On a disk with 4,000 writes a second, the slowest one in a hundred took 10 ms; with 1,000 changes it took
+ * do not wait long for the disk. On a disk with 4,000 writes a second, p99 latency was 10 ms; with 1,000 changes it was
  * 40 ms.
  */
 export const CHECKPOINT_CHANGES = 250
@@ -78,7 +78,7 @@ export const CHECKPOINT_BYTES = 512 * KIB
 /** This many keys may change while a database is copied to compact it. They take up to 100 MB of memory. */
 export const COMPACTION_KEYS = 500_000
 
-/** The space that has to be left on the disk beside the copy: the old database grows meanwhile, because nothing in it is used again. */
+/** The space that has to be left on the disk beside the copy: the old database grows meanwhile, because nothing in it is reused. */
 export const COMPACTION_SPARE_BYTES = 128 * MIB
 
 /** How much a scan reads at once. A single value may be larger. */

@@ -84,7 +84,7 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
   const { folder, owner, mapSizeBytes = MAP_BYTES, walk = false, vital = [], compact = false } = options
   const file = join(folder, FILE)
   checkDatabaseFile(file, walk)
-  // A compaction may have ended with its process.
+  // A crash may have interrupted a compaction.
   await removeDraft(file)
   if (compact) await compactFile(file, () => openEngine(file, mapSizeBytes))
   const base = await openEngine(file, mapSizeBytes)
@@ -105,7 +105,7 @@ async function openExisting(options: LmdbOptions, claim: Claim): Promise<Storage
   }
 }
 
-/** Makes the file its node's own. */
+/** Stamps the file as the original, after preparing it if it is a copy. */
 async function adopt(engine: LmdbEngine, file: string, prepareCopy: () => Promise<void>): Promise<void> {
   const isCopy = isCopied(engine, file)
   if (isCopy) await prepareCopy()
@@ -147,7 +147,7 @@ async function create(options: LmdbOptions, file: string): Promise<void> {
 }
 
 /**
- * Makes a data folder of the bytes of `Storage.copy`. It has no owner yet: the first node that opens it becomes that.
+ * Creates a data folder from the bytes of `Storage.copy`. It has no owner yet: the first node that opens it becomes its owner.
  * @throws StorageError DAMAGED if bytes are missing or wrong, and then there is no database; or NEWER_FORMAT, or as openLmdbStorage
  */
 export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>): Promise<void> {

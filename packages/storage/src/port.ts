@@ -1,5 +1,5 @@
-// The port: the interface through which a node uses its database. The database consists of six ordered maps from bytes to bytes, and makes
-// one promise: what `write` has acknowledged survives `kill -9` and a power cut.
+// The storage port: the interface through which a node uses its database. The database consists of six ordered maps from bytes to bytes,
+// and makes one promise: what `write` has acknowledged survives `kill -9` and a power cut.
 //
 //   const storage = await openLmdbStorage({ folder: '/var/lib/halley', owner: nodeId })
 //   await storage.write([
@@ -12,14 +12,14 @@
 // is durable: a write becomes visible when it is acknowledged. So a node never acts on a state that a power cut could undo.
 
 /**
- * The maps: replicated records, their index, their timers, the state that only this replica has, hints for nodes that are down, and notes
+ * The maps: replicated records, their index, their timers, replica-local state, hints for nodes that are down, and notes
  * of the node itself.
  */
 export const SPACES = ['record', 'index', 'timer', 'local', 'hint', 'meta'] as const
 
 export type Space = (typeof SPACES)[number]
 
-/** One change of a batch. The value `null` removes the key. It is no error if the key does not exist. */
+/** One change of a batch. The value `null` removes the key. It is not an error if the key does not exist. */
 export interface Change {
   readonly space: Space
   readonly key: Uint8Array
@@ -70,20 +70,20 @@ export interface Storage {
   recover(): Promise<void>
 
   /**
-   * Gives the space of deleted entries back to the disk. Reads and writes continue meanwhile. Rejects with a StorageError, and then nothing has
+   * Reclaims the disk space of deleted entries. Reads and writes continue meanwhile. Rejects with a StorageError, and then nothing has
    * changed: COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED.
    */
   compact(): Promise<void>
 
   /**
-   * The entries in the order of their keys. Writes may happen during a scan, because it reads one chunk after the other. Each entry is as
+   * The entries in the order of their keys. Writes may happen during a scan, because it reads chunk by chunk. Each entry is as
    * it was when its chunk was read. A key that exists during the whole scan is seen exactly once.
    */
   scan(space: Space, options?: ScanOptions): Iterable<Entry>
 
   /**
-   * All of the database as it is when the first bytes are read, for `saveCopy`. Writes continue meanwhile. Whoever stops reading early has to
-   * call `return`, as `for…of` does.
+   * All of the database as it is when the first bytes are read, for `saveCopy`. Writes continue meanwhile. A caller that stops reading
+   * early has to call `return`, as `for…of` does.
    */
   copy(): Generator<Uint8Array, void>
 

@@ -1,4 +1,4 @@
-// A map whose keys are bytes in order, as in a database. The storage in memory keeps its data in such maps, and the log what is not in the
+// A map ordered by byte keys, as in a database. It holds the data of the in-memory storage, and the log's changes that are not in the
 // database yet.
 import type { Span } from './engine.ts'
 

@@ -97,7 +97,7 @@ export function createStorage(engine: Engine, actor: string): Storage {
 
 // ── checksums ──
 //
-// Each value is stored behind a checksum of four bytes: crc32(key ++ value), the lowest byte first. If a disk flips a bit, or a bug stores
+// Each value is prefixed with a checksum of four bytes: crc32(key ++ value), the lowest byte first. If a disk flips a bit, or a bug stores
 // a value under the wrong key, a read fails with CORRUPT_VALUE instead of returning garbage. CRC-32 misses one accident in four billion. It
 // does not protect against an attacker who can write to the disk: such an attacker controls the node anyway.
 

@@ -72,7 +72,7 @@ const REGIONS_AT_ONCE = 64
 const ENOUGH_KEYS = 256
 
 /** Most RPCs and keys of one exchange. A peer that lies about its sums costs no more than that. */
-const QUESTIONS = 4_096
+const RPCS = 4_096
 const KEYS = 16_384
 
 export class Exchange {
@@ -107,7 +107,7 @@ export class Exchange {
   }
 
   get #isFull(): boolean {
-    return this.#rpcs >= QUESTIONS || this.#differing >= KEYS
+    return this.#rpcs >= RPCS || this.#differing >= KEYS
   }
 
   get #hasWork(): boolean {

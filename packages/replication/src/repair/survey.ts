@@ -1,11 +1,12 @@
-// Asks a key's homes what they know of a copy that may be of a deleted object, after all homes have forgotten the deletion. That happens
-// after this node was away for long (long-absence.ts), and when it kept a copy for longer than the grace time (vouching.ts).
+// Finds out whether an old copy belongs to an object that was deleted, after all homes have purged the tombstone. It asks the key's homes
+// what they know of the copy. This is needed after a long absence of this node (long-absence.ts), and when it has kept a copy for longer
+// than the grace time (vouching.ts).
 //
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
-//   - It was there already when the copy was written, and when this node went away. A home that came later may simply not have been given
-//     the object.
-//   - Some home was given the copy. If this node still keeps it for each of them (hints), none ever got it, as far as is known here.
-// A home may know the key and yet none of the copy's versions: the object was made again since. Then it is a witness, too.
+//   - It already existed when the copy was written, and when this node went away. A home that came later may simply never have received the
+//     object.
+//   - Some home has received the copy. If this node still has a hint for each of them, none ever did, as far as is known here.
+// A home may know the key but none of the copy's versions, because the object was created again since. Then it is a witness, too.
 import {
   covers,
   type Dot,
@@ -18,7 +19,7 @@ import {
 } from '@halley/model'
 import type { Rpcs } from '../rpc.ts'
 
-/** So many witnesses prove that the object was deleted. */
+/** This many witnesses prove that the object was deleted. */
 export const WITNESSES = 2
 
 export interface Survey {
@@ -33,7 +34,7 @@ export interface Survey {
 
 export interface SurveyInit {
   readonly rpcs: Rpcs
-  /** Until when to wait for the answer to a question that is asked now. */
+  /** The deadline for an RPC that is sent now. */
   readonly rpcDeadline: () => Millis
   /** Whether a copy of the key is still kept here for that home. */
   readonly keepsFor: (home: NodeId, key: Key) => boolean

@@ -1,24 +1,23 @@
-// May this node drop its copy of a key? Only if every other home vouches for it: the home says that it durably knows all that the copy
-// knows, *as a home*. A node that does not count itself a home may be about to drop its own copy, and then each of two nodes would rely on
-// the other.
+// Decides whether this node may drop its copy of a key. It may only if every other home vouches for it: the home confirms that it durably
+// knows all that the copy knows, *as a home*. A node that does not consider itself a home may be about to drop its own copy, and then two
+// nodes would each rely on the other.
 //
 // A home that lacks something is sent the copy, and asked again. If it still does not vouch, it has pruned entries of the version vector
-// that this copy still has. Then the copy learns what that home knows, prunes likewise, and is vouched for the next time.
+// that this copy still has. Then this node merges that home's copy, prunes likewise, and is vouched for the next time.
 //
-// A record that may be purged (replica/grace.ts) is worth no more than none. So a home that has dropped it already, or never had it,
-// vouches.
+// A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
-// Records older than the grace time may be of an object whose deletion is forgotten. All homes are asked what they know (survey.ts) before
-// any of them is sent the copy:
+// A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
+// (survey.ts) before any of them is sent the copy:
 //
-//   no home knows it, two witnesses    the object was deleted: the copy goes
-//   no home knows it, and homes that   no home is sent the copy, and it stays
+//   no home knows it, two witnesses    The object was deleted: the copy is dropped.
+//   no home knows it, and homes that   No home is sent the copy, and it stays.
 //   are down or silent could make two
-//   no home knows it, too few          the copy is sent, as if it were young
-//   some know it, others nothing       The others have either yet to hear of it, and will from the homes that know it, or they have purged
-//                                      a tombstone that those are about to purge. We cannot tell which, so they are not sent the copy, and
-//                                      are asked again later. What the homes that know it know besides is learned from them, so that this
-//                                      copy does not outlive a deletion that is being forgotten.
+//   no home knows it, too few          The copy is sent, as if it were recent.
+//   some know it, others do not        A home without the record has either missed the write, and will get it from the other homes, or has
+//                                      already purged a tombstone. We cannot tell which, so it is sent nothing and asked again later. This
+//                                      node merges the copies of the homes that know the record, so that its copy does not outlive a
+//                                      deletion that is being purged.
 //
 // The price of this rule is the same as after a long absence (long-absence.ts).
 import { includes, isNothing, type Key, type NodeId, type ObjectRecord } from '@halley/model'
@@ -112,7 +111,7 @@ export class Vouching {
     })
   }
 
-  /** Merges the home's copy into the own one. It does not vouch this time, because the own copy changes. */
+  /** Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes. */
   #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void): void {
     const { remote, replica } = this.#init
     const over = (): void => done(false)

@@ -1,4 +1,4 @@
-// The vocabulary of the replica: a copy of an object, a change to it, and the write to the disk that makes changes durable.
+// The types of the replica: a copy of an object, a change to it, and the disk write (a store) that makes changes durable.
 import type {
   Dot,
   Edit,
@@ -14,7 +14,7 @@ import type {
 /** What this node holds under a key. */
 export interface Copy {
   readonly record: ObjectRecord
-  /** The state that only this replica has; null if there is none. */
+  /** The replica-local state; null if there is none. */
   readonly local: EncodedValue | null
   /** Absent: the copy is indexed under this node's own N, and is of the first epoch. */
   readonly mark?: CopyMark
@@ -24,7 +24,7 @@ export interface Copy {
 export interface CopyMark {
   /** The N under which it is indexed. */
   readonly n: number
-  /** Which of the successive copies of the key in this database it is (see model/record/version.ts). */
+  /** The epoch: which of this database's successive copies of the key it is (see model/record/version.ts). */
   readonly epoch: number
 }
 
@@ -43,7 +43,7 @@ export interface Change {
   readonly forget?: ObjectRecord
 }
 
-/** How a write changes the copy's entry among the timers of the disk (model/stored/wake-entry.ts). */
+/** How a write changes the copy's entry in the index of timers (model/stored/wake-entry.ts). */
 export interface TimerChange {
   /** The new entry: when the next timer of the copy is due. */
   readonly wake?: Millis
@@ -58,7 +58,7 @@ export interface Store extends TimerChange {
   readonly local?: EncodedValue | null
   readonly hints: readonly NodeId[]
   readonly unhints: readonly NodeId[]
-  /** The copy's entry of the index, where it changes. */
+  /** The copy's index entry, if it changes. */
   readonly index?: IndexMark
   /** The entry under this N is removed. */
   readonly unindex?: number
@@ -74,17 +74,17 @@ export interface Damage {
   readonly mark?: IndexMark
 }
 
-/** Who reads. One of the two is called, once. */
+/** The callbacks of a read. One of the two is called, once. */
 export interface Reader {
   copied(copy: Copy): void
   refused(failure: Failure): void
 }
 
-/** Who writes. `stored` or `refused` is called, once. */
+/** The callbacks of a write. `stored` or `refused` is called, once. */
 export interface Writer {
   /**
-   * The new versions have their dots, and are on their way to the disk. Other nodes may be told already. Not called while the disk refuses
-   * writes, nor for a copy with `local`, nor if there are no new versions.
+   * The new versions have their dots and are being written to the disk, so they may already be sent to other nodes. Not called while the
+   * disk refuses writes, nor for a copy with `local`, nor if there are no new versions.
    */
   made?(record: ObjectRecord, dots: readonly Dot[]): void
   /** The change is durable. `record` is what is stored now, `dots` the versions that this write made. */

@@ -1,4 +1,4 @@
-// The grace time: for how long a deletion is remembered at least.
+// The grace time: the minimum time for which a tombstone is kept.
 //
 // A deleted object leaves a tombstone behind, because a copy that missed the deletion would otherwise bring the object back. The tombstone
 // may only be purged when no such copy is expected any more, which is after `graceMs`. Two questions follow, and are asked all over this
@@ -7,8 +7,7 @@ import { goneSince, type Millis, type ObjectRecord } from '@halley/model'
 
 /**
  * Returns the test for whether a record may be purged: its last version was deleted, or expired, longer ago than the grace time. Such a
- * record is worth no more than none at all. It is dropped once all homes agree, and a replica that has nothing of the key does not take it
- * in.
+ * record counts as no record. It is dropped once all homes agree, and a replica that has nothing of the key does not accept it.
  */
 export function createIsPurgeable(graceMs: number, now: () => Millis): (record: ObjectRecord) => boolean {
   return (record) => {
@@ -19,7 +18,7 @@ export function createIsPurgeable(graceMs: number, now: () => Millis): (record: 
 
 /**
  * Whether all versions of the record were written longer ago than the grace time. They may have been deleted since, and the deletion
- * purged. So such a record is not given to homes that know nothing of the key before they were asked (repair/vouching.ts).
+ * purged. So the homes are asked before such a record is sent to one that lacks the key (repair/vouching.ts).
  */
 export function isOld({ siblings }: ObjectRecord, graceMs: number, now: Millis): boolean {
   return siblings.length > 0 && siblings.every(({ writtenAt }) => writtenAt + graceMs <= now)

@@ -1,6 +1,7 @@
-// A hash tree over the positions of keys. For every region of the key space it has the XOR of the digests of all records there, and their
-// number. Two replicas that hold the same records have the same sums. Where their sums differ, they descend into the 16 parts of the
-// region, and so find the records that differ. A record that changes costs one step at each level, however many others there are.
+// The hash tree for anti-entropy: a variant of a Merkle tree over the positions of keys. For every region of the key space it has the XOR
+// of the digests of all records there, and their number. Two replicas that hold the same records have the same sums. Where their sums
+// differ, they descend into the 16 parts of the region, and so find the records that differ. A record that changes costs one step at each
+// level, however many others there are.
 //
 //   everything ─16─► first 4 bits ─16─► 8 bits ─16─► 12 ─16─► 16 ─16─► 20 bits: a bucket
 //
@@ -119,7 +120,7 @@ function wordOf(group: number, way: number): number {
   return (group % SLAB_GROUPS) * GROUP_WORDS + way * WORDS
 }
 
-/** Sums as messages carry them: SUM_BYTES each, one at a time. */
+/** Sums as messages carry them: concatenated, SUM_BYTES each. */
 export function packSums(sums: readonly Sum[]): Uint8Array {
   const bytes = new Uint8Array(SUM_BYTES * sums.length)
   const view = new DataView(bytes.buffer)

@@ -25,7 +25,7 @@ export class Listings {
   }
 }
 
-/** The page in the answer of another node. Undefined if the answer is none. */
+/** The page in another node's answer. Undefined if the answer is not a listing. */
 export function pageIn(answer: Message): Page | undefined {
   if (answer.type !== 'listing') return undefined
   const digests = unpackBits64(answer.digests)

@@ -1,19 +1,19 @@
-// This node's own copies. Each key in use has one entry in memory, for as long as it is in use. All reads and writes of the key pass through
-// the entry in order, so of two writes neither overwrites the other's result.
+// The local replica: reads and writes this node's own copies. Each key in use has one entry in memory, for as long as it is in use. All
+// reads and writes of the key pass through the entry in order, so of two writes neither overwrites the other's result.
 //
 //   read  ──► answered from what is durable, never from what a crash could take back
-//   write ──► merged into `latest` at once; one store to the disk at a time; whatever came meanwhile goes into the next store
+//   write ──► merged into `latest` at once; one store to the disk at a time; later writes are batched into the next store
 //
-// Dots. A new version gets its dot here, from `latest`. Other nodes hear of it while it is on its way to this disk, which may still lose it.
-// No dot is issued twice all the same: there is a new actor after each start, and after a refused store (see model/record/version.ts). While
+// Dots. A new version gets its dot here, from `latest`. Other nodes hear of it before it is durable here, so this disk may still lose it.
+// Even so, no dot is issued twice: there is a new actor after each start, and after a refused store (see model/record/version.ts). While
 // the disk refuses writes, other nodes hear only of versions that are durable here. The same holds for a copy with `local`, so that a
 // version of this database that the copy lacks proves that its `local` is out of date (revision.ts).
 //
-// Forgetting. A copy that is not needed here any more can be forgotten. If the key gets another copy later, that one is of a later epoch,
-// and its dots are those of another actor. The highest epoch is written with the store that forgets, so every later start on this disk
-// knows it. The same holds for a copy that has pruned its own entry of the version vector (revision.ts).
+// Forgetting. A copy that is not needed here any more can be dropped ("forgotten"). If the key gets another copy later, that one is of a
+// later epoch, and its dots are those of another actor. The highest epoch is written with the store that forgets, so every later start on
+// this disk knows it. The same holds for a copy that has pruned its own entry of the version vector (revision.ts).
 //
-// Failing disks. If the disk fails while it forgets a copy, the copy may be gone all the same, which only the next start would show. Until
+// Failing disks. If the disk fails while it forgets a copy, the copy may be gone anyway, which only the next start would show. Until
 // the disk has stored that copy again, no node is told that it is durable here.
 import {
   actorOfStart,
@@ -53,15 +53,15 @@ export interface ReplicaInit extends RevisionRules {
   /** The N of objects that do not choose their own. */
   readonly n: number
   readonly trees: Trees
-  /** A copy is durable that differs from the one before. `isOwn`: this node has made a version of it. */
+  /** A changed copy is durable. `isOwn`: this node has written a version of it. */
   readonly changed: (key: Key, record: ObjectRecord, isOwn: boolean) => void
-  /** A copy is durable in which a merge would make one version of several. */
+  /** A copy is durable that has versions for onMerge to merge. */
   readonly versionsMet: (key: Key) => void
   /** A copy with timers was written. Its next timer is due at `wakesAt`; undefined if it has none any more. */
   readonly timersChanged: (key: Key, wakesAt: Millis | undefined) => void
   /** The copy's `local` was out of date, and is dropped. */
   readonly localDropped?: () => void
-  /** Whether the record may not be taken in where there is none of its key (see repair/long-absence.ts). */
+  /** Whether the record must be refused if there is no copy of its key, because it may have been deleted (see repair/long-absence.ts). */
   readonly mayBeForgotten: (record: ObjectRecord) => boolean
   readonly emit: (effect: ReplicaEffect) => void
 }
@@ -99,7 +99,7 @@ interface Acknowledgement {
   readonly growth: Growth
 }
 
-/** A store on its way to the disk. */
+/** A store in flight. */
 interface Storing {
   readonly copy: Copy
   readonly before: Row | undefined
@@ -135,8 +135,8 @@ export class Replica {
   }
 
   /**
-   * @param fresh reads the disk itself, unless the key is in use, so that damage there is found. Another node may drop its copy because of
-   * this one.
+   * @param fresh bypasses the cache, unless the key is in use, so that disk corruption is found. This is needed when another node may drop
+   * its copy because of this one.
    */
   read(key: Key, reader: Reader, fresh = false): void {
     if (fresh && this.#unsure.has(key)) return this.#storeAndRead(key, reader)
@@ -237,7 +237,7 @@ export class Replica {
     if (entry?.storing === undefined) return
     // While the disk refuses, no version leaves this node before it is durable. So the dots of refused ones may be issued again.
     if (this.#refuses) this.#issued.delete(entry.key)
-    // All versions that other nodes were told of before they were durable have their dots by now.
+    // Changes the actor, because other nodes may have seen dots that this disk has now lost.
     if (!this.#refuses) this.#rules = { ...this.#rules, actor: actorOfStart(this.#rules.actor, 1) }
     this.#refuses = true
     const refused = [...entry.storing.acknowledge, ...entry.unacknowledged]
@@ -265,7 +265,7 @@ export class Replica {
     return entry
   }
 
-  // Writes that come after a forgetting wait for a store of their own. So if the disk refuses to forget, nothing else is lost with it.
+  // Writes that follow a `forget` wait for a separate store. So if the disk refuses to forget, nothing else is lost with it.
   #proceed(entry: Entry): void {
     const { writes } = entry
     while (writes.length > 0 && (!entry.dirty.forgotten || entry.disowned !== undefined)) {
@@ -314,7 +314,7 @@ export class Replica {
     if (isNew || this.#unsure.has(entry.key)) dirty.record = true
     if (local !== before.local) dirty.local = true
     if (change.hint !== undefined) dirty.hints = new Set([...dirty.hints, change.hint])
-    // A hint that is on its way to the disk belongs to a newer copy than the one that was handed over. It stays.
+    // A hint that is being stored belongs to a newer copy than the one that was handed over. It stays.
     const isRenewed = change.unhint !== undefined && entry.storing?.hints.has(change.unhint)
     if (change.unhint !== undefined && !isRenewed) dirty.unhints = new Set([...dirty.unhints, change.unhint])
     entry.unacknowledged.push({ writer, dots, growth })
@@ -389,9 +389,9 @@ export class Replica {
     })
   }
 
-  /** Nothing is left to store: the entry goes, and writers whose changes were durable already are told so. */
+  /** Nothing is left to store: the entry is removed, and writers whose changes were already durable are acknowledged. */
   #release(entry: Entry): void {
-    // The entry has to go first: a writer may use the key again at once, and then needs an entry of its own.
+    // The entry has to be removed first: a writer may use the key again at once, and then needs an entry of its own.
     if (this.#entries.get(entry.key) === entry) this.#entries.delete(entry.key)
     const { record } = entry.durable as Copy
     for (const { writer, dots, growth } of entry.unacknowledged.splice(0)) {

@@ -1,8 +1,8 @@
-// What a change makes of a copy's record: the incoming record is merged, old entries of the version vector are pruned, and new versions
+// Applies a change to a copy's record: the incoming record is merged, old entries of the version vector are pruned, and new versions
 // get their dots.
 //
-// When a database prunes its own entry, it no longer knows how far it had counted. If it began again at 1, its new dots would look old
-// to every copy that still has the entry, and its writes would be lost in silence. So the copy begins a new epoch then, in which its
+// When a database prunes its own entry, it no longer knows its counter. If it began again at 1, its new dots would look old
+// to every copy that still has the entry, and its writes would be silently lost. So the copy begins a new epoch then, in which its
 // dots are those of another actor (see model/record/version.ts).
 import {
   type Actor,
@@ -46,7 +46,7 @@ export interface Revision {
   readonly record: ObjectRecord
   /** The record before the new versions were added. */
   readonly merged: ObjectRecord
-  /** Those of the new versions. */
+  /** The dots of the new versions. */
   readonly dots: readonly Dot[]
   readonly epoch: number
 }

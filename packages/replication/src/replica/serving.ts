@@ -1,5 +1,5 @@
-// Answers other nodes' questions about the copies here. A question that a request waits for is answered at once. Questions of background
-// work wait in a queue (throttle.ts). Nothing is remembered between two questions.
+// Serves other nodes' RPCs about this node's copies. An RPC that a request waits for is answered at once. Background RPCs wait in a queue
+// (throttle.ts). No state is kept between two RPCs.
 import {
   contentDigest,
   type Failure,
@@ -41,7 +41,7 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly since: () => Millis
 }
 
-type PendingRpc<T extends Message['type']> = Message & { type: T }
+type Rpc<T extends Message['type']> = Message & { type: T }
 
 export class Serving {
   readonly #init: ServingInit
@@ -53,13 +53,13 @@ export class Serving {
     this.queue = new BackgroundQueue({ ...init, serve: (from, message) => this.#serve(from, message) })
   }
 
-  /** This node leaves the ring: copies are still read here, but none is taken in. */
+  /** This node is leaving the ring: it still serves reads, but accepts no copies. */
   leave(): void {
     this.#isLeaving = true
     this.#init.leases.close()
   }
 
-  /** Returns false if the message is no question about the copies here. */
+  /** Returns false if the message is not an RPC about this node's copies. */
   receive(from: NodeId, message: Message): boolean {
     switch (message.type) {
       case 'read':
@@ -104,7 +104,7 @@ export class Serving {
   }
 
   /** Answered by `record`, or `failed`. */
-  #read(from: NodeId, { id, key }: PendingRpc<'read'>): void {
+  #read(from: NodeId, { id, key }: Rpc<'read'>): void {
     this.#init.replica.read(key, {
       copied: ({ record }) => this.#answer(from, { type: 'record', id, record }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
@@ -112,9 +112,9 @@ export class Serving {
   }
 
   /** Answered by `stored` once the copy and its hint are durable, or `failed`. */
-  #write(from: NodeId, { id, key, record, hint }: PendingRpc<'write'>): void {
+  #write(from: NodeId, { id, key, record, hint }: Rpc<'write'>): void {
     const { self, handoff, leases, replica } = this.#init
-    // A copy that is kept for this node has arrived at its home.
+    // A hint for this node itself means that the copy has reached its home.
     const kept = hint === self ? undefined : hint
     const refusal = kept === undefined ? undefined : handoff.refusal(kept, key)
     const failure = this.#isLeaving ? LEAVING : refusal
@@ -131,7 +131,7 @@ export class Serving {
   }
 
   /** Answered by `leased`, or `failed`. */
-  #lease(from: NodeId, { id, key, forMs, bytes }: PendingRpc<'lease'>): void {
+  #lease(from: NodeId, { id, key, forMs, bytes }: Rpc<'lease'>): void {
     const { replica, leases } = this.#init
     const failure = this.#isLeaving ? LEAVING : leases.refusal(from, key, forMs, bytes)
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
@@ -146,7 +146,7 @@ export class Serving {
   }
 
   /** Answered by `sums`: for each region whose sum differs, the sums of its parts. */
-  #compare(from: NodeId, { id, n, regions, sums }: PendingRpc<'compare'>): void {
+  #compare(from: NodeId, { id, n, regions, sums }: Rpc<'compare'>): void {
     const { trees } = this.#init
     if (!trees.ready) return this.#answer(from, { type: 'failed', id, failure: READING_INDEX })
     const tree = trees.tree(n)
@@ -161,7 +161,7 @@ export class Serving {
   }
 
   /** Answered by `listing`. */
-  #list(from: NodeId, { id, n, regions, after }: PendingRpc<'list'>): void {
+  #list(from: NodeId, { id, n, regions, after }: Rpc<'list'>): void {
     const listing = { n, regions, ...(after === undefined ? {} : { after }), most: LISTED_KEYS }
     this.#init.listings.ask(listing, ({ keys, more }) => {
       this.#answer(from, {
@@ -175,7 +175,7 @@ export class Serving {
   }
 
   /** What this node knows of the key. Answered by `known`, or `failed`. */
-  #versions(from: NodeId, { id, n, key }: PendingRpc<'versions'>): void {
+  #versions(from: NodeId, { id, n, key }: Rpc<'versions'>): void {
     const { replica, doubted, since } = this.#init
     const tell = ({ context, siblings }: ObjectRecord): void =>
       this.#answer(from, {
@@ -186,8 +186,8 @@ export class Serving {
         context,
         dots: siblings.map(({ dot }) => dot)
       })
-    // The node that asks may be in doubt about its own copy. So this one is told even if it is in doubt itself, also if the doubt arose
-    // while it was loaded.
+    // The caller may be in doubt about its own copy. So this node answers even if its copy is in doubt too, including a doubt that arose
+    // while the copy was being loaded.
     const known = doubted(key)
     if (known !== undefined) return tell(known)
     const refused = (failure: Failure): void => {

@@ -1,7 +1,7 @@
-// How many bytes the copies at this node take up, in all and by owner, and how many they may. Durable copies are counted by the same index
-// entries as the hash trees. Copies on their way to the disk are reserved.
+// Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the limits. Durable copies are counted by the
+// same index entries as the hash trees. Space for writes in flight is reserved.
 //
-// Only new versions of this node's own objects are refused, before anything is written. Copies of what other coordinators have
+// Only new versions that this node coordinates are refused, before anything is written. Copies of what other coordinators have
 // acknowledged, or are about to, are counted but never refused: an acknowledged version must not vanish because one home is full.
 // A change that makes a copy smaller, or leaves its size as it is, always goes through.
 import {
@@ -40,9 +40,9 @@ export type Growth = ReadonlyMap<OwnerMark, number>
 export const NO_GROWTH: Growth = new Map()
 
 /**
- * The growth that an object's own event causes when `change` makes `after` of `before`. Versions of other homes that come along are not its
- * doing, so `after` is compared with the copy as it would be if those had come before. A change without edits of its own causes no growth.
- * Nor does a deletion, which is always possible, though its tombstone may lie beside versions that came meanwhile.
+ * The growth that an object's own event causes when `change` turns `before` into `after`. Versions from other homes that arrive with the
+ * change do not count, so `after` is compared with the copy as if they had arrived earlier. A change without edits causes no growth. Nor
+ * does a deletion, which must always be possible, even if its tombstone becomes a sibling of versions that arrived meanwhile.
  */
 export function growthOf({ record: base, edits = [], local }: Change, before: Copy, after: Copy): Growth {
   const isDeletion = edits.length > 0 && edits.every(({ content }) => content?.kind !== 'value')
@@ -81,7 +81,7 @@ export class StoredBytes {
     return this.#durable.of(owner)
   }
 
-  /** The same by the owner's name, and how many they may. */
+  /** The same by the owner's name, with the owner's limit. */
   room(owner: NodeId): { readonly ownerBytes: number; readonly allowed: number } {
     return { ownerBytes: this.of(ownerMark(owner)), allowed: this.#options.ownerStorageBytes }
   }
@@ -100,7 +100,7 @@ export class StoredBytes {
     }
   }
 
-  /** The failure to answer with if there is no room for so much growth. */
+  /** The failure to answer with if the growth exceeds a limit. */
   refusal(growth: Growth): Failure | undefined {
     let all = 0
     for (const [owner, bytes] of growth) {
@@ -118,7 +118,7 @@ export class StoredBytes {
     return exceeded('all objects', used, allowed)
   }
 
-  /** A write with this growth is on its way to the disk. */
+  /** A write with this growth is in flight. */
   reserve(growth: Growth): void {
     for (const [owner, bytes] of growth) if (bytes > 0) this.#reserved.add(owner, bytes)
   }

@@ -1,10 +1,11 @@
-// The hash trees over this node's durable copies: one tree for each N in use. Homes compare them to find out where their copies differ.
+// The hash trees (hash-tree.ts) over this node's durable copies: one tree for each N in use. In anti-entropy, homes compare them to find
+// where their copies differ.
 //
-// A copy counts from when it is durable. So the replica reports each store twice: when it leaves for the disk, and when it is written.
+// A copy counts once it is durable. The replica reports each store twice: when it is issued (`storing`), and when it is written (`stored`).
 //
-// After a start the trees are filled from the index while requests are served already. A key that is written meanwhile could be counted
-// twice or not at all, depending on whether the scan has reached it. So the first store of a key during the scan decides: if the scan
-// has not reached the key yet, the old copy is counted at once. In any case the scan skips that key.
+// After a start, the trees are filled by a scan of the index while requests are already being served. A key that is written meanwhile could
+// be counted twice or not at all, depending on whether the scan has reached it. So the first store of a key during the scan decides: if the
+// scan has not reached the key yet, the old copy is counted at once. In either case the scan skips that key.
 import {
   type Bits64,
   compareBits64,
@@ -23,7 +24,7 @@ import {
 import { HashTree } from './hash-tree.ts'
 import type { StoredBytes } from './stored-bytes.ts'
 
-/** A copy as the index has it: where it lies, what it is compared by, and how much room it takes. */
+/** A copy's row in the index: its position, its digest, and the bytes that it takes for each owner (`held`). */
 export interface Row {
   readonly n: number
   readonly position: Bits64
@@ -31,20 +32,23 @@ export interface Row {
   readonly held: readonly Holding[]
 }
 
-/** The row of a copy that is indexed under `n`. A record that knows nothing has none. */
+/** The row of a copy that is indexed under `n`. An empty record has none. */
 export function rowOf(key: Key, record: ObjectRecord, local: Uint8Array | null, n: number): Row | undefined {
   if (isNothing(record)) return undefined
   return { n, position: positionOf(key), digest: digestOf(key, record), held: holdingsOf(record, local) }
 }
 
-/** What the disk's index is to say of the copy. */
+/**
+ * The index entry of a copy. Besides the row it says when the object was deleted or expires (`goneAt`, in seconds; 0 if never), and whether
+ * concurrent versions wait for onMerge (`apart`).
+ */
 export function indexMark({ n, digest, held }: Row, record: ObjectRecord, epoch: number): IndexMark {
   const since = goneSince(record)
   const goneAt = since === undefined ? 0 : Math.max(1, Math.ceil(since / 1_000))
   return { n, digest, epoch, goneAt, held, ...(isApart(record, BEFORE_ALL) ? { apart: true as const } : {}) }
 }
 
-/** A moment at which no version has expired yet. */
+/** A time at which no version has expired yet, so that `apart` does not depend on the clock. */
 export const BEFORE_ALL = Number.NEGATIVE_INFINITY
 
 export class Trees {
@@ -87,7 +91,7 @@ export class Trees {
     if (last) this.#scan = undefined
   }
 
-  /** A store of the key is on its way to the disk, which still has `row`. */
+  /** A store of the key has been issued. The disk still has `row`. */
   storing(key: Key, row: Row | undefined): void {
     const scan = this.#scan
     if (scan === undefined || scan.written.has(key)) return

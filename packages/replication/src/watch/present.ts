@@ -1,4 +1,4 @@
-// What a node tells others about its copy of a watched key, and what a watcher has been shown of it.
+// Summaries of a watched key: what a node reports about its copy (`Present`), and what a watcher has seen (`Shown`).
 import {
   descends,
   distinctSiblings,
@@ -12,11 +12,11 @@ import {
 /** What a watcher has seen of an object. */
 export interface Shown {
   readonly context: VersionVector
-  /** Number of versions in the answer; of a failure, that which a home had. Absent: not known. */
+  /** The number of versions in the answer; for a failure, the number that a home had. Absent: not known. */
   readonly versions?: number
 }
 
-/** @param wall the wall clock, which lifetimes go by */
+/** @param wall the wall clock, which decides whether a version has expired */
 export function presentOf(record: ObjectRecord, wall: Millis): Present {
   const live = liveSiblings(record, wall)
   const expiries = live.flatMap(({ expiresAt }) => expiresAt ?? [])

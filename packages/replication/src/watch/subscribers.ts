@@ -1,12 +1,12 @@
-// Nodes that want to know when copies of this node change, because clients of theirs watch the objects.
+// Subscriptions of other nodes to changes of this node's copies. A node subscribes when its clients watch an object.
 //
 //   watch ──► present (the copy as it is) ──► present, each time that a change is durable ──► … until the time is over
 //
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the object. Others need not send it again.
 //
-// A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is made good by the next answer.
-// If there is no room, a subscription replaces one of the node that has the most, so no node can keep the others out. If that is the
-// subscriber itself, this node only answers, and the subscriber learns of changes when it asks again.
+// A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is made up for by the next
+// renewal. If there is no room, a subscription replaces one of the node that has the most, so no node can keep the others out. If that is
+// the subscriber itself, this node only answers, and the subscriber learns of changes when it asks again.
 import {
   FORMS,
   type Key,
@@ -24,7 +24,7 @@ import { presentOf } from './present.ts'
 export interface SubscribersInit {
   readonly replica: Replica
   readonly counts: ReplicationCounts
-  /** Whether the program of the node reads a form (model/peer-version.ts). */
+  /** Whether the node's version reads a form (model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -39,19 +39,19 @@ interface Subscription {
   copiedAt: Millis
 }
 
-/** Subscriptions at most, about 200 bytes each. */
+/** Maximum number of subscriptions, about 200 bytes each. */
 const SUBSCRIPTIONS = 100_000
 
-/** While there is no room, ended subscriptions are looked for this often. Each look goes through all of them. */
+/** While there is no room, expired subscriptions are swept at most this often. Each sweep goes through all of them. */
 const SWEEP_MS = 1_000
 
 /** The longest time that a subscription may last. */
 const LONGEST_MS = 600_000
 
-/** Larger copies are read by those who need them. */
+/** Larger copies are not sent along; subscribers read them when needed. */
 const COPIED_BYTES = 32_768
 
-/** A subscriber gets at most one copy in this time: its watchers are not shown more. */
+/** A subscriber gets at most one copy in this time, because its watchers are not updated more often. */
 const PACE_MS = 50
 
 export class Subscribers {
@@ -129,7 +129,7 @@ export class Subscribers {
     return true
   }
 
-  /** Subscriptions that are over stay until their key changes, or until there is no room. */
+  /** Subscriptions that have expired stay until their key changes, or until there is no room. */
   #sweep(): void {
     const now = this.#init.now()
     if (now - this.#sweptAt < SWEEP_MS) return

@@ -1,14 +1,14 @@
-// The keys that clients of this node watch, and what their homes have of them.
+// Subscribes to the homes of the keys that this node's clients watch, and tracks which versions the homes report.
 //
-//   follow ──► every home is asked to tell what it has, and each change of it ──► asked again every RENEW_MS ──► … ──► unfollow
+//   follow ──► every home is asked to report its versions, and each change ──► asked again every RENEW_MS ──► … ──► unfollow
 //
 // A write is noticed at once, because a home sends a notice. The renewal is also the version check: its answer says what the home has. So
-// if a notice is lost, or a coordinator crashes before it sends one, the change is noticed at the next renewal at the latest.
+// if a notice is lost, or a coordinator crashes before it sends one, the change is noticed by the next renewal.
 //
 // The node that coordinated a change sends its copy along. If that has all that the homes have, watchers are shown it without a read.
 //
-// Where a home is down, the next node of the preference list is asked, because writes go there meanwhile. A node of an earlier version
-// knows no notices. Its copy is read at each renewal.
+// If a home is down, the next node of the preference list is asked, because writes go there meanwhile. A node of an earlier version
+// sends no notices, so its copy is read at each renewal.
 import {
   type Cancel,
   type Deadline,
@@ -40,11 +40,11 @@ export interface WatchedKeysInit {
   readonly remote: RemoteCopies
   readonly rpcDeadline: () => Millis
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the program of the node reads a form (model/peer-version.ts). */
+  /** Whether the node's version reads a form (model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
-  /** A home has something else than it had. */
+  /** A home has reported a change. */
   readonly news: (key: Key) => void
 }
 
@@ -52,7 +52,7 @@ interface Followed {
   readonly key: Key
   /** The nodes responsible for the key when it was renewed last. */
   list: PreferenceList
-  /** What the nodes that were asked have, as they said last. */
+  /** The latest report of each node that was asked. */
   reports: Map<NodeId, Present | undefined>
   /** The latest copy that came with a notice, until the next renewal. */
   copy: ObjectRecord | undefined
@@ -91,9 +91,9 @@ export class WatchedKeys {
   }
 
   /**
-   * Whether homes have something that was not shown. `settled`: so many that a read quorum has to find it.
+   * Whether homes have something that was not shown. `settled`: enough of them have it that a read quorum must find it.
    *
-   * It is news as well if none of them has all that was shown: the object was lost, or deleted and then forgotten.
+   * It is also news if none of them has all that was shown: the object was lost, or deleted and then purged.
    */
   newsFor(key: Key, shown: Shown): 'none' | 'unsettled' | 'settled' {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
@@ -106,18 +106,18 @@ export class WatchedKeys {
     return isSettled || this.copyOf(key) !== undefined ? 'settled' : 'unsettled'
   }
 
-  /** The object as a quorum would answer now: a copy that has all that the homes have, if enough of them said what they have. */
+  /** The object as a quorum would answer now: a copy that has all that the homes have, if enough of them have reported. */
   copyOf(key: Key): ObjectRecord | undefined {
     const { quorum, strict } = this.#init.options
     const { copy, reports } = this.#keys.get(key) ?? {}
-    // Some of those who told may be out of reach by now. A strict read must not count these.
+    // Some of the nodes that reported may be unreachable by now. A strict read must not count them.
     if (copy === undefined || reports === undefined || strict) return undefined
     const present = [...reports.values()].filter((one) => one !== undefined)
     const isAll = present.every(({ context }) => descends(copy.context, context))
     return isAll && present.length >= (ownQuorum(copy) ?? quorum).r ? copy : undefined
   }
 
-  /** All that any home has of the key, as far as this node was told. */
+  /** The union of the homes' reports for the key. */
   knownOf(key: Key): Shown {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])].filter(
       (present) => present !== undefined
@@ -128,7 +128,7 @@ export class WatchedKeys {
       : { context, versions: Math.max(...reports.map((one) => one.versions)) }
   }
 
-  /** A home tells what it has. */
+  /** A home reports its versions. */
   heard(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
     this.#take(from, key, { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }, record)
   }
@@ -139,13 +139,13 @@ export class WatchedKeys {
     this.#take(this.#init.self, key, presentOf(record, this.#init.wall()), isOwn ? record : undefined)
   }
 
-  /** The node is down, so another one takes its place; or it is up again, and may have forgotten what it was asked. */
+  /** The node is down, so another one takes its place; or it is up again, and may have lost the subscription. */
   livenessChanged(node: NodeId): void {
     const { n } = this.#init.options.quorum
     this.#renewAll(({ reports, list }) => reports.has(node) || list.slice(0, n).includes(node))
   }
 
-  /** Keys have other homes than before. */
+  /** The placement of keys has changed. */
   moved(): void {
     this.#renewAll(() => true)
   }

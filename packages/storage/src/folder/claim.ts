@@ -6,9 +6,9 @@
 // LMDB's `readerCheck` removes the processes whose lock is gone. We keep an empty database, `in-use.mdb`, just for its table:
 //
 //   1. Enter the table.
-//   2. Look who else is in it. If there is another process, refuse the folder.
+//   2. Check who else is in it. If there is another process, refuse the folder.
 //
-// Of two processes that start at the same time, at least one sees the other, because both enter first. Both may refuse, but never do both
+// Of two processes that start at the same time, at least one sees the other, because both enter first. Both may refuse, but they never both
 // stay. Processes in two containers may have the same id. They would lock the same byte, so the second one cannot enter. Within one process
 // there is only one entry, so a map remembers the folders of this process.
 //

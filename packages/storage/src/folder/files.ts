@@ -33,7 +33,7 @@ export function prepareFolder(folder: string): void {
   }
 }
 
-/** Makes a StorageError of the system's error, where there is a code for it. */
+/** Converts the system's error to a StorageError, if there is a code for it. */
 export function fileError(folder: string, error: unknown): unknown {
   const code = (error as NodeJS.ErrnoException).code
   if (code === 'EEXIST' || code === 'ENOTDIR') return notAFolder(folder, error)
@@ -59,7 +59,10 @@ export async function renameFile(
   syncFolder(dirname(to))
 }
 
-/** Makes a private file with a function that takes no mode. It writes in a private folder, where nobody can open the file meanwhile. */
+/**
+ * Creates a private file with a function that takes no file mode. The function writes in a private folder, so nobody can open the file
+ * meanwhile.
+ */
 export async function createPrivately(
   file: string,
   create: (file: string) => Promise<unknown>

@@ -1,6 +1,6 @@
-// Checks an LMDB file before LMDB opens it. LMDB trusts its file: a page that lies beyond the end of the file, or consists of zeros, ends
-// the process, and a flipped bit can hide keys without any error. Values have checksums of their own; this file checks the pages that hold
-// them.
+// Checks an LMDB file before LMDB opens it. LMDB trusts its file: a page that lies beyond the end of the file, or consists of zeros,
+// crashes the process, and a flipped bit can hide keys without any error. Values have checksums of their own; this file checks the pages
+// that hold them.
 //
 // All numbers are little endian. The layouts, as offset and length in bytes:
 //

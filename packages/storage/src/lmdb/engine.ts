@@ -15,7 +15,7 @@
 // commit leaves no trace. If the meta page itself cannot be written, nobody knows whether the disk has it. LMDB then refuses everything
 // until the database is opened again. The same holds where the sync of `FLUSH` fails.
 //
-// `transactionSync` is not used, because after asynchronous writes it can block for ever.
+// `transactionSync` is not used, because after asynchronous writes it can block forever.
 //
 // `mapSizeBytes` is only the initial size of the memory map: lmdb-js doubles it when necessary. Old maps stay until the database is closed.
 // They take address space, not memory.

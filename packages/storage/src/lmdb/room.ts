@@ -1,7 +1,7 @@
-// Reserves disk space before each commit, so that LMDB never finds the disk full. A commit of LMDB that fails ends all writing for some
-// seconds, also of what would still fit.
+// Reserves disk space before each commit, so that LMDB never finds the disk full. A failed LMDB commit stops all writing for some seconds,
+// even of what would still fit.
 //
-// The database file is therefore always longer than the database in it. Zeros are written behind the last page. If the disk is full, or a
+// The database file is therefore always longer than the database in it. Zeros are written after the last page. If the disk is full, or a
 // quota or a limit on file sizes is reached, writing these zeros fails, which does no harm. LMDB then writes only where the file has space
 // already.
 //
@@ -71,7 +71,7 @@ export class Room {
   readonly #pageBytes: number
   /** How many pages the file has. */
   #pages: number
-  /** The largest size that the database can have now, reckoned from its last measured size and the commits since. */
+  /** The largest size that the database can have now, estimated from its last measured size and the commits since. */
   #last: Extent | undefined
   /** The exact size, if nothing was committed since it was measured. */
   #measured: Extent | undefined

@@ -1,10 +1,10 @@
 // A frame of the log: the changes of one commit as bytes, with a checksum. The layout, as offset and length in bytes:
 //
-//   0,4 CRC-32 of everything behind it   4,4 length of the content   8,8 salt of the log   16,6 sequence number   22 content
+//   0,4 CRC-32 of everything after it   4,4 length of the content   8,8 salt of the log   16,6 sequence number   22 content
 //
 //   content, for each change: 0,1 space   1,2 length of the key   3,4 length of the value + 1, or 0 to remove the key   7 key, value
 //
-// All numbers are little endian. The salt is a random number that belongs to the log and is never told to anybody. So nobody can store a
+// All numbers are little endian. The salt is a random number that belongs to the log and is never revealed. So nobody can store a
 // value that looks like a frame.
 import { crc32 } from 'node:zlib'
 import { KEY_MAX_BYTES, SEAL_BYTES, VALUE_MAX_BYTES } from '../limits.ts'
@@ -33,7 +33,7 @@ export function frameLength(changes: readonly Change[]): number {
   return length
 }
 
-/** The length of a frame, of which only the beginning is there yet: at least `frameLength([])` bytes. */
+/** The length of a frame, read from its header. `beginning` must have at least `frameLength([])` bytes. */
 export function announcedLength(beginning: Buffer): number {
   return HEAD_BYTES + beginning.readUInt32LE(CHECKED_AT)
 }

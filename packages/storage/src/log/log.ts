@@ -1,4 +1,5 @@
-// The log: each commit is appended as one frame, with one durable write. Later the frames are written to the database, many at once.
+// The write-ahead log: each commit is appended as one frame, with one durable write. Later the frames are written to the database, many at
+// once.
 //
 // Two segments. The log fills one segment, and then the other one from its beginning, so the file never grows. Frames have increasing
 // numbers. The database notes the number up to which it has all frames ("applied"). Frames up to that number are obsolete. Those above it
@@ -57,7 +58,7 @@ export class Log {
     this.#last++
   }
 
-  /** Goes on at the beginning of the other segment. The database must have all frames there. */
+  /** Continues at the beginning of the other segment. The database must already have all frames that are there. */
   nextSegment(): void {
     this.#segment = 1 - this.#segment
     this.#at = 0

@@ -1,5 +1,5 @@
-// An engine that writes to a log first and to the LMDB database later. A commit to the log needs one trip to the disk. A commit to the
-// database needs two, and copies several pages for each key. With the log, the database gets about a thousand commits at once.
+// An engine that writes to a write-ahead log first and to the LMDB database later. A commit to the log needs one trip to the disk. A commit
+// to the database needs two, and copies several pages for each key. With the log, the database gets about a thousand commits at once.
 //
 //   commit → one durable write to the log → kept in memory as pending, and readable → acknowledged
 //                                              ⋮ a second later, or when the segment is full
@@ -13,7 +13,8 @@
 //
 // Failed disk. If a write to the log or a checkpoint fails, nothing is written until `recover` succeeds. Nobody knows what the disk has
 // really stored, but all acknowledged changes are in the log and in memory. `recover` writes them to the database, and ends the log: it may
-// have a frame that was refused. Commits then continue as in a new folder. Only if the process ends before that can a refused commit come back.
+// have a frame that was refused. Commits then continue as in a new folder. Only if the process ends before that can a refused commit come
+// back.
 
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -225,7 +226,7 @@ export async function createLoggedEngine(
   async function recover(): Promise<void> {
     while (checkpoint !== undefined) await checkpoint
     await base.recover()
-    // The database may have got its name during the failure; see `compact`.
+    // The compacted file may have been renamed just before the failure; see `compact`.
     syncFolder(dirname(file))
     // Not `commitReserved`: the checkpoint that failed may have used a part of the reserved space.
     for (const piece of pieces(pending.copy().newer)) await base.commit(piece)

@@ -85,7 +85,7 @@ export class PendingChanges {
     this.#newer = new Generation(this.#pageBytes)
   }
 
-  /** The same changes, without those that follow. */
+  /** A snapshot of the changes, which later ones do not affect. */
   copy(): PendingChanges {
     const copied = new PendingChanges(this.#pageBytes)
     for (const generation of [this.#older, this.#newer])
@@ -137,7 +137,7 @@ export function mergedChunk(
   for (;;) {
     const stored = readChunk({ after, before: span.before }, wanted, bytes)
     const end = stored.at(-1)?.key
-    // Changes behind the last entry of this chunk belong to the next one.
+    // Changes after the last entry of this chunk belong to the next one.
     const changes = pending.within(space, { after, before: end === undefined ? span.before : keyAfter(end) })
     const found = merge(stored, changes, entries, bytes)
     if (found.length > 0 || end === undefined) return found

@@ -1,13 +1,13 @@
-// Opens the log of a data folder, and writes to the database what only the log has, for example after a crash.
+// Crash recovery: opens the log of a data folder, and replays the frames that the database lacks.
 //
 // The database has a note about its log: the salt of the log, the number of the last frame that the database has, and whether the log is
 // open or closed. Two rules make sure that the folder can be opened whenever the process ended:
 //
 //   - Beginning a log: the file is made as `halley.log.new`, the database notes its salt, and then the file is renamed to `halley.log`.
 //   - Ending a log: all frames are written to the database, the database notes that the log is closed, and then the file is removed.
-//     A frame that was refused, and that the disk has all the same, ends with the log.
+//     A refused frame that reached the disk anyway is discarded with the log.
 //
-// A log with another salt than the one in the note comes from another database. It is refused.
+// A log with a salt other than the one in the note comes from another database. It is refused.
 import { existsSync } from 'node:fs'
 import { REMEDY, StorageError } from '../errors.ts'
 import { removeFile, renameFile } from '../folder/files.ts'
@@ -72,7 +72,7 @@ export async function closeLog(base: LmdbEngine): Promise<void> {
 }
 
 /**
- * Writes the frames behind `applied` to the database. It does no harm to do this twice, so the process may end at any time.
+ * Writes the frames after `applied` to the database. This is idempotent, so the process may crash at any time.
  * @returns the highest number that a frame has had
  */
 async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied: number): Promise<number> {
