@@ -72,6 +72,12 @@ describe('copies read or written lately', () => {
     assert.deepEqual(input.copy.record, X)
   })
 
+  it('do not keep the larger buffer that their local state is part of', () => {
+    const recent = new RecentCopies()
+    recent.set('k', { record: X, local: new Uint8Array(8_192).subarray(10, 30) }, 100)
+    assert.equal(recent.get('k')?.local?.buffer.byteLength, 20)
+  })
+
   it('make room for each other', () => {
     const recent = new RecentCopies()
     const copy = { record: X, local: null }

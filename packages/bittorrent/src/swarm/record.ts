@@ -129,7 +129,8 @@ function peersOf(bytes: Uint8Array, family: Family, seed: boolean): KnownPeer[] 
   const width = COMPACT_BYTES[family]
   const peers: KnownPeer[] = []
   for (let at = 0; at < bytes.length; at += width) {
-    const compact = Buffer.from(bytes.subarray(at, at + width))
+    // `Buffer.from` would take the copy from Node's pool, and each remembered peer could keep 8 KB of that alive.
+    const compact = Buffer.alloc(width, bytes.subarray(at, at + width))
     peers.push({ ...readCompact(bytes, at, family), seed, compact, name: compact.toString('latin1') })
   }
   return peers

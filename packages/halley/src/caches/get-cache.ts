@@ -7,7 +7,7 @@
 // object can be made to answer for another. A get with a capability is never cached, because each has another one.
 //
 // Budgets: the object is charged as if the handler had run. The node's CPU share is charged only the real cost.
-import { type EncodedValue, type Key, LruMap } from '@halley/model'
+import { type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
 import type { Invocation, Yielded } from '@halley/objects'
 
 /** Size of the cache in bytes. */
@@ -95,7 +95,7 @@ export class GetCache {
         remembered: true as const,
         ...(given.state === undefined ? {} : { state: given.state }),
         ...(given.local === undefined ? {} : { local: given.local }),
-        ...(left.reply === undefined ? {} : { reply: own(left.reply) })
+        ...(left.reply === undefined ? {} : { reply: unshared(left.reply) })
       },
       bytes: bytesOf(given, left)
     }
@@ -169,15 +169,10 @@ function givenOf({
     ...{ source, hash, caller },
     ...(withholdLocal === undefined ? {} : { withholdLocal }),
     ...(signature === undefined ? {} : { signature }),
-    ...(state === undefined ? {} : { state: own(state) }),
-    ...(local === undefined ? {} : { local: own(local) }),
-    ...(payload === undefined ? {} : { payload: own(payload) })
+    ...(state === undefined ? {} : { state: unshared(state) }),
+    ...(local === undefined ? {} : { local: unshared(local) }),
+    ...(payload === undefined ? {} : { payload: unshared(payload) })
   }
-}
-
-// A copy, if the bytes are part of a larger buffer such as a message. Otherwise the cache would keep all of that.
-function own(bytes: EncodedValue): EncodedValue {
-  return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes)
 }
 
 function bytesOf({ source, state, local, payload }: Given, { reply }: Omit<Yielded, 'micros'>): number {

@@ -1,8 +1,10 @@
 // Cache of decoded copies that were recently read or written. A put, for example, needs each home's copy twice: to read it and to write it.
 //
+
 // The cache holds only what is durable: a write takes its copy out and puts the new one back when it is on the disk. Disk corruption is
 // found by reads that bypass the cache (`fresh`).
-import { type Key, LruMap } from '@halley/model'
+import { type Key, LruMap, unshared } from '@halley/model'
+
 import type { Input } from '@halley/node'
 import type { Storage } from '@halley/storage'
 
@@ -31,7 +33,8 @@ export class RecentCopies {
   set(key: Key, copy: Copy, stored: number): void {
     this.take(key)
     const bytes = stored + OVERHEAD_BYTES
-    this.#kept.set(key, { copy, bytes })
+    const { local } = copy
+    this.#kept.set(key, { copy: local === null ? copy : { ...copy, local: unshared(local) }, bytes })
     this.#bytes += bytes
     while (this.#bytes > MOST_BYTES) {
       const [, oldest] = this.#kept.shift() as [Key, CachedCopy]

@@ -117,6 +117,11 @@ function bigNumber(tag: number, magnitude: bigint): Token[] {
   return [new Token(Type.tag, tag), new Token(Type.bytes, bytes)]
 }
 
+/** The bytes, copied if they are part of a larger buffer, such as a message or Node's pool. A cache would otherwise keep all of that alive. */
+export function unshared(bytes: Uint8Array): Uint8Array {
+  return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes)
+}
+
 function fromBytes(bytes: unknown): bigint {
   if (!(bytes instanceof Uint8Array)) throw new Error('a bigint must be made of bytes')
   return bytes.length === 0 ? 0n : BigInt(`0x${Buffer.from(bytes).toString('hex')}`)

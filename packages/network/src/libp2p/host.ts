@@ -48,7 +48,13 @@ export type Host = Libp2p<{
   push: IdentifyPush
   ping: Ping
   upgrader: Upgrader
+  datastore: Datastore
 }>
+
+/** The part of libp2p's datastore that Halley changes. The peer store keeps its entries there. */
+interface Datastore {
+  put(key: unknown, value: Uint8Array, options?: AbortOptions): unknown
+}
 
 export interface HostSettings {
   readonly privateKey: PrivateKey
@@ -155,6 +161,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       ping: ping(few),
       // Exposes libp2p's upgrader, which turns a hole-punched stream into a connection (reach/punch.ts).
       upgrader: ({ upgrader }: { readonly upgrader: Upgrader }) => upgrader,
+      datastore: ({ datastore }: { readonly datastore: Datastore }) => copyValues(datastore),
       dht: kadDHT({
         protocol: KAD_PROTOCOL,
         ...streamLimit(KAD_STREAMS),
@@ -223,6 +230,13 @@ function limitPings(service: Ping): void {
     limitBytes(stream, PING_BYTES)
     return echo(stream, connection)
   }
+}
+
+/** libp2p encodes a peer into Node's buffer pool. Without a copy, each entry of a few hundred bytes would keep 8 KB alive. */
+function copyValues(datastore: Datastore): Datastore {
+  const put = datastore.put.bind(datastore)
+  datastore.put = (key, value, options) => put(key, new Uint8Array(value), options)
+  return datastore
 }
 
 async function refuseRecord(): Promise<void> {

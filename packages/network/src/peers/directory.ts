@@ -19,8 +19,8 @@ const PROTOCOL_CHARACTERS = 1024
 export class Directory {
   readonly #libp2p: Libp2p
   readonly #isNeeded: (peer: NodeId) => boolean
-  /** The peers in the store. Those that were added or found to be needed last are at the end. */
-  readonly #peers = new Map<NodeId, PeerId>()
+  /** The peers in the store, the latest to be added or found needed at the end. As text, because a `PeerId` keeps a buffer of 8 KB alive. */
+  readonly #peers = new Set<NodeId>()
   /** The peers passed to `learn`, most recent last. */
   readonly #learned = new Set<NodeId>()
 
@@ -86,12 +86,12 @@ export class Directory {
 
   // Drops the peers that were added first, once there are too many.
   async #count(peer: PeerId): Promise<void> {
-    this.#peers.set(peer.toString(), peer)
-    for (const [id, oldest] of this.#peers) {
+    this.#peers.add(peer.toString())
+    for (const id of this.#peers) {
       if (this.#peers.size <= MAX_PEERS) return
       this.#peers.delete(id)
-      if (this.#isNeeded(id) || this.#learned.has(id)) this.#peers.set(id, oldest)
-      else await this.#libp2p.peerStore.delete(oldest)
+      if (this.#isNeeded(id) || this.#learned.has(id)) this.#peers.add(id)
+      else await this.#libp2p.peerStore.delete(peerIdFromString(id))
     }
   }
 
