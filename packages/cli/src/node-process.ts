@@ -65,7 +65,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       try {
         announce(running, gateway, torrents, options, terminal)
         say(started(running, gateway, options))
-        globalThis.setTimeout(freeStartMemory, SETTLED_MS).unref()
+        globalThis.setTimeout(settleMemory, SETTLED_MS).unref()
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
         if (why === 'left') await setTimeout(LEFT_MS)
         if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
@@ -190,6 +190,13 @@ async function inTime(stopping: Promise<void> | undefined): Promise<void> {
 
 /** Time after which a started node has joined its network, in milliseconds. */
 const SETTLED_MS = 3_000
+
+function settleMemory(): void {
+  freeStartMemory()
+  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is set
+  // only now, because V8 rejects the saved code of modules once a flag differs.
+  setFlagsFromString('--heap-growing-percent=100')
+}
 
 // Starting takes twice the memory that the node needs later. V8 would keep it for hours, because it sees no need to collect it. So the
 // garbage is collected once, in a pause of about 50 ms, before the node has much to do. That includes compiled code: most functions ran only
