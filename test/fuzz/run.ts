@@ -110,7 +110,7 @@ async function rounds(
   const play = async (names: readonly string[]): Promise<void> => {
     await round(session, new Map([...protocols].filter(([name]) => names.includes(name))), target, start + ms)
     session.round++
-    await (steadyMs() - checked > CHECK_MS ? check() : checkMemory(target))
+    if (steadyMs() - checked > CHECK_MS) await check()
   }
   do await play([...protocols.keys()])
   while (steadyMs() - start < ms)

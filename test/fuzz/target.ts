@@ -34,11 +34,17 @@ export const TOKENS = {
   operate: '4'.repeat(32)
 } as const
 
-/** A node at rest takes about 100 MB, and its caches may take as much again. The rest is for garbage, and for pages of the database. */
+/** Heap and buffers of the main thread, without garbage. A node with a sandbox begins with 100 MB, and its caches may take as much again. */
+const LIVE_MB = 200
+/** The whole process at its peak. The rest is garbage, V8's young generation (134 MB), the sandbox's thread, and Node.js itself. */
 const RESIDENT_MB = 700
 /** How long a node may take to serve again on a busy machine. */
 const RECOVERY_MS = 120_000
 const LOG_LINES = 30
+const COLLECTOR = new URL('./collector.js', import.meta.url)
+
+/** What collector.js reports, in bytes. */
+type Memory = Readonly<Record<'heap' | 'external' | 'resident' | 'peak', number>>
 
 export interface Target extends Started {
   readonly setup: Setup
@@ -51,6 +57,8 @@ export interface Target extends Started {
   readonly failed: Promise<never>
   /** The last lines of its log. */
   readonly log: readonly string[]
+  /** Makes the node collect its garbage. */
+  collect(): Promise<Memory>
 }
 
 /** The node has failed the test. */
@@ -70,7 +78,9 @@ export async function startTarget(
   failed.catch(() => {})
   const log: string[] = []
   const stderr = new PassThrough()
-  createInterface({ input: stderr }).on('line', (line) => {
+  const lines = createInterface({ input: stderr })
+  lines.on('line', (line) => {
+    if (line.startsWith('{"event":"collected"')) lines.emit('collected', JSON.parse(line).bytes)
     if (log.push(line.slice(0, 2_000)) > LOG_LINES) log.shift()
     if (isInternalError(line)) reject(new Verdict('the node logged an internal error'))
   })
@@ -82,6 +92,7 @@ export async function startTarget(
       {
         listen: `/ip4/${place.host}/tcp/0`,
         http: `${place.host}:0`,
+        within: ['env', `NODE_OPTIONS=--import=${COLLECTOR}`],
         onError: (part) => stderr.write(part),
         ...(launcher === undefined ? {} : { launcher })
       }
@@ -91,7 +102,11 @@ export async function startTarget(
     })
   started.process.once('exit', () => reject(new Verdict('the node exited')))
   const agent = new (guards.ca === undefined ? http : https).Agent({ keepAlive: true })
-  return { ...started, agent, setup, ca: guards.ca, failed, log }
+  const collect = async (): Promise<Memory> => {
+    started.process.kill('SIGUSR2')
+    return (await once(lines, 'collected'))[0]
+  }
+  return { ...started, agent, setup, ca: guards.ca, failed, log, collect }
 }
 
 /** Every event of the log is a line of JSON. Other lines are stacks and the warnings of Node.js. */
@@ -127,16 +142,15 @@ export function checkService(node: Target, name: string): Promise<void> {
 
 /** Returns the node's memory, for the report. @throws Verdict if it takes too much */
 export async function checkMemory(node: Target): Promise<string> {
+  const bytes = await node.collect()
+  const megabytes = (name: keyof Memory) => Math.round(bytes[name] / 1e6)
+  const [live, peak] = [megabytes('heap') + megabytes('external'), megabytes('peak')]
+  if (!(live <= LIVE_MB)) throw new Verdict(`the node keeps ${live} MB alive; the limit is ${LIVE_MB}`)
+  if (!(peak <= RESIDENT_MB))
+    throw new Verdict(`the node had ${peak} MB resident; the limit is ${RESIDENT_MB}`)
   const metrics = await patiently('a get of the metrics', () => ask(node, 'GET', '/metrics'))
-  const megabytes = (name: string) =>
-    Math.round(Number(new RegExp(`^${name} (.+)`, 'm').exec(metrics)?.[1]) / 1e6)
-  const resident = megabytes('process_resident_memory_bytes')
-  if (!(resident <= RESIDENT_MB))
-    throw new Verdict(`the node takes ${resident} MB; the limit is ${RESIDENT_MB}`)
-  const [heap, external] = ['heap_size_used', 'external_memory'].map((name) =>
-    megabytes(`nodejs_${name}_bytes`)
-  )
-  return `${resident} MB resident, ${heap} MB heap, ${external} MB external, ${/^process_open_fds (.+)/m.exec(metrics)?.[1] ?? '?'} open files`
+  const files = /^process_open_fds (.+)/m.exec(metrics)?.[1] ?? '?'
+  return `${live} MB live (heap ${megabytes('heap')}), ${megabytes('resident')} MB resident (peak ${peak}), ${files} open files`
 }
 
 /** Resolves when the node has answered a health check. */
