@@ -1,4 +1,4 @@
-// What packages/testing, packages/lab, benchmarks and tests use of the simulator.
+// The public interface of the simulator, for packages/testing, packages/lab, benchmarks and tests.
 export type { Violation } from './check/story.ts'
 export { emptyWorld } from './measure/large-world.ts'
 export { type RunResult, runSeed } from './run/run.ts'

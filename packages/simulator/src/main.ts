@@ -20,7 +20,7 @@ import { readPlan } from './plan/plan-text.ts'
 import { type RunResult, runPlan, runSeed } from './run/run.ts'
 import { line } from './world/trace-text.ts'
 
-/** How many failures of one search are made small and kept. The others most likely have the same cause. */
+/** How many failures of one search are shrunk and kept. The others most likely have the same cause. */
 const KEPT = 5
 
 process.exitCode = await main()

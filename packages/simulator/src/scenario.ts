@@ -1,4 +1,4 @@
-// Simulations written by hand: a small network in virtual time, in which nothing goes wrong unless the caller says so. The package
+// Scripted simulations: a small network in virtual time, in which nothing goes wrong unless the caller says so. The package
 // packages/testing builds on this.
 //
 //   const simulation = createSimulation({ nodes: 5 })
@@ -33,7 +33,7 @@ import { line } from './world/trace-text.ts'
 import { type Said, SIMULATED_DEFAULTS, World, type WorldOptions } from './world/world.ts'
 
 export interface SimulationOptions {
-  /** The seed of all chance. Default: `scenario`. */
+  /** The seed of all randomness. Default: `scenario`. */
   readonly seed?: string
   /** The number of nodes, which are called n0, n1 and so on, or their names. Default: 5. */
   readonly nodes?: number | readonly NodeId[]
@@ -73,9 +73,9 @@ export interface Call {
 export interface Watch {
   /** Absent until there is one. */
   readonly seen?: Seen
-  /** The node crashed before. */
+  /** The node crashed before there was one. */
   readonly broken: boolean
-  /** The client waits no longer. */
+  /** The client stops waiting. */
   end(): void
 }
 
@@ -163,7 +163,7 @@ export function createSimulation({
       ordered: true
     },
     disk: { storing: exactly(storingMs), loading: exactly(0), storeFails: 0, loadFails: 0, commits: 'alone' },
-    // As a real node (packages/network/src/options.ts), so that a request takes no longer than there.
+    // The same as in a real node (packages/network/src/options.ts), so that a request takes no longer than there.
     overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
     presence: {
       told: 1,

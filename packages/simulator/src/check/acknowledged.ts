@@ -1,7 +1,7 @@
-// No acknowledged write is lost.
+// Checks that no acknowledged write is lost.
 //
 // At the end of a run, the value of each acknowledged put can be read, or a later write has superseded it. That later write must be safe in
-// the same sense. What clients did shows which write may supersede another one: a put or delete whose context covers it, or a delete
+// the same sense. The clients' history shows which write may supersede another one: a put or delete whose context covers it, or a delete
 // without a context that was not over when the put began. A client that never saw a version cannot have meant to replace it.
 //
 // A write may be lost if W of the nodes that held it have died or lost their copies. With W = 1, it is also lost if its only holder slept

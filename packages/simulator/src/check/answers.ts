@@ -1,4 +1,4 @@
-// What clients are told is true: they get one answer, no needless error, and only values that a client wrote.
+// Checks the answers to clients: each request gets exactly one, no error is needless, and every value was written by a client.
 
 import type { Dot } from '@halley/model'
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
@@ -8,7 +8,7 @@ import { liveNodes, ringFoundedAt } from './homes.ts'
 import type { Checker, Violation } from './story.ts'
 import { TagHistory, tagOf, tagsIn } from './tags.ts'
 
-/** An answer may be so much later than the timeout: the node's clock drifts, and its disk takes a moment. */
+/** An answer may be this much later than the timeout, because the node's clock drifts and its disk takes a moment. */
 const SLACK_MS = 50
 
 /** Each request is answered once, in time, and by an answer to the same operation, unless its node crashed. */
@@ -69,7 +69,10 @@ const NETWORK_ERRORS: ReadonlySet<string> = new Set([
   'CALLER_UNPROVEN'
 ])
 
-/** No request fails because of the network while nothing is wrong: neither in a calm run, nor after all faults have healed. */
+/**
+ * No request fails because of the network while nothing is wrong: neither in a calm run (one without faults), nor after all faults have
+ * healed.
+ */
 export const available: Checker = (story, plan) => {
   const calm = isCalm(plan)
   const live = liveNodes(story).length

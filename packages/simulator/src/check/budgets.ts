@@ -1,6 +1,6 @@
-// Handlers keep to their CPU budgets, of an object and of a whole node.
+// Checks that handlers stay within the CPU budgets of their object and of their node.
 //
-// 1. When the first handler of an event begins, something is left of both budgets.
+// 1. When the first handler of an event begins, neither budget is exhausted.
 // 2. A crash does not clear an overdraft that an object has had for a while.
 // 3. A put that was refused for its budget has written nothing.
 //
@@ -25,8 +25,8 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
   const paused = new Map<NodeId, Millis>()
   const keeps = !faults.some(({ do: what }) => FORGETTING.has(what))
   const found: Violation[] = []
-  // The put of an owner is allowed in spite of an overdraft, and may begin with a merge. Only the next handler of the turn tells which it
-  // is.
+  // An owner's put may run despite an overdraft, and may begin with a merge. Only the turn's next handler shows whether a merge was part of
+  // such a put.
   const merging = new Map<string, Violation>()
   for (const event of events) {
     const { node, at } = event
@@ -47,11 +47,11 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
         break
       case 'invoking': {
         const turn = `${node} ${event.turn}`
-        if (MENDS.has(event.event)) merging.delete(turn)
+        if (OWNER_WRITES.has(event.event)) merging.delete(turn)
         if (begun.has(turn)) break
         begun.add(turn)
         for (const [accounts, name, of] of [
-          ...(MENDS.has(event.event) ? [] : [[objects, `${node} ${event.key}`, event.key] as const]),
+          ...(OWNER_WRITES.has(event.event) ? [] : [[objects, `${node} ${event.key}`, event.key] as const]),
           [nodes, `${node} `, 'all objects']
         ] as const) {
           const left = accounts.left(name, at)
@@ -73,7 +73,7 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
 
 const OVER: ReadonlySet<string> = new Set(['BUDGET_EXCEEDED', 'STORAGE_EXCEEDED'])
 
-/** In a calm run, only one coordinator tries each put. So if the put was refused, no node may hold its value. */
+/** In a run without faults, only one coordinator tries each put. So if the put was refused, no node may hold its value. */
 function refusedAndStored({ operations, stores }: Story, plan: Plan): Violation[] {
   if (!isCalm(plan)) return []
   const refused = new Map<string, number>()
@@ -91,7 +91,7 @@ function refusedAndStored({ operations, stores }: Story, plan: Plan): Violation[
   })
 }
 
-/** Budgets that fill up over time, by name. */
+/** Token buckets, by name. */
 class Budgets {
   readonly #most: number
   readonly #perMs: number
@@ -127,7 +127,7 @@ const FORGETTING: ReadonlySet<string> = new Set(['full-disk', 'broken-disk', 're
 const WRITTEN_MS = 3_000
 
 /** Events that run in spite of an overdraft, so that an owner can repair or delete the object. */
-const MENDS: ReadonlySet<string> = new Set(['load', 'update', 'delete'])
+const OWNER_WRITES: ReadonlySet<string> = new Set(['load', 'update', 'delete'])
 
 /** The least that an invocation costs, in microseconds. */
 function microsOf({ instructions, steps }: Usage): number {

@@ -1,11 +1,12 @@
-// What was deleted stays deleted. After an acknowledged delete, the last look does not show any version that the tombstone superseded.
+// Checks that what was deleted stays deleted. After an acknowledged delete, the final read (the "last look" of run/run.ts) does not show
+// any version that the tombstone superseded.
 //
 // There are three exceptions:
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Vectors dropped entries while a fault lasted (bringsBack in versions.ts).
-// - A node was away past the grace time, and fewer than two homes were there all the time to tell it about the deletion; or it was awake
-//   and cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
+// - A node was away past the grace time, and fewer than two homes stayed up throughout to tell it about the deletion; or it was running but
+//   cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { Holders } from './holders.ts'

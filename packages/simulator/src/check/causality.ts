@@ -1,4 +1,4 @@
-// A put supersedes what its context covers. Wherever the put is known, the versions that its client had read before are gone.
+// Checks that a put supersedes what its context covers. Wherever the put is known, the versions that its client had read before are gone.
 //
 // This does not hold if vectors drop entries while a fault lasts (bringsBack in versions.ts).
 import type { Dot, Key, VersionVector } from '@halley/model'

@@ -1,4 +1,4 @@
-// All checkers. Each one holds a promise that Halley makes, and has the name that a violation is reported with.
+// The list of all checkers. Each tests one of Halley's guarantees, and has the name under which its violations are reported.
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { acknowledged } from './acknowledged.ts'

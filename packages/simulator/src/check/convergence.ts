@@ -1,4 +1,4 @@
-// Replicas converge: in the end, all homes of a key hold the same record, and objects that can merge their versions have one.
+// Checks that replicas converge: in the end, all homes of a key hold the same record, and objects with an onMerge have a single version.
 import type { Key, NodeId, ObjectRecord } from '@halley/model'
 import { isCalm, isScarce, type KeyPlan, type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING, MERGING } from '../world/programs.ts'
@@ -9,7 +9,7 @@ import { type Checker, type Operation, type Story, successOf, type Violation } f
 import { unlessPurgeable, versionsOf } from './versions.ts'
 
 /**
- * After the time to heal, and after every key was read, all homes of a key hold the same record.
+ * After the healing phase, and after every key was read, all homes of a key hold the same record.
  *
  * One exception: with R = 1 a get reads one home only, so a damaged copy at another home may be unnoticed. It is not compared.
  */
@@ -27,7 +27,7 @@ export const convergence: Checker = (story, plan) => {
 }
 
 /**
- * Replicas repair themselves without a read. After the time to heal, and before any key is read again, all homes of a key hold the same
+ * Replicas repair themselves without a read. After the healing phase, and before any key is read again, all homes of a key hold the same
  * record, and no other node holds a copy, unless it has granted a lease.
  */
 export const healing: Checker = (story, plan) => {
@@ -36,7 +36,7 @@ export const healing: Checker = (story, plan) => {
   const live = liveNodes(story)
   const promised = promisedWhenHealed(story, plan)
   const healedAt = story.events.find((event) => event.type === 'phase' && event.name === 'reading')?.at ?? 0
-  // A copy whose lease has ended is dropped at the second sweep at the latest.
+  // A copy whose lease has ended is dropped by the second sweep.
   const sweptMs = 3 * plan.world.node.sweepEveryMs + SWEEP_MS
   return plan.keys.flatMap(({ key }): Violation[] => {
     // A damaged copy is repaired when the key is next read or written.
@@ -59,7 +59,7 @@ export const healing: Checker = (story, plan) => {
 /** How long a sweep may take to reach a copy. */
 const SWEEP_MS = 10_000
 
-/** The copies on all disks at the end of the time to heal, by key and node. */
+/** The copies on all disks at the end of the healing phase, by key and node. */
 function disksWhenHealed({ events }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
   const disks = new Map<Key, Map<NodeId, ObjectRecord>>()
   for (const event of events) {
@@ -73,7 +73,7 @@ function disksWhenHealed({ events }: Story): Map<Key, Map<NodeId, ObjectRecord>>
   return disks
 }
 
-/** An object with an onMerge merges its concurrent versions without a read: after the time to heal, no home holds two different ones. */
+/** An object with an onMerge merges its concurrent versions without a read: after the healing phase, no home holds two different ones. */
 export const merged: Checker = (story, plan) => {
   if (isScarce(plan)) return []
   const disks = disksWhenHealed(story)
@@ -97,7 +97,8 @@ export const merged: Checker = (story, plan) => {
  * Some objects end with a single version:
  *
  * - A cart merges its versions when it is read. This needs one successful read if handlers have hardly any budget.
- * - In a calm run, so does every object that takes in what is put, because its coordinator is the only writer. This does not hold for a put
+ * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. This does not
+ *   hold for a put
  *   from before the members of a ring knew each other.
  */
 export const single: Checker = (story, plan) =>

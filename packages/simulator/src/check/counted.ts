@@ -1,4 +1,4 @@
-// A get that changes its object does so once. So an object that counts its gets never counts more than there were.
+// Checks that a get with a side effect has it once: an object that counts its gets never counts more than there were.
 import { decodeValue } from '@halley/model'
 import { VISITS } from '../plan/draw/counting.ts'
 import { overtaken } from './once.ts'

@@ -1,4 +1,4 @@
-// A dot names one version for ever. On all disks and in all messages, before and after every crash, the same dot has the same content.
+// Checks that a dot always names the same version: on all disks and in all messages, before and after every crash, it has the same content.
 import type { Key, ObjectRecord, Sibling } from '@halley/model'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
@@ -6,7 +6,7 @@ import { nameOf } from './versions.ts'
 
 export const dots: Checker = ({ events }) => {
   const contents = new Contents()
-  // The answer to a read does not contain the key, so the key of the question is kept.
+  // The answer to a read does not contain the key, so the key of the read is kept.
   const asked = new Map<string, Key>()
   for (const event of events) {
     if (event.type === 'stored') {

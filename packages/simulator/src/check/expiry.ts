@@ -1,4 +1,4 @@
-// No get returns a value that had expired before the get began, by the clock of the coordinator.
+// Checks that no get returns a value that had expired before the get began, by the clock of the coordinator.
 import type { Key, Millis, NodeId } from '@halley/model'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { Checker, Violation } from './story.ts'

@@ -1,11 +1,11 @@
-// Reads are as fresh as overlapping quorums make them.
+// Checks that reads are as fresh as overlapping quorums make them.
 //
 // When a get begins, each replica covers certain events. The coordinator reads at least R replicas, and its own copy. So the answer must
-// cover every event that any R of those replicas would have reported. From this follows what clients rely on: they read their own writes,
-// and never read an older state than before, if the quorums overlap and no fallback stood in. A node that says what it knows when it hands
-// the get over counts as read.
+// cover every event that any R of those replicas would have reported. This implies what clients rely on: they read their own writes,
+// and never read an older state than before, if the quorums overlap and no fallback stood in. An origin that sends its versions along with
+// the get counts as read.
 //
-// A copy from before a sleep past the grace time does not count.
+// A copy does not count if its node has since been away for longer than the grace time.
 import type { Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'

@@ -1,12 +1,14 @@
-// The copy on a disk never loses knowledge. The next record covers all events that the previous one covered, also after a crash, and
-// superseded versions do not come back.
+// Checks that the copy on a disk grows monotonically. The next record covers all events that the previous one covered, also after a crash,
+// and superseded versions do not come back.
 //
 // There are three exceptions:
 //
 // - The copy was damaged.
-// - Vectors drop old entries. An entry may go if it is neither new nor among the latest ones, and if its actor has no version in the
+// - Vectors drop old entries. An entry may be dropped if it is neither new nor among the latest ones, and if its actor has no version in
+//   the
 //   record.
-// - After a sleep past the grace time, a node gives up a copy of which the homes know no version. The same store may contain the copy that
+// - After an absence longer than the grace time, a node discards a copy of which the homes know no version. The same store may contain the
+//   copy that
 //   they have instead.
 import type { ObjectRecord, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'

@@ -1,6 +1,6 @@
-// Hints do their work. A hint says that a node keeps a copy for a home that could not be reached.
+// Checks hinted handoff. A hint says that a node keeps a copy for a home that could not be reached.
 //
-// 1. A hint is dropped only when its copy is durable at the home. If that node is no home any more, the copy has to be durable at
+// 1. A hint is dropped only when its copy is durable at the home. If that node is no longer a home, the copy has to be durable at
 //    all current homes instead.
 // 2. A node that confirms that it keeps a copy for a home has written the hint to its disk.
 // 3. Copies are kept for homes of the key only.

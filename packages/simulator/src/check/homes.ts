@@ -1,4 +1,5 @@
-// Finds out which nodes are the homes of a key at the end of a run: the nearest ones in the overlay, or those that the ring names.
+// A helper for checkers: finds out which nodes are the homes of a key at the end of a run: the nearest ones in the overlay, or those that
+// the ring names.
 import type { Key, Millis, NodeId } from '@halley/model'
 import { Ring } from '@halley/node'
 import { type Plan, quorumOf } from '../plan/plan.ts'

@@ -1,5 +1,5 @@
-// A node that has granted a lease keeps its copy until the lease ends, unless the object is deleted, or the node leaves the ring. The check
-// `healing` makes sure that the copy goes afterwards.
+// Checks that a node that has granted a lease keeps its copy until the lease ends, unless the object is deleted, or the node leaves the
+// ring. The check `healing` makes sure that the copy is dropped afterwards.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
@@ -37,7 +37,7 @@ export const leases: Checker = (story, plan) => {
   return violations
 }
 
-/** Returns until when a node may keep its copy of a key because of a lease, as of the end of the time to heal. */
+/** Returns until when a node may keep its copy of a key because of a lease, as of the end of the healing phase. */
 export function promisedWhenHealed({ events }: Story, plan: Plan): (node: NodeId, key: Key) => Millis {
   const promises = new Promises(plan)
   for (const event of events) {
@@ -85,7 +85,7 @@ class Promises {
   }
 
   // A lease runs from the arrival of its request. The answer may come much later, after a slow disk has read the copy. If the request
-  // arrives twice, the first arrival counts. The tenth allows for the drift of clocks.
+  // arrives twice, the first arrival counts. The factor 0.9 allows for clock drift.
   #ask(node: NodeId, name: string, { key, forMs }: { key: Key; forMs: Millis }, at: Millis): void {
     const of = this.#asked.get(node) ?? new Map<string, Asked>()
     this.#asked.set(node, of)

@@ -1,4 +1,4 @@
-// A node that is not a home of a key may drop its copy only if all homes cover the events of that copy.
+// Checks that a node that is not a home of a key drops its copy only if all homes cover the events of that copy.
 //
 // There are three exceptions:
 //

@@ -1,4 +1,4 @@
-// A call with an id has at most one effect, however often it is retried (docs/client.md, "Retries").
+// Checks that a call with an id has at most one effect, however often it is retried (docs/client.md, "Retries").
 //
 // The ledger (world/programs.ts) counts how often each call has changed it, and names the call that made each version. Two of the manual's
 // exceptions apply to it: two coordinators that do not see each other's write, and a first attempt that its own retry has overtaken.

@@ -1,4 +1,4 @@
-// Events of an object do not get in each other's way: one handler runs at a time, and one coordinator has permission to write.
+// Checks that the events of an object do not interfere: one handler runs at a time, and only one coordinator has permission to write.
 import type { ClientRequest, Key, Millis, NodeId } from '@halley/model'
 import { WAITS } from '../world/sandbox.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
@@ -6,7 +6,7 @@ import { tagOf, tagsIn } from './tags.ts'
 import { Makers, nameOf } from './versions.ts'
 
 /**
- * A request may be handed to several coordinators, one after the other. Some writes must not happen twice, and need permission from the
+ * A request may be handed to several coordinators, one at a time. Some writes must not happen twice, and need permission from the
  * client's node:
  *
  * 1. Only one coordinator gets permission, and only once: it may work on the request twice, because the message arrived twice.
@@ -57,7 +57,7 @@ export const permission: Checker = ({ events, byCall }, plan) => {
 }
 
 /**
- * A node that stood still does not make a put that was handed to it meanwhile, if the client has had its answer by then. Objects with
+ * A node that was paused does not make a put that was handed to it meanwhile, if the client has had its answer by then. Objects with
  * handlers are left out, because their later versions may contain the same tag.
  */
 export const late: Checker = ({ events, operations }, plan) => {
@@ -69,7 +69,7 @@ export const late: Checker = ({ events, operations }, plan) => {
       answeredAt.set(`${request.key} ${tag}`, answers[0].at)
   }
   const resumesAt = new Map<NodeId, Millis>()
-  /** When the node that stood still went on, by `node key tag` of each put that had reached it by then. */
+  /** When the node that was paused resumed, by `node key tag` of each put that had reached it by then. */
   const piledUp = new Map<string, Millis>()
   const makers = new Makers()
   const made = new Set<string>()
@@ -106,7 +106,7 @@ export const late: Checker = ({ events, operations }, plan) => {
   return violations
 }
 
-/** At each node, the events of an object run one after the other. This includes handlers that wait for an answer from the network. */
+/** At each node, the events of an object run one at a time. This includes handlers that wait for an answer from the network. */
 export const serial: Checker = ({ events }) => {
   /** The turn whose handler runs, by `node key`. */
   const running = new Map<string, number>()

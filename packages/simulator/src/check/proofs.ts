@@ -1,4 +1,4 @@
-// A signed request is accepted whichever way it takes, and a forged one is refused.
+// Checks that a signed request is accepted whichever way it takes, and that a forged one is refused.
 import { VERIFIER } from '../world/users.ts'
 import type { Checker, Violation } from './story.ts'
 

@@ -1,6 +1,6 @@
-// Nothing is left over at the end: no node has open work, and hints are kept for dead nodes only.
+// Checks that nothing leaks: at the end of a run, no node has work in flight, and hints are kept for dead nodes only.
 //
-// One exception: a timer event is retried for ever if too few nodes are left for a quorum, or if the object has no budget.
+// One exception: a timer event is retried forever if too few nodes are left for a quorum, or if the object has no budget.
 import { isScarce, type Plan, quorumOf } from '../plan/plan.ts'
 import { liveNodes } from './homes.ts'
 import type { Checker, Story, Violation } from './story.ts'

@@ -1,4 +1,4 @@
-// In a ring, all nodes agree on the members at the end.
+// Checks that all nodes of a ring agree on its members at the end of a run.
 //
 // 1. Every live node has joined, and all live nodes know the same members.
 // 2. A node that has left holds no copies, and receives no requests.

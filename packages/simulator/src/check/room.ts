@@ -1,4 +1,4 @@
-// Objects keep to the room that they may take up, of one owner and of all together.
+// Checks the storage quotas: that of each owner, and that of all objects together.
 //
 // A coordinator whose disk has been too full for a while does not write a version that takes more room than the versions it replaces.
 // Deleting is always possible, and copies that other coordinators have written are always accepted. The checker computes the sizes from the
@@ -16,15 +16,15 @@ import type { Checker, Violation } from './story.ts'
 import { knows, Makers, nameOf, supersedes } from './versions.ts'
 
 /**
- * A disk has to be full for this time. A write may wait nearly as long for its disk. A node that starts first counts what it has, and one
- * that stood still completes what it had begun.
+ * A disk has to be over its quota for this long, because a write may wait nearly as long for its disk. A node that starts first has to
+ * count what it holds, and one that was paused completes what it had begun.
  */
 const WHILE_MS = 10_000
 
 /** Stands for all owners together. */
 const ALL: OwnerMark = -1
 
-/** No run stores as much. */
+/** A quota that no run reaches. */
 const PLENTY = 100_000_000
 
 export const room: Checker = ({ events }, { world: { node: options } }) => {

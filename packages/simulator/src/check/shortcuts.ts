@@ -1,4 +1,5 @@
-// Two ways of a get save a round trip (packages/node/src/request/plan.ts). They must still read as many copies as a forwarded get does.
+// Checks the two ways of a get that save a round trip, `checked` and `with-copy` (packages/node/src/request/plan.ts). They must still read
+// as many copies as a forwarded get does.
 import type { Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
@@ -7,7 +8,7 @@ import { knowsAll } from './versions.ts'
 
 /** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
 export const checked: Checker = ({ events }) => {
-  /** What second homes and others have answered, by `origin question`. */
+  /** What second homes and others have answered, by `origin rpc`. */
   const copies = new Map<string, VersionVector>()
   /** For each such answer: the read that the origin sent just before the request. */
   const checks = new Map<readonly Reply[], string>()

@@ -1,13 +1,13 @@
-// Nodes that are away for longer than the grace time, asleep or cut off. Their old copies may belong to objects that were deleted since,
-// and whose tombstones were purged. So such a node gives up a copy if the homes that were there all the time know none of its versions.
-// The rules are in replication/src/repair/long-absence.ts.
+// A helper for checkers: finds the nodes that were away for longer than the grace time, asleep ("sleepers") or cut off. Their old copies
+// may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy if the homes that stayed
+// up know none of its versions. The rules are in replication/src/repair/long-absence.ts.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
 import type { Story } from './story.ts'
 import { AHEAD } from './versions.ts'
 
-/** The number of homes that have to say so, before a sleeper gives up a copy. */
+/** The number of homes that have to confirm a deletion before a sleeper discards a copy. */
 export const WITNESSES = 2
 
 /** How often a node notes within the grace time that it is up. After a sleep, the last note tells when it fell asleep. */

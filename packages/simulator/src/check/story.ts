@@ -1,13 +1,13 @@
-// What every checker is given: the trace, read once and put in order.
+// The input of every checker: the Story, which is the trace of a run, indexed by request, node and key.
 //
-// A checker does not trust the nodes. It knows what clients asked and were answered, which messages passed, and what the disks hold. Of
-// what a node says about itself, only its open work is used.
+// A checker does not trust the nodes. It knows what clients asked and were answered, which messages passed, and what the disks hold. The
+// only thing taken from a node's own report is its work in flight.
 import type { ClientRequest, ClientResponse, Key, Member, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { Phase, TraceEvent } from '../world/trace.ts'
 
-/** Returns what the run did wrong. The plan tells how the world was configured. */
+/** Returns the violations in a run. The plan says how the world was configured. */
 export type Checker = (story: Story, plan: Plan) => Violation[]
 
 /** Something happened that must never happen. */

@@ -1,4 +1,5 @@
-// In a strict ring, a get knows every write that was acknowledged before it began, whatever fails and however the network is split.
+// Checks that in a strict ring a get sees every write that was acknowledged before it began, whatever fails and however the network is
+// split.
 //
 // This holds once all members know each other, while they stay the same, no copy is damaged, and quorums overlap.
 import { type Plan, quorumOf } from '../plan/plan.ts'

@@ -1,5 +1,5 @@
-// Tags: each put of a simulated client writes a text that no other put writes. The checkers recognise the put by this tag, whatever an
-// object makes of the value.
+// Tags: each put of a simulated client writes a text that no other put writes. The checkers recognise the put by this tag, however an
+// object transforms the value.
 import {
   type ClientRequest,
   type Dot,
@@ -40,11 +40,11 @@ function tagsOf(value: Value | undefined): readonly string[] {
   return [...tagsOf(tag), ...tagsOf(items)]
 }
 
-/** Says for each tag what the trace tells about it. */
+/** What the trace says about each tag. */
 export class TagHistory {
-  /** Tags that the last look was shown, as `key tag`. */
+  /** Tags that the final read (the "last look") returned, as `key tag`. */
   readonly #readable = new Set<string>()
-  /** Keys that the last look could read. */
+  /** Keys that the final read could read. */
   readonly #looked = new Set<Key>()
   /** Tags that a disk holds at the end, as `key tag`. */
   readonly #held = new Set<string>()
@@ -68,7 +68,7 @@ export class TagHistory {
         for (const { state } of siblings) for (const tag of tagsIn(state)) this.#held.add(`${key} ${tag}`)
   }
 
-  /** Whether the last look was shown the tag. If the last look could not read the key, a disk that holds the tag suffices. */
+  /** Whether the final read returned the tag. If it could not read the key, a disk that holds the tag suffices. */
   isReadable(key: Key, tag: string): boolean {
     return this.#readable.has(`${key} ${tag}`) || (!this.#looked.has(key) && this.isHeld(key, tag))
   }

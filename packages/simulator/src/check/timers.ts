@@ -1,6 +1,6 @@
-// Timer events run when they should.
+// Checks that timer events run when they should.
 //
-// 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a calm run it runs once, at one node.
+// 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.
 import { decodeValue, type EncodedValue, unpackLocal, type Value } from '@halley/model'
 import { isCalm, isScarce, lacksRoom, type Plan, quorumOf } from '../plan/plan.ts'
@@ -46,7 +46,7 @@ function repeated({ events }: Story): Violation[] {
   })
 }
 
-/** Timers that have been due for long at the end, although enough nodes are left for a quorum. */
+/** Timers that have been long overdue at the end, although enough nodes are left for a quorum. */
 function forgotten(story: Story, plan: Plan): Violation[] {
   const clocks = new Map<string, ClockOptions>()
   for (const event of story.events)

@@ -1,4 +1,5 @@
-// Operations take a limited number of messages. When nothing is asked any more, the network becomes quiet, and nobody looks for dead nodes.
+// Checks the network traffic: a request takes a bounded number of messages, an idle network becomes quiet, and nodes stop probing dead
+// peers.
 import type { Millis } from '@halley/model'
 import { isGossip } from '@halley/node'
 import { isCalm, quorumOf } from '../plan/plan.ts'
@@ -7,27 +8,27 @@ import type { Checker, Violation } from './story.ts'
 
 /**
  * The most messages per request, on average over a run. A request may be handed to a few coordinators. Each of them reads and writes at up
- * to 20 nodes, and then there are repairs and hints. Each of these takes a question and an answer.
+ * to 20 nodes, and then there are repairs and hints. Each of these is an RPC of two messages.
  */
 const MESSAGES_PER_REQUEST = 100
 
 /** Messages of repairs and retries that do not belong to a request. */
 const MESSAGES_BESIDE = 1_000
 
-/** The last part of the time to heal, in which all hints are delivered. */
+/** The last part of the healing phase, in which the network has to be quiet: all hints have been delivered by then. */
 const QUIET_MS = 30_000
 
-/** The most messages that a quiet node sends per second, besides its exchanges. */
+/** The most messages that a quiet node sends per second, besides anti-entropy. */
 const IDLE_RATE = 1
 
 /** Milliseconds between two checks of a watched key. */
 const WATCH_EVERY_MS = 5_000
 
-/** The most messages of one exchange without differences, and of the checks beside it: five questions and answers. */
+/** The most messages of one anti-entropy exchange without differences, and of the checks that go with it: five RPCs. */
 const MESSAGES_PER_EXCHANGE = 10
 
-/** The most probes in the quiet time, for each pair of a live and a dead node. */
-const PROBES_OF_THE_GONE = 0.4
+/** The most probes of dead nodes in the quiet time, for each pair of a live and a dead node. */
+const PROBES_PER_DEAD_PEER = 0.4
 
 export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   const violations: Violation[] = []
@@ -48,19 +49,19 @@ export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   const choosing = plan.keys.filter(
     ({ program }) => program !== undefined && PROGRAMS[program]?.selectReplicas !== undefined
   )
-  // Objects that choose their nodes renew a lease at each of them: a question and an answer.
+  // Objects that choose their nodes renew a lease at each of them: one RPC.
   const leasing = (2 * choosing.length * (live - 1)) / plan.world.node.selectEveryMs
-  // A watched key is checked with a question and an answer for each home. After a write, a watcher causes a get and notices.
+  // A watched key is checked with one RPC for each home. After a write, a watcher causes a get and notices.
   const watching = (2 * n * plan.watchers.length) / WATCH_EVERY_MS
   const asked = byCall.size * (1 + plan.watchers.length)
-  // In a calm run: 2 for the hand-over, 2 for permission, 4N for a read that is widened, 2N for a write, and 2N for repairs.
+  // In a run without faults: 2 for forwarding, 2 for permission, 4N for a read that is widened, 2N for a write, and 2N for repairs.
   const allowed = isCalm(plan)
     ? 200 + asked * (4 + 8 * n) + (leasing + watching) * (events.at(-1)?.at ?? 0)
     : MESSAGES_BESIDE + asked * MESSAGES_PER_REQUEST
   if (messages > allowed)
     report(`${messages} messages for ${byCall.size} requests; ${allowed.toFixed()} are allowed`)
-  // The last node keeps copies for all the others, so it asks each of them. In a small network, chance makes a difference of one or two.
-  if (probes > Math.max(gone.size, 2 + PROBES_OF_THE_GONE * live * gone.size))
+  // A sole survivor has hints for all dead nodes, so it may probe each of them once. In a small network, chance adds one or two probes.
+  if (probes > Math.max(gone.size, 2 + PROBES_PER_DEAD_PEER * live * gone.size))
     report(`${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms`)
   const rate = IDLE_RATE / 1_000 + MESSAGES_PER_EXCHANGE / plan.world.node.exchangeEveryMs
   const quiet = (live * rate + leasing + watching) * QUIET_MS
@@ -68,7 +69,7 @@ export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   return violations
 }
 
-/** When the time to heal ends, in which clients ask nothing. */
+/** The end of the healing phase, in which clients send no requests. */
 function phaseEnd(events: Parameters<Checker>[0]['events']): Millis {
   return events.find((event) => event.type === 'phase' && event.name === 'reading')?.at ?? 0
 }

@@ -1,4 +1,4 @@
-// The program of a node is sound: it does not throw, others can read its messages, and its timers move on.
+// Checks that nodes stay sound: they do not throw, others can decode their messages, and their deadlines advance.
 import { MALFORMED } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
 
@@ -19,7 +19,7 @@ export const unbroken: Checker = ({ events }) => {
   return found
 }
 
-/** A node that is woken at its deadline names a later one, or none. Otherwise a driver would wake it without end. */
+/** A node that is woken at its deadline names a later one, or none. Otherwise a driver would wake it in an endless loop. */
 export const progress: Checker = ({ events }) => {
   const violations: Violation[] = []
   for (const event of events) {

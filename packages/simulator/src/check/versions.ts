@@ -1,4 +1,4 @@
-// Version vectors, as the checkers compute them.
+// The checkers' own implementation of version vectors.
 //
 // The packages under test have the same functions. The checkers do not use those, because a fault there would then hide itself.
 import type { Actor, Dot, Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
@@ -44,7 +44,7 @@ export function bringsBack(plan: Plan): boolean {
   return judged.bringsBack
 }
 
-/** The checkers ask about the same plan for every store. */
+/** A one-entry cache: the checkers ask about the same plan for every store. */
 let judged: { readonly plan: Plan; readonly bringsBack: boolean } | undefined
 
 function judge(plan: Plan): boolean {
@@ -134,7 +134,7 @@ export function unlessPurgeable(record: ObjectRecord | undefined, { world: { nod
 export class Makers {
   readonly #makers = new Map<string, NodeId>()
 
-  /** Takes in the next event of the trace. */
+  /** Processes the next event of the trace. */
   note(event: TraceEvent): void {
     const { node } = event
     if (event.type === 'sent' && event.message.type === 'write')
@@ -142,7 +142,7 @@ export class Makers {
     else if (event.type === 'stored' && event.record !== undefined) this.#note(node, event.key, event.record)
   }
 
-  /** @param name of the version, as `nameOf` has it */
+  /** @param name the version's name, from `nameOf` */
   of(name: string): NodeId | undefined {
     return this.#makers.get(name)
   }

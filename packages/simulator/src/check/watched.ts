@@ -1,5 +1,5 @@
-// Watchers do not miss the last state. Some time after all faults are over, each one has been shown the object as its homes have it. And if
-// nothing goes wrong, they are shown each write that is not followed by another one at once.
+// Checks that watchers do not miss the last state: some time after all faults are over, each has been shown the object as its homes have
+// it. In a run without faults, they are also shown each write that is not immediately followed by another.
 import { covers, distinctSiblings, liveSiblings, type Millis, type ObjectRecord } from '@halley/model'
 import { isCalm, isScarce } from '../plan/plan.ts'
 import { homesOf, liveNodes } from './homes.ts'

@@ -1,4 +1,4 @@
-// Reads the arguments of the command line, and says what is wrong with them.
+// Parses and validates the arguments of the simulator's command line.
 import { parseArgs } from 'node:util'
 
 export const USAGE =

@@ -1,4 +1,4 @@
-// Makes a failing plan small and writes it to packages/simulator/seeds. Each file there is a test from then on.
+// Shrinks a failing plan and writes it to packages/simulator/seeds. Each file there is a regression test from then on.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Plan } from '../plan/plan.ts'
@@ -8,7 +8,7 @@ import { runPlan } from '../run/run.ts'
 
 const FOLDER = fileURLToPath(new URL('../../seeds/', import.meta.url))
 
-/** How long it may take to make one plan small. */
+/** The time limit for shrinking one plan. */
 const SHRINKING_MS = 60_000
 
 /** Returns the smallest plan that fails the same check, as text. Its first line is the message of the check. */

@@ -2,7 +2,7 @@
 import { Worker } from 'node:worker_threads'
 import { type Mode, type Report, reportSeed } from './report.ts'
 
-/** Seeds that a thread gets at a time: enough for few messages, and so few that all threads end at about the same time. */
+/** Seeds that a thread gets at a time: enough to need few messages, and few enough that all threads finish at about the same time. */
 const BATCH = 8
 
 /** For fewer seeds, starting threads would take longer than it saves. */

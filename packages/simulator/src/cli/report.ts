@@ -96,7 +96,9 @@ export const SIMULATED_WAYS: Readonly<Record<Way, boolean>> = {
   'old-hedge': false
 }
 
-/** This many runs fail if no request has taken some way: the checks would then say nothing about that way. */
+/**
+ * A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way.
+ */
 const COVERING_RUNS = 1_000
 
 /** Counts runs, and prints each one that failed as soon as it ends. */

@@ -1,5 +1,5 @@
-// Measures how well readers find objects while nodes come and go. Are the nodes that a reader asks the ones that hold the object? In Kad,
-// 18 % of the replicas were where lookups searched.
+// Measures how well readers find objects under churn, while nodes come and go. Are the nodes that a reader asks the ones that hold the
+// object? In Kad, 18 % of the replicas were where lookups searched.
 //
 // Each node stays for a random time, an hour on average. Then it dies, and a new one joins. The objects are put once, at the beginning.
 import { encodeValue, type Key, type Millis, type NodeId } from '@halley/model'
@@ -101,7 +101,7 @@ class Watch {
       this.#messages++
       const { type } = event.message
       this.#sent.set(type, (this.#sent.get(type) ?? 0) + 1)
-      // Questions from before belong to another operation.
+      // Earlier reads belong to another operation.
       if (event.message.type === 'request') this.#asked.delete(`${event.to} ${event.message.request.key}`)
       if (event.message.type !== 'read') return
       const name = `${event.node} ${event.message.key}`

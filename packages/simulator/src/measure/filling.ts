@@ -10,7 +10,7 @@ export interface FillingOptions {
   readonly nodes: number
   /** Objects that fit into a node. */
   readonly room: number
-  /** Keys that a client tries for an object, one after the other, while nodes refuse it. */
+  /** Keys that a client tries for an object, one after another, while nodes refuse it. */
   readonly tries: number
   readonly seed: string
 }
@@ -19,7 +19,7 @@ export const FILLING_DEFAULTS: FillingOptions = { nodes: 40, room: 50, tries: 1,
 
 const COPIES = 3
 const VALUE_BYTES = 744
-/** Of a copy, with what a node counts besides the value. */
+/** The size of a copy, including the node's overhead. */
 const BYTES = 1_000
 const OFFERED = 1.5
 /** Objects that are put at the same time. */

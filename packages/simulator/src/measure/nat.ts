@@ -1,7 +1,7 @@
-// Measures how many requests succeed while many nodes are behind NAT, and the nodes that relay for them restart one after the other. Chance
-// decides which nodes are asked, so most requests need a relayed or a punched link.
+// Measures how many requests succeed while many nodes are behind NAT, and the nodes that relay for them restart one at a time. Chance
+// decides which nodes are asked, so most requests need a relayed or a hole-punched link.
 //
-// Besides, it counts the round trips of gets while nothing fails: without NAT, and through relays that no direct link replaces.
+// It also counts the round trips of gets while nothing fails: without NAT, and through relays that no direct link replaces.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -109,7 +109,7 @@ export function measureNat(options: NatOptions): Figures {
   }
 }
 
-/** For each number of round trips, from none on: how many gets took so many. */
+/** A histogram: for each number of round trips, starting at 0, how many gets took that many. */
 function roundTrips({ nodes, seed }: NatOptions, behind: number): readonly number[] {
   const relays = { connects: 1, punches: 0 }
   const { world, live, grow } = largeWorld({

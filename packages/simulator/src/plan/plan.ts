@@ -1,7 +1,7 @@
 // A plan: everything that is decided before a run begins, down to each request and each fault.
 //
 // A seed draws a plan (draw/plan.ts), and the plan determines the run. A plan without some of its requests or faults is still a plan. So a
-// failing one can be made small (shrink.ts) and kept as text (plan-text.ts).
+// failing one can be shrunk (shrink.ts) and kept as text (plan-text.ts).
 import type { Key, Millis, NodeId, Quorum } from '@halley/model'
 import type { ClockOptions } from '../world/clock.ts'
 import type { Program } from '../world/programs.ts'
@@ -10,7 +10,7 @@ import type { WorldOptions } from '../world/world.ts'
 export interface Plan {
   readonly seed: string
   readonly nodes: readonly NodeId[]
-  /** The number of nodes that start with the world. The others join by a fault step. */
+  /** The number of nodes that start with the world. The others join through a `join` step. */
   readonly founders: number
   /** Nodes that only relays reach, unless they have dialled themselves (world/network/nat.ts). */
   readonly behindNat: readonly NodeId[]
@@ -18,7 +18,7 @@ export interface Plan {
   readonly world: WorldOptions
   readonly keys: readonly KeyPlan[]
   readonly clients: readonly ClientPlan[]
-  /** Clients that watch an object from the beginning to the end. */
+  /** Clients that watch an object throughout the run. */
   readonly watchers: readonly WatcherPlan[]
   /** In order of time. */
   readonly faults: readonly FaultStep[]
@@ -113,13 +113,13 @@ export type FaultStep =
     })
   /** The wall clock is set forwards or backwards. */
   | (At & { readonly do: 'clock'; readonly node: NodeId; readonly byMs: Millis })
-  /** A connection breaks, and is set up again. Messages that are on their way are lost. */
+  /** A connection breaks, and is set up again. Messages in flight are lost. */
   | (At & { readonly do: 'break'; readonly from: NodeId; readonly to: NodeId })
   /** No message passes from the nodes `from` to the nodes `to`. */
   | (Lasting & { readonly do: 'cut'; readonly from: readonly NodeId[]; readonly to: readonly NodeId[] })
   /** No message passes between the nodes `from` and all others. */
   | (Lasting & { readonly do: 'partition'; readonly from: readonly NodeId[] })
-  /** The links between two nodes are cut for `downMs` and work for `upMs`, in turn. */
+  /** The links between two nodes are cut for `downMs` and work for `upMs`, alternately. */
   | (Lasting & {
       readonly do: 'flap'
       readonly from: NodeId
@@ -138,7 +138,7 @@ export type FaultStep =
   /** A copy is damaged. It cannot be read until it is written again. */
   | (At & { readonly do: 'corrupt'; readonly node: NodeId; readonly key: Key })
 
-/** Whether nothing goes wrong in this plan. */
+/** Whether the plan is calm: it has no faults, losses or slow messages. */
 export function isCalm({ faults, world: { links, disk } }: Plan): boolean {
   const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.loadFails
   return faults.length === 0 && trouble === 0

@@ -1,4 +1,4 @@
-// Makes a failing plan small: it removes faults, clients, requests, keys and sources of trouble, as long as the plan still fails. What is
+// Shrinks a failing plan: it removes faults, clients, requests, keys and sources of trouble, as long as the plan still fails. What is
 // left explains the failure.
 //
 // It tries to remove halves first, then quarters, and so on, which is Zeller's delta debugging.

@@ -99,7 +99,7 @@ export class Client {
   }
 }
 
-/** A client that watches an object at one node, and comes back when the node does. */
+/** A client that watches an object at one node, and reconnects when the node is back. */
 export class Watching {
   readonly #plan: WatcherPlan
   readonly #world: World

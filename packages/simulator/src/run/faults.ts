@@ -1,4 +1,4 @@
-// Carries out the faults of a plan, and ends them all when the clients are done.
+// Injects the faults of a plan, and ends them all when the clients are done.
 import type { Millis, NodeId } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Host } from '../world/host.ts'

@@ -111,7 +111,7 @@ function readAll(plan: Plan, world: World, pick: <T>(items: readonly T[]) => T):
   }
 }
 
-/** Writes into the trace what is there at the end: all copies, all hints, and what each node has under way. */
+/** Writes into the trace what is there at the end: all copies, all hints, and what each node has in progress. */
 function takeStock(hosts: ReadonlyMap<NodeId, Host>, trace: Trace): void {
   for (const { id, disk, load, gone, left } of hosts.values()) {
     if (gone || left) continue

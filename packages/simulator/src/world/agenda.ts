@@ -15,7 +15,7 @@ interface Entry {
 }
 
 export class Agenda {
-  /** What has led to the present action, such as a client's request. Each action inherits it from the one that added it. */
+  /** What has caused the current action, such as a client's request. Each action inherits it from the one that added it. */
   cause: unknown
   readonly #heap: Entry[] = []
   #order = 0

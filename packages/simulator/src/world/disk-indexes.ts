@@ -69,7 +69,7 @@ export class KeyIndex {
 
 type TimerListing = Pick<Extract<Effect, { type: 'storage.wakes' }>, 'after' | 'most'>
 
-/** Timers that a node is given when it starts. They are so few that it has to ask for more. */
+/** Timers that a node is given when it starts. The page is tiny, so that the node has to ask for more. */
 const FIRST_PAGE = 2
 
 export class TimerIndex {

@@ -1,7 +1,7 @@
 // A simulated disk.
 //
 // 1. A store that was acknowledged survives every crash.
-// 2. A store that was under way during a crash is there completely, or not at all.
+// 2. A store that was in progress during a crash is there completely, or not at all.
 // 3. Stores become durable one by one or in batches, as in a group commit. A crash leaves the whole batch or nothing of it. A disk that
 //    tears batches may also leave the first stores of one.
 //

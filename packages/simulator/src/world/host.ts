@@ -52,7 +52,7 @@ export interface HostInit {
 export class Host {
   readonly id: NodeId
   readonly disk: Disk
-  /** Counts the starts. An answer to an earlier life of the node is dropped. */
+  /** Counts the starts. An answer to an earlier incarnation of the node is dropped. */
   life = 0
   /** Whether the machine died, and its disk with it. */
   gone = false
@@ -265,7 +265,7 @@ export class Host {
     this.#step({ type: 'time.reached' })
     const next = this.#deadline?.at
     trace.add(id, { type: 'ticked', now, deadline: deadline.at, ...(next === undefined ? {} : { next }) })
-    // A faulty node may name the same deadline again. Virtual time would then stand still, so the node is stalled.
+    // A faulty node may name the same deadline again. Virtual time would then never advance, so the node is stalled.
     if (next !== undefined && next <= now) this.stall(1_000)
   }
 }

@@ -1,4 +1,4 @@
-// How long something takes: usually near the minimum, sometimes much longer. Only additions and multiplications are used, so that every
+// A latency distribution: usually near the minimum, sometimes much longer. Only additions and multiplications are used, so that every
 // machine draws exactly the same numbers.
 import type { Millis, Prng } from '@halley/model'
 

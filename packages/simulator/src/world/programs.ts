@@ -1,4 +1,4 @@
-// The programs that simulated objects run. Each has a few handlers, which make the cores do something that is easily got wrong.
+// The programs that simulated objects run. Each has a few handlers, which exercise something that the cores could easily get wrong.
 //
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
 import { decodeValue, encodeValue, type NodeId, REPLICAS, type Tick, type Value } from '@halley/model'
@@ -19,7 +19,7 @@ interface Event {
   readonly key: string
   readonly caller: Invocation['caller']
   readonly payload: Value | undefined
-  /** The answers that the handler has received so far, in the order of its questions. */
+  /** The answers that the handler has received so far, in the order of its calls. */
   readonly results: readonly CallResult[]
   readonly state: Properties
   readonly local: Properties
@@ -41,7 +41,7 @@ interface Result {
   readonly deleteSelf?: boolean
   readonly timers?: Timers
   readonly fails?: string
-  /** A question to the network. The handler waits for the answer, so the rest of the result is ignored. */
+  /** A call to the network. The handler waits for the answer, so the rest of the result is ignored. */
   readonly asks?: Omit<Asked, 'id'>
   /** Whether an operator has signed the code. */
   readonly signed?: boolean

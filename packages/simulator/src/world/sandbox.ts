@@ -27,7 +27,7 @@ import {
 } from './programs.ts'
 import type { Trace } from './trace.ts'
 
-/** Runs a handler for a node, or continues one that waited for an answer. It passes the outcome to `yielded`. */
+/** Runs a handler for a node, or resumes one that waited for an answer. It passes the outcome to `yielded`. */
 export type Handle = (
   node: NodeId,
   asked: Invocation | Resumption,
@@ -47,7 +47,7 @@ export interface SandboxInit {
   readonly prng: Prng
 }
 
-/** Carries out the sandbox effects of all nodes, and writes them into the trace. */
+/** Executes the sandbox effects of all nodes, and writes them into the trace. */
 export class Sandbox {
   readonly #init: SandboxInit
 

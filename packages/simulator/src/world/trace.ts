@@ -15,7 +15,7 @@ import type {
 } from '@halley/model'
 import type { ClockOptions } from './clock.ts'
 
-/** The work that a node has under way, as it says itself. */
+/** The work that a node has in flight, by its own report. */
 export interface Load {
   readonly reads: number
   readonly writes: number

@@ -1,7 +1,8 @@
 // The simulated world: machines, the network between them, the overlay, and a stand-in for the sandbox.
 //
-// The world does for the nodes what packages/halley/src/driver.ts does on a real machine: it carries out their effects, and returns the
-// outcomes as inputs. Time is virtual, and one seed draws all chance. The world does not judge: it writes a trace, which the checkers read.
+// The world does for the nodes what packages/halley/src/driver.ts does on a real machine: it executes their effects, and returns the
+// outcomes as inputs. Time is virtual, and all randomness comes from one seed. The world does not judge: it writes a trace, which the
+// checkers read.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -55,7 +56,7 @@ export interface WorldOptions {
 /** Options of simulated nodes: those of real ones, but without measuring round trips, which makes worlds smaller and faster. */
 export const SIMULATED_DEFAULTS: NodeOptions = { ...NODE_DEFAULTS, coordinatesEveryMs: 365 * 24 * 3_600_000 }
 
-/** Who runs handlers, and who is told what a node rejects of their outcomes. */
+/** The callbacks that run handlers, and that learn which outcomes a node rejects. */
 export interface Handlers {
   readonly handle?: Handle | undefined
   readonly rejecting?: Rejecting | undefined
@@ -74,11 +75,11 @@ export interface Caller {
 /** A client that waits for the next state of an object. */
 export interface Watcher {
   shown(seen: Seen): void
-  /** The node crashed before. */
+  /** The node crashed before there was a new state. */
   broken(): void
 }
 
-/** Watchers have other numbers than requests. */
+/** The ids of watchers start here, apart from those of requests. */
 const FIRST_WATCHER = 1_000_000_000
 
 export class World {
@@ -214,7 +215,7 @@ export class World {
     return id
   }
 
-  /** The client waits no longer. */
+  /** The client stops waiting. */
   unwatch(node: NodeId, id: number): void {
     if (this.#watchers.take(node, id) !== undefined) this.host(node).take({ type: 'client.gone', id })
   }

@@ -1,5 +1,5 @@
-// Draws the keys and the requests of the clients. Most requests go to a few hot keys, so that writes are concurrent. Most writes carry the
-// context that the client last received.
+// Generates the random keys and client requests of a plan. Most requests go to a few hot keys, so that writes are concurrent. Most writes
+// carry the context that the client last received.
 import type { NodeId, Prng } from '@halley/model'
 import { COLLECTING, PROGRAM_NAMES } from '../../world/programs.ts'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan.ts'
@@ -51,7 +51,7 @@ export function drawClients(prng: Prng, { nodes, keys, slowness }: ClientsWishes
   })
 }
 
-/** Draws clients that watch objects, most of them hot ones. Two thirds of the runs have none, since others make long traces. */
+/** Draws clients that watch objects, most of them hot ones. Two thirds of the runs have none, because watchers make long traces. */
 export function drawWatchers(prng: Prng, nodes: readonly NodeId[], keys: readonly KeyPlan[]): WatcherPlan[] {
   const count = prng.chance(2 / 3) ? 0 : 1 + prng.below(4)
   return Array.from({ length: count }, () => {

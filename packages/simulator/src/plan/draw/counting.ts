@@ -1,5 +1,5 @@
-// Adds clients to some plans that get the same object again and again, which counts them. So its coordinator changes it many times a second.
-// It is drawn last and from a stream of its own, so that all else stays as it was.
+// Adds clients to some plans that repeatedly get an object which counts its gets, so that its coordinator changes it many times a second.
+// This variation is drawn last and from its own random stream, so the rest of the plan stays as it was.
 import type { Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, Plan } from '../plan.ts'
 

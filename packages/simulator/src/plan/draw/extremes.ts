@@ -1,5 +1,5 @@
-// Gives some plans keys of unusual text, and others values that are larger than those of objects with code. Both are drawn last and from
-// streams of their own, so that all else stays as it was.
+// Gives some plans keys with unusual characters, and others values above the size limit of objects with code. Both variations are drawn
+// last and from their own random streams, so the rest of the plan stays as it was.
 import { KEY_BYTES, type Key, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
 import type { ClientStep, Plan } from '../plan.ts'
 
@@ -7,7 +7,7 @@ import type { ClientStep, Plan } from '../plan.ts'
 const ODD_KEYS = 0.1
 const LARGE_VALUES = 0.05
 
-/** Each makes an odd key of a plain one. Different plain keys stay different. */
+/** Each turns a plain key into an unusual one. Different plain keys stay different. */
 const ODDITIES: readonly ((key: Key) => Key)[] = [
   // A byte order mark, which decoders strip.
   (key) => `\ufeff${key}`,

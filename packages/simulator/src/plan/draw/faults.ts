@@ -1,4 +1,4 @@
-// Draws the faults of a run. Each run has a mixture of its own, in which some kinds of fault are frequent and others do not occur.
+// Generates the random faults of a plan. Each run has its own mixture, in which some kinds of fault are frequent and others do not occur.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type KeyPlan } from '../plan.ts'
 
@@ -136,7 +136,7 @@ class Trouble {
     ]
   }
 
-  /** All nodes restart, one after the other. */
+  /** All nodes restart, one at a time. */
   readonly #roll: Strike = (atMs) => {
     const forMs = 50 + this.#prng.below(2_000)
     const everyMs = forMs + this.#prng.below(1_500)
@@ -222,7 +222,7 @@ export function drawRingSteps(prng: Prng, wishes: RingWishes): FaultStep[] {
   return [...islands, ...drawDepartures(prng, wishes, joinedMs)]
 }
 
-/** Within this time after a partition, two islands know each other. */
+/** Two islands know each other within this time after their partition ends. */
 const JOINED_MS = 5_000
 
 /** Some of the first nodes start without a connection to the others. */

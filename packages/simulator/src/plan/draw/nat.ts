@@ -1,4 +1,5 @@
-// Puts up to 80 % of the nodes of some plans behind NAT. It is drawn last and from a stream of its own, so that all else stays as it was.
+// Puts up to 80 % of the nodes of some plans behind NAT. This variation is drawn last and from its own random stream, so the rest of the
+// plan stays as it was.
 import type { Prng } from '@halley/model'
 import type { Latency } from '../../world/latency.ts'
 import { isCalm, type Plan } from '../plan.ts'
@@ -25,7 +26,7 @@ export function withNat(prng: Prng, plan: Plan): Plan {
   if (count === 0) return plan
   while (others.length > count) others.splice(prng.below(others.length), 1)
   const relays = { connects: isCalm(plan) ? 1 : 0.5 + prng.next() / 2, punches: prng.next() }
-  // Half the latency, because the timeouts were drawn for messages that take no way over a relay.
+  // Half the latency, because the timeouts were drawn for messages that are not relayed.
   const links = { ...world.links, latency: half(world.links.latency), relays }
   return { ...plan, behindNat: others, world: { ...world, links } }
 }

@@ -1,5 +1,5 @@
-// Draws a whole plan from a seed: the nodes, the world, the clients and the faults. Each part draws from a random stream of its own, so
-// that a change to one part leaves the others as they were.
+// Generates ("draws") a whole plan from a seed: the nodes, the world, the clients and the faults. Each part draws from a random stream of
+// its own, so that a change to one part leaves the others as they were.
 import { createPrng, type Millis } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
@@ -19,7 +19,7 @@ export interface Wishes {
   readonly fair?: boolean
 }
 
-/** What some plans get in the end, in this order, by the name of its random stream. */
+/** The variations that some plans get at the end, in this order, by the name of their random stream. */
 const VARIATIONS = {
   nat: withNat,
   counting: withCounting,

@@ -1,7 +1,7 @@
-// Adds nodes that sleep for longer than the grace time to a plan.
+// Adds nodes to a plan that sleep for longer than the grace time.
 //
 // Meanwhile objects are deleted, and the other nodes purge the tombstones. When the sleeper is back, its old copies must not bring the
-// objects back. The dangerous objects are those written just before it fell asleep and deleted soon after, so a client of its own makes
+// objects back. The dangerous objects are those written just before it fell asleep and deleted soon after, so a dedicated client creates
 // some.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/node'

@@ -1,4 +1,4 @@
-// Draws the world and the options of its nodes: latencies, losses, disks, timeouts, grace times and budgets.
+// Generates the random world of a plan, and the options of its nodes: latencies, losses, disks, timeouts, grace times and budgets.
 import type { Millis, Prng, Quorum } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/node'
 import type { DiskOptions } from '../../world/disk.ts'
@@ -54,7 +54,7 @@ function drawDisk(prng: Prng, calm: boolean): DiskOptions {
   }
 }
 
-/** The longest time between a question and its answer if nothing is wrong. */
+/** The longest round trip if nothing is wrong. */
 function slowestRoundTrip({ latency, farthest }: LinksOptions): Millis {
   return Math.ceil(2 * (latency.leastMs + latency.spreadMs) * farthest)
 }

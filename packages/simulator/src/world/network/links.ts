@@ -1,5 +1,5 @@
-// The links between nodes, one for each direction. A link has latency, and may lose, duplicate or reorder messages. Faults cut links and
-// slow them down. When a connection breaks, the messages that are on their way are lost.
+// The simulated links between nodes, one for each direction. A link has latency, and may lose, duplicate or reorder messages. Faults cut
+// links and slow them down. When a connection breaks, the messages in flight are lost.
 import type { Message, Millis, NodeId, Prng } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 import { draw, type Latency } from '../latency.ts'
@@ -138,7 +138,7 @@ export class Links {
     this.#trace.add(from, { type: 'healed', to })
   }
 
-  /** Breaks the connection. Messages that are on their way between the two nodes are lost. */
+  /** Breaks the connection. Messages in flight between the two nodes are lost. */
   breakConnection(a: NodeId, b: NodeId): void {
     this.#link(a, b).pair.breaks++
   }

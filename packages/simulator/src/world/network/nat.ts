@@ -1,4 +1,4 @@
-// Nodes behind NAT.
+// A model of nodes behind NAT.
 //
 // 1. A node behind NAT can dial others, and cannot be dialled.
 // 2. Once it has dialled a node, messages pass both ways until one of the two goes down. Then it has to dial again.
@@ -107,7 +107,7 @@ export class Nat {
     return this.#surroundings !== undefined && this.#surroundings.now() >= directFrom
   }
 
-  /** Either node may dial the other one through a relay of that one. */
+  /** Either node may dial the other through one of the other's relays. */
   #dialThroughRelay(from: NodeId, to: NodeId): boolean {
     if (this.#surroundings === undefined) return false
     const { areJoined, prng, connects, punches, now } = this.#surroundings

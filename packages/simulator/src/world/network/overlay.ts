@@ -17,27 +17,27 @@ export interface OverlayOptions {
   /** How long attempts to reach a node have to fail until it is removed from a table. */
   readonly forgetAfterMs: number
   /**
-   * How long a node knows for sure who is near a key after a lookup there (packages/network/src/overlay/regions.ts). In the meantime, and
+   * How long a node trusts the result of a lookup for that region (packages/network/src/overlay/regions.ts). In the meantime, and
    * ten times as long while it asks again, it answers at once. Absent: it makes a lookup each time, which finds more faults.
    */
   readonly refreshMs?: number
 }
 
-/** A region that was not renewed for so many times `refreshMs` is forgotten. */
+/** A region that was not renewed for this many times `refreshMs` is forgotten. */
 const DROP_AFTER = 10
 /** The longest prefix of a region. */
 const REGION_BITS = 24
 
 export const OVERLAY_DEFAULTS: OverlayOptions = { k: 20, alpha: 3, timeoutMs: 500, forgetAfterMs: 30_000 }
 
-/** How long a question and its answer take, or undefined if they do not arrive. */
+/** The round trip time, or undefined if the messages do not arrive. */
 export type RoundTrip = (from: NodeId, to: NodeId) => Millis | undefined
 
 export interface Lookup {
   /** The nodes nearest to the key, nearest first. The node that started the lookup may be among them. */
   readonly list: readonly NodeId[]
   readonly tookMs: Millis
-  /** Questions sent. */
+  /** RPCs sent. */
   readonly hops: number
 }
 
@@ -55,7 +55,7 @@ interface Table {
   listed: readonly NodeId[] | undefined
   /** With `refreshMs`: all nodes that it has met, also those that are in no bucket. */
   readonly met: Map<NodeId, Contact>
-  /** With `refreshMs`: when all nodes became known whose positions begin with the same bits, by the number `1` and these bits. */
+  /** With `refreshMs`: when each region became fully known. A region is a prefix of positions, written with a leading 1. */
   readonly regions: Map<number, Millis>
 }
 
@@ -127,7 +127,7 @@ export class Overlay {
     return this.#walk(node, this.#positionOf(node), now, roundTrip)
   }
 
-  /** The k nodes nearest to a position that this node knows. Those that it cannot reach for long are forgotten. */
+  /** The k nodes nearest to a position that this node knows. Those that it has been unable to reach for a long time are forgotten. */
   #known(node: NodeId, position: Position, now: Millis, roundTrip: RoundTrip): NodeId[] {
     const { met } = this.#table(node)
     for (;;) {

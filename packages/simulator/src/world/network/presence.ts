@@ -1,5 +1,5 @@
-// Tells nodes which others are connected. A new connection is reported to both nodes. A broken one may be reported, or the node has to
-// notice by silence; chance decides, as on a real network.
+// Tells nodes which others are connected. A new connection is reported to both nodes. As on a real network, a broken one is reported only
+// sometimes; otherwise the node has to detect it by timeouts.
 import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
@@ -28,8 +28,8 @@ const NEXT_RELAY_MS: Millis = 2_000
 /** When two nodes that found no relay try again. */
 const REDIAL_MS: Millis = 5_000
 
-/** The program that nodes say they run. */
-const PROGRAM = ownPeerVersion('simulated')
+/** The version that nodes announce. */
+const OWN_VERSION = ownPeerVersion('simulated')
 
 export class Presence {
   readonly #options: PresenceOptions
@@ -164,7 +164,7 @@ export class Presence {
     if (what === 'connected') this.#overlay.meet(node, peer)
     this.#trace.add(node, { type: what, peer })
     host.take({ type: 'placement.changed', lost: what === 'lost' })
-    const version = { ...PROGRAM, forms: this.#options.forms?.[peer] ?? PROGRAM.forms }
+    const version = { ...OWN_VERSION, forms: this.#options.forms?.[peer] ?? OWN_VERSION.forms }
     host.take(what === 'connected' ? { type: 'peer.connected', peer, version } : { type: 'peer.lost', peer })
   }
 
