@@ -16,6 +16,7 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
+  ownQuorum,
   type Ranges
 } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
@@ -166,7 +167,11 @@ export class Background {
         if (this.#leftovers.count === 0) this.#absence.compared()
       }
     })
-    const vouching = new Vouching({ ...parts, keepsFor, isOld: (record) => this.#isOld(record) })
+    const vouching = new Vouching({
+      ...parts,
+      keepsFor,
+      isOld: (record) => this.#isOld(record) && !this.#wasWrittenAlone(record)
+    })
     this.#leftovers = new Leftovers({
       ...parts,
       handoff: this.handoff,
@@ -334,5 +339,12 @@ export class Background {
 
   #isOld(record: ObjectRecord): boolean {
     return isOld(record, this.#init.options.graceMs, this.#init.wall())
+  }
+
+  /** Whether this node may have acknowledged one of the versions while it was cut off. Then no home can know it. */
+  #wasWrittenAlone(record: ObjectRecord): boolean {
+    const { options, wall } = this.#init
+    const { w } = ownQuorum(record) ?? options.quorum
+    return w === 1 && record.siblings.some(({ writtenAt }) => this.#absence.wasCutOffAt(writtenAt, wall()))
   }
 }

@@ -92,6 +92,38 @@ for (const placement of ['xor', 'ring'] as const)
     })
   })
 
+it('a fallback that is cut off hands over what it acknowledged alone, but not its older leftovers', () => {
+  const options = { quorum: { n: 2, r: 1, w: 1 }, graceMs: GRACE_MS }
+  const probe = createSimulation({ nodes: 4, options, story: false })
+  const [deleted, alone] = Array.from({ length: 20 }, (_, at) => `k${at}`).filter((key) => {
+    put(probe, 'n1', key)
+    probe.advance(1_000)
+    return versions(probe, key)[0] === 0
+  }) as [string, string]
+  const simulation = createSimulation({ nodes: 4, options, story: false })
+  simulation.advance(2 * GRACE_MS)
+  // n0 stands in for both homes, hands the copy over, and is cut off before it drops it.
+  simulation.partition(['n0'])
+  put(simulation, 'n0', deleted)
+  simulation.heal()
+  simulation.advance(3_000)
+  assert.ok(simulation.answer(simulation.get('n0', { key: deleted })).ok)
+  simulation.partition(['n0'])
+  simulation.advance(20_000)
+  assert.equal(copies(simulation, deleted), 3)
+  put(simulation, 'n0', alone)
+  assert.ok(simulation.answer(simulation.delete('n1', { key: deleted })).ok)
+  simulation.advance(3 * GRACE_MS)
+  assert.deepEqual([copies(simulation, deleted), copies(simulation, alone)], [1, 1])
+  simulation.heal()
+  simulation.advance(GRACE_MS)
+  assert.deepEqual([copies(simulation, deleted), copies(simulation, alone)], [0, 2])
+})
+
+function copies(simulation: Simulation, key: string): number {
+  return versions(simulation, key).filter((count) => count > 0).length
+}
+
 function put(simulation: Simulation, node: string, key: string, quorum?: Quorum): void {
   const response = simulation.answer(
     simulation.put(node, { key, value: encodeValue(key), ...(quorum && { quorum }) })

@@ -27,6 +27,9 @@ const NOTES_IN_GRACE = 16
 /** After a pause, the node receives its whole backlog within this time. */
 const BACKLOG_MS = 5_000
 
+/** A node may still receive messages for this long after its own have stopped arriving. */
+const LAST_MESSAGES_MS = 1_000
+
 export interface AbsenceInit {
   readonly graceMs: Millis
   /** The last note on the disk. */
@@ -135,6 +138,18 @@ export class Absence {
   /** Whether the node has been running, and has heard from no other node for longer than the grace time. */
   get isCutOff(): boolean {
     return this.#doubt?.wasAwake === true && !this.#isInTouch
+  }
+
+  /**
+   * Whether this node was cut off at `time`, and has been back for less than the grace time. No other node had what it wrote then before
+   * its return, so none can have purged a deletion of it yet.
+   */
+  wasCutOffAt(time: Millis, wall: Millis): boolean {
+    if (this.#doubt?.wasAwake !== true) return false
+    const backAt = this.#isInTouch ? this.since : wall
+    return (
+      time >= this.#doubt.since - LAST_MESSAGES_MS && time <= backAt && wall < backAt + this.#init.graceMs
+    )
   }
 
   /** Whether a message that arrives now may have been sent before a long pause. */

@@ -19,7 +19,8 @@
 //                                      node merges the copies of the homes that know the record, so that its copy does not outlive a
 //                                      deletion that is being purged.
 //
-// The price of this rule is the same as after a long absence (long-absence.ts).
+// What this node acknowledged alone while it was cut off counts as written at its return. Otherwise the price of this rule is the same as
+// after a long absence (long-absence.ts).
 import { includes, isNothing, type Key, type NodeId, type ObjectRecord } from '@halley/model'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
