@@ -11,8 +11,11 @@ import { nameOf } from './versions.ts'
 
 export const once: Checker = (story) => [...ledgerRuns(story), ...blindDeletes(story)]
 
-/** First attempts that were still in flight when their retry was sent, and that another coordinator than the retry's may have served. */
-export function overtaken({ byCall }: Story): Operation[] {
+/**
+ * First attempts that were still in flight when their retry was sent, and whose coordinator may not remember the retry: it is another node,
+ * or has restarted since.
+ */
+export function overtaken({ byCall, starts }: Story): Operation[] {
   const attempts = [...byCall.values()].filter(({ id }) => id !== undefined)
   return attempts.filter((first) => {
     if (first.isRetry) return false
@@ -23,7 +26,9 @@ export function overtaken({ byCall }: Story): Operation[] {
         retry.id === first.id &&
         retry.isRetry &&
         retry.askedAt < endedAt &&
-        (servedBy === undefined || servedBy !== successOf(retry)?.coordinator)
+        (servedBy === undefined ||
+          servedBy !== successOf(retry)?.coordinator ||
+          starts.some(({ node, at }) => node === servedBy && at > retry.askedAt && at < endedAt))
     )
   })
 }
@@ -35,7 +40,7 @@ function ledgerRuns(story: Story): Violation[] {
   const violations = new Map<string, Violation>()
   const seen = new Set<string>()
   /** The record in which a node first showed a version that a call had made, by `node call`. */
-  const made = new Map<string, ObjectRecord>()
+  const made = new Map<string, { readonly record: ObjectRecord; readonly at: Millis }>()
   const look = (node: NodeId, record: ObjectRecord, at: Millis): void => {
     for (const { dot, state, kind } of record.siblings) {
       const name = nameOf(LEDGER, dot)
@@ -45,10 +50,14 @@ function ledgerRuns(story: Story): Violation[] {
       const call = ledger.last
       if (typeof call !== 'string') continue
       // One run may make several versions: one for each sibling.
-      const isAgain = (made.get(`${node} ${call}`) ?? record) !== record
-      made.set(`${node} ${call}`, record)
-      if (violations.has(call) || (!isAgain && (runsIn(ledger)[call] === 1 || isOvertaken(call, node))))
-        continue
+      const before = made.get(`${node} ${call}`) ?? { record, at }
+      made.set(`${node} ${call}`, { record, at })
+      const isAgain = before.record !== record
+      if (violations.has(call) || (!isAgain && runsIn(ledger)[call] === 1)) continue
+      const hasRestarted = story.starts.some(
+        (start) => start.node === node && start.at > before.at && start.at <= at
+      )
+      if ((!isAgain || hasRestarted) && isOvertaken(call, node)) continue
       violations.set(call, { check: 'once', message: `${node} carries out ${call} again, as ${name}`, at })
     }
   }

@@ -11,7 +11,8 @@ import { Makers, nameOf } from './versions.ts'
  *
  * 1. Only one coordinator gets permission, and only once: it may work on the request twice, because the message arrived twice.
  * 2. From then on, no other coordinator is asked.
- * 3. A delete without a context needs permission, unless the coordinator is also the client's node.
+ * 3. A delete without a context needs permission, unless the coordinator is also the client's node. All attempts at a call get the
+ *    answer to the one that was carried out, and that may be a retry which has overtaken the first.
  */
 export const permission: Checker = ({ events, byCall }, plan) => {
   // Requests are compared by identity, which is lost when messages are encoded.
@@ -44,15 +45,14 @@ export const permission: Checker = ({ events, byCall }, plan) => {
       if (request !== undefined) granted.set(request, to)
     }
   }
-  for (const operation of byCall.values()) {
-    const { request, node, call, askedAt, isRetry } = operation
-    // A retry may get the answer to an earlier attempt.
-    if (isRetry) continue
-    const success = successOf(operation)
-    if (success?.op !== 'delete' || success.dots.length === 0 || success.coordinator === node) continue
-    if (!('context' in request) && !granted.has(request))
-      report(`${success.coordinator} deleted for call ${call} without permission`, askedAt)
-  }
+  for (const attempts of Map.groupBy(byCall.values(), ({ id, call }) => id ?? call).values())
+    for (const attempt of attempts) {
+      const success = successOf(attempt)
+      if (success?.op !== 'delete' || success.dots.length === 0 || 'context' in attempt.request) continue
+      const { coordinator } = success
+      if (!attempts.some(({ node, request }) => node === coordinator || granted.get(request) === coordinator))
+        report(`${coordinator} deleted for call ${attempt.call} without permission`, attempt.askedAt)
+    }
   return violations
 }
 

@@ -27,6 +27,8 @@ export interface Story {
   readonly byCall: ReadonlyMap<number, Operation>
   /** All nodes of the run, in the order in which they first started. */
   readonly nodes: ReadonlySet<NodeId>
+  /** Every start of a node, in order. */
+  readonly starts: readonly TraceEvent[]
   /** Nodes that died, and their disks with them. */
   readonly gone: ReadonlySet<NodeId>
   /** Nodes that have left the ring. */
@@ -48,6 +50,7 @@ export type Stored = TraceEvent & { type: 'stored'; record: ObjectRecord }
 export function readStory(events: readonly TraceEvent[]): Story {
   const byCall = gatherOperations(events)
   const nodes = new Set<NodeId>()
+  const starts: TraceEvent[] = []
   const gone = new Set<NodeId>()
   const left = new Set<NodeId>()
   const members = new Map<NodeId, readonly Member[]>()
@@ -63,6 +66,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
     switch (event.type) {
       case 'started':
         nodes.add(event.node)
+        starts.push(event)
         clocks.set(event.node, event.clock)
         break
       case 'clock':
@@ -98,6 +102,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
     operations,
     byCall,
     nodes,
+    starts,
     gone,
     left,
     members,

@@ -5,12 +5,15 @@ import {
   type ClientResponse,
   encodeValue,
   type Key,
+  type Millis,
+  type NodeId,
   PLAIN_VALUE_BYTES,
   type PutRequest,
   type VersionVector
 } from '@halley/model'
 import type { Seen } from '@halley/node'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan/plan.ts'
+import { EPOCH_MS } from '../world/clock.ts'
 import { COLLECTING, OPENS, sourceOf } from '../world/programs.ts'
 import { sign } from '../world/users.ts'
 import type { World } from '../world/world.ts'
@@ -63,7 +66,7 @@ export class Client {
   #sign({ proof, node, ttlMs }: ClientStep, request: ClientRequest, id: string): { proof?: string } {
     if (proof === undefined) return {}
     const user = this.#plan.name
-    const at = this.#world.hosts.get(node)?.reading ?? 0
+    const at = this.#timeAt(node)
     return { proof: sign(request, { user, signer: proof === 'forged' ? 'forger' : user, id, at, ttlMs }) }
   }
 
@@ -94,8 +97,13 @@ export class Client {
       ...(code && program !== undefined ? { code: sourceOf(program) } : {}),
       ...(quorum === undefined ? {} : { quorum }),
       ...(absent ? { conditions: { noneMatch: '*' } } : {}),
-      ...(ttlMs === undefined ? {} : { expiresAt: (this.#world.hosts.get(node)?.reading ?? 0) + ttlMs })
+      ...(ttlMs === undefined ? {} : { expiresAt: this.#timeAt(node) + ttlMs })
     }
+  }
+
+  /** The node's wall clock. If the node has not joined yet, a retry takes the request to another one. */
+  #timeAt(node: NodeId): Millis {
+    return this.#world.hosts.get(node)?.reading ?? EPOCH_MS + Math.floor(this.#world.agenda.now)
   }
 }
 
