@@ -1,4 +1,5 @@
 // The errors of the BitTorrent gateway. The codes are stable, because callers switch on them.
+import { CodedError } from '@halley/model'
 import { HalleyError } from 'halley'
 
 /** docs/errors.md is generated from this table. */
@@ -59,19 +60,8 @@ export const BITTORRENT_ERRORS = {
 
 export type BittorrentErrorCode = keyof typeof BITTORRENT_ERRORS
 
-export type Details = Readonly<Record<string, string | number>>
-
-export class BittorrentError extends Error {
-  readonly code: BittorrentErrorCode
-  /** The figures and names in the message, for programs. BITTORRENT_ERRORS lists them with each code. */
-  readonly details: Details
-
-  constructor(code: BittorrentErrorCode, message: string, details: Details = {}, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'BittorrentError'
-    this.code = code
-    this.details = details
-  }
+export class BittorrentError extends CodedError<BittorrentErrorCode> {
+  override name = 'BittorrentError'
 }
 
 /** The error for a request to the network that failed. @param key of the object that the request was for */

@@ -1,4 +1,5 @@
 // The error of a command that failed (exit code 1). Usage errors come from commander (exit code 2).
+import { CodedError } from '@halley/model'
 
 /**
  * Codes that only the command line has. Those of nodes and of the library pass through unchanged. docs/errors.md is generated from this
@@ -90,19 +91,6 @@ export const CLI_ERRORS = {
   }
 } as const
 
-export class CliError extends Error {
-  readonly code: string
-  readonly details: Readonly<Record<string, unknown>>
-
-  constructor(
-    code: string,
-    message: string,
-    details: Readonly<Record<string, unknown>> = {},
-    cause?: unknown
-  ) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'CliError'
-    this.code = code
-    this.details = details
-  }
+export class CliError extends CodedError<string, Readonly<Record<string, unknown>>> {
+  override name = 'CliError'
 }

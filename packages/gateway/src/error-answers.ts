@@ -2,9 +2,9 @@
 //
 // The client never sees a stack. An error of an unknown kind is a fault of the node: it is reported to the operator, and the client gets
 // INTERNAL without details.
-import { ModelError } from '@halley/model'
+import { type ErrorDetails, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
-import { type Details, GatewayError } from './errors.ts'
+import { GatewayError } from './errors.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { statusOf } from './statuses.ts'
 
@@ -13,7 +13,7 @@ export interface ErrorAnswer {
   /** Headers that only this answer has. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: {
-    readonly error: Details & { readonly code: string; readonly message: string }
+    readonly error: ErrorDetails & { readonly code: string; readonly message: string }
   }
 }
 
@@ -25,10 +25,10 @@ export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): 
     return answerOf('INTERNAL', 'something went wrong inside this node; its log says more')
   }
   const { code, message } = known
-  return answerOf(code, message, known instanceof ModelError ? {} : known.details)
+  return answerOf(code, message, known.details)
 }
 
-function answerOf(code: string, message: string, details: Details = {}): ErrorAnswer {
+function answerOf(code: string, message: string, details: ErrorDetails = {}): ErrorAnswer {
   return {
     status: statusOf(code),
     headers: code === 'TOKEN_INVALID' ? { 'WWW-Authenticate': 'Bearer realm="halley"' } : retryAfter(details),
@@ -38,7 +38,7 @@ function answerOf(code: string, message: string, details: Details = {}): ErrorAn
 }
 
 // Present if the node knows when it would serve the same request.
-function retryAfter({ retryAfterMs }: Details): ErrorAnswer['headers'] {
+function retryAfter({ retryAfterMs }: ErrorDetails): ErrorAnswer['headers'] {
   return typeof retryAfterMs === 'number' ? { 'Retry-After': String(Math.ceil(retryAfterMs / 1_000)) } : {}
 }
 

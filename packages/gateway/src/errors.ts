@@ -1,5 +1,5 @@
 // Errors that the gateway itself raises, rather than the node. The codes are stable, because clients switch on them.
-import type { FailureCode } from '@halley/model'
+import { CodedError, type FailureCode } from '@halley/model'
 
 /** docs/errors.md is generated from this table. statuses.ts has the HTTP statuses, together with those of the node's codes. */
 export const GATEWAY_ERRORS = {
@@ -119,17 +119,6 @@ export const GATEWAY_ERRORS = {
 
 export type GatewayErrorCode = keyof typeof GATEWAY_ERRORS | Extract<FailureCode, 'NOT_FOUND'>
 
-export type Details = Readonly<Record<string, string | number>>
-
-export class GatewayError extends Error {
-  readonly code: GatewayErrorCode
-  /** The figures and names in the message, for programs. GATEWAY_ERRORS lists them with each code. */
-  readonly details: Details
-
-  constructor(code: GatewayErrorCode, message: string, details: Details = {}, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'GatewayError'
-    this.code = code
-    this.details = details
-  }
+export class GatewayError extends CodedError<GatewayErrorCode> {
+  override name = 'GatewayError'
 }

@@ -1,5 +1,5 @@
 // The library's error class, which carries the stable error codes.
-import type { ClientResponse, Failure } from '@halley/model'
+import { type ClientResponse, CodedError, type Failure } from '@halley/model'
 
 /** Codes that the library adds to those of the packages below. docs/errors.md is generated from this table. */
 export const LIBRARY_ERRORS = {
@@ -45,23 +45,8 @@ export const LIBRARY_ERRORS = {
   }
 } as const
 
-export class HalleyError extends Error {
-  /** docs/errors.md lists them: what happened, what to do, and whether a retry helps. */
-  readonly code: string
-  /** The numbers behind the message: need and got, used and allowed, line and column. */
-  readonly details: Readonly<Record<string, string | number>>
-
-  constructor(
-    code: string,
-    message: string,
-    details: Readonly<Record<string, string | number>> = {},
-    cause?: unknown
-  ) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'HalleyError'
-    this.code = code
-    this.details = details
-  }
+export class HalleyError extends CodedError {
+  override name = 'HalleyError'
 }
 
 /** The response to a request that is in flight when the node stops. */
@@ -81,19 +66,6 @@ const OURS: ReadonlySet<string> = new Set(['ModelError', 'NetworkError', 'Storag
 
 /** Converts one of our errors to a HalleyError. Anything else is a bug, and is returned unchanged. */
 export function publicError(error: unknown): unknown {
-  if (!(error instanceof Error) || !OURS.has(error.name)) return error
-  const { code, message, details = {} } = error as Error & Coded
-  return new HalleyError(code, message, detailsOf(details), error)
-}
-
-interface Coded {
-  readonly code: string
-  readonly details?: Readonly<Record<string, unknown>>
-}
-
-function detailsOf(details: Readonly<Record<string, unknown>>): Record<string, string | number> {
-  const entries = Object.entries(details).filter(
-    ([, value]) => typeof value === 'string' || typeof value === 'number'
-  )
-  return Object.fromEntries(entries) as Record<string, string | number>
+  if (!(error instanceof CodedError) || !OURS.has(error.name)) return error
+  return new HalleyError(error.code, error.message, error.details, error)
 }

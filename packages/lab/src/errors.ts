@@ -1,4 +1,5 @@
 // The lab's errors. An invalid experiment file is not among them: it is a usage error.
+import { CodedError } from '@halley/model'
 
 /** docs/errors.md is generated from this table. */
 export const LAB_ERRORS = {
@@ -38,19 +39,6 @@ export const LAB_ERRORS = {
 
 type LabErrorCode = keyof typeof LAB_ERRORS
 
-export class LabError extends Error {
-  readonly code: LabErrorCode
-  readonly details: Readonly<Record<string, unknown>>
-
-  constructor(
-    code: LabErrorCode,
-    message: string,
-    details: Readonly<Record<string, unknown>> = {},
-    cause?: unknown
-  ) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'LabError'
-    this.code = code
-    this.details = details
-  }
+export class LabError extends CodedError<LabErrorCode, Readonly<Record<string, unknown>>> {
+  override name = 'LabError'
 }

@@ -51,13 +51,26 @@ export type ModelErrorCode =
   | keyof typeof MODEL_ERRORS
   | Extract<FailureCode, 'VALUE_TOO_LARGE' | 'REQUEST_INVALID' | 'TIMER_INVALID'>
 
-/** Bad input from outside. Our own bugs are assertion errors. */
-export class ModelError extends Error {
-  readonly code: ModelErrorCode
+export type ErrorDetails = Readonly<Record<string, string | number>>
 
-  constructor(code: ModelErrorCode, message: string) {
-    super(message)
-    this.name = 'ModelError'
+/** The base of the error classes of all packages. Each subclass sets its `name`, because bundling may rename classes. */
+export abstract class CodedError<
+  Code extends string = string,
+  Details extends object = ErrorDetails
+> extends Error {
+  /** docs/errors.md lists the codes: what happened, what to do, and whether a retry helps. */
+  readonly code: Code
+  /** The numbers and names in the message, for programs. */
+  readonly details: Details
+
+  constructor(code: Code, message: string, details = {} as Details, cause?: unknown) {
+    super(message, cause === undefined ? undefined : { cause })
     this.code = code
+    this.details = details
   }
+}
+
+/** Bad input from outside. Our own bugs are assertion errors. */
+export class ModelError extends CodedError<ModelErrorCode> {
+  override name = 'ModelError'
 }

@@ -4,6 +4,7 @@
 // `details` has the values behind the message, so that no program has to parse it.
 //
 //     throw new NetworkError('FRAME_TOO_LARGE', 'peer announced 5000000 bytes, the limit is 1048576', { announced, limit })
+import { CodedError } from '@halley/model'
 
 /** docs/errors.md is generated from this table. */
 export const NETWORK_ERRORS = {
@@ -77,24 +78,10 @@ export const NETWORK_ERRORS = {
 
 export type NetworkErrorCode = keyof typeof NETWORK_ERRORS
 
-export class NetworkError extends Error {
-  readonly code: NetworkErrorCode
+export class NetworkError extends CodedError<NetworkErrorCode> {
+  override name = 'NetworkError'
   /** The peer that the error is about, if there is one. */
-  readonly peer: string | undefined
-  readonly details: Readonly<Record<string, string | number>>
-
-  constructor(
-    code: NetworkErrorCode,
-    message: string,
-    details: Record<string, string | number> = {},
-    cause?: unknown
-  ) {
-    super(message, cause === undefined ? {} : { cause })
-    this.name = 'NetworkError'
-    this.code = code
-    this.peer = typeof details.peer === 'string' ? details.peer : undefined
-    this.details = details
-  }
+  readonly peer = typeof this.details.peer === 'string' ? this.details.peer : undefined
 }
 
 /** The message of anything that was thrown. */

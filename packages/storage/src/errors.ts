@@ -1,4 +1,5 @@
 // The errors of the storage: one class, with a stable code for each kind of failure. Programs and scripts of operators act on the codes.
+import { CodedError } from '@halley/model'
 
 /** docs/errors.md is generated from this table. */
 export const STORAGE_ERRORS = {
@@ -112,20 +113,9 @@ export const STORAGE_ERRORS = {
 
 export type StorageErrorCode = keyof typeof STORAGE_ERRORS
 
-export type StorageErrorDetails = Readonly<Record<string, string | number>>
-
 /** A failure that comes from outside: bad input, a disk, another process. Our own bugs are assertion errors. */
-export class StorageError extends Error {
-  readonly code: StorageErrorCode
-  /** The numbers and names behind the message; the table lists them for each code. */
-  readonly details: StorageErrorDetails
-
-  constructor(code: StorageErrorCode, message: string, details: StorageErrorDetails = {}, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'StorageError'
-    this.code = code
-    this.details = details
-  }
+export class StorageError extends CodedError<StorageErrorCode> {
+  override name = 'StorageError'
 }
 
 /** The message of anything that was thrown. */
