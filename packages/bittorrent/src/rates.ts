@@ -2,7 +2,7 @@
 //
 // A local address may be a proxy or a NAT with many clients behind it, so it may exceed its own rate. It can do so only while the common
 // bucket is more than half full, which leaves the other half to the others.
-import { LruMap } from '@halley/model'
+import { LruMap, type Rate, TokenBucket } from '@halley/model'
 import { holderOf, isLocal } from './addresses.ts'
 import { ADDRESSES_MOST } from './mainline/limits.ts'
 
@@ -18,19 +18,17 @@ export interface Rates {
 /** The rates that an operator may choose. */
 export type RateOptions = Partial<Pick<Rates, 'address' | 'all'>>
 
-interface Bucket {
-  left: number
-  at: number
-}
-
 export class RateLimit {
-  readonly #rates: Rates
-  readonly #all: Bucket
-  readonly #addresses = new LruMap<string, Bucket>(ADDRESSES_MOST)
+  readonly #address: Rate
+  readonly #all: TokenBucket
+  /** Tokens of the common bucket that local addresses cannot borrow. */
+  readonly #reserve: number
+  readonly #addresses = new LruMap<string, TokenBucket>(ADDRESSES_MOST)
 
-  constructor(rates: Rates, now: number) {
-    this.#rates = rates
-    this.#all = { left: rates.all * rates.burst, at: now }
+  constructor({ address, all, burst }: Rates, now: number) {
+    this.#address = { size: address * burst, gain: address, everyMs: 1_000 }
+    this.#all = new TokenBucket({ size: all * burst, gain: all, everyMs: 1_000 }, now)
+    this.#reserve = (all * burst) / 2
   }
 
   /**
@@ -40,28 +38,21 @@ export class RateLimit {
    * @returns undefined if it is allowed, otherwise whose limit is reached
    */
   take(ip: string, now: number, isServed = true): 'address' | 'all' | undefined {
-    const { address, all, burst } = this.#rates
     const holder = holderOf(ip)
-    let bucket = this.#addresses.get(holder)
-    if (bucket === undefined) {
-      bucket = { left: address * burst, at: now }
-      this.#addresses.set(holder, bucket)
+    let own = this.#addresses.get(holder)
+    if (own === undefined) {
+      own = new TokenBucket(this.#address, now)
+      this.#addresses.set(holder, own)
     }
-    fill(bucket, address, burst, now)
-    fill(this.#all, all, burst, now)
-    if (bucket.left < 1) {
-      if (!isLocal(ip) || this.#all.left - 1 < (all * burst) / 2) return 'address'
-      this.#all.left--
+    const common = this.#all.refill(now)
+    if (own.refill(now) < 1) {
+      if (!isLocal(ip) || common - 1 < this.#reserve) return 'address'
+      this.#all.charge(1)
       return undefined
     }
-    if (this.#all.left < 1) return 'all'
-    bucket.left--
-    if (isServed) this.#all.left--
+    if (common < 1) return 'all'
+    own.charge(1)
+    if (isServed) this.#all.charge(1)
     return undefined
   }
-}
-
-function fill(bucket: Bucket, rate: number, burst: number, now: number): void {
-  bucket.left = Math.min(rate * burst, bucket.left + (rate * Math.max(0, now - bucket.at)) / 1_000)
-  bucket.at = now
 }

@@ -14,7 +14,9 @@ import {
   LruMap,
   type Message,
   type Millis,
-  type NodeId
+  type NodeId,
+  type Rate,
+  TokenBucket
 } from '@halley/model'
 import type { Input } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
@@ -34,9 +36,9 @@ const MAX_TRACKED_RPCS = 1_000
  * Rate limits for the log: the burst size, and the interval after which one more request may be logged. Proxies can ask for all requests to
  * be traced, and when nodes are down, all requests may fail.
  */
-const TRACED = [100, 10_000] as const
-const FAILED = [20, 60_000] as const
-const FOREIGN = [200, 2_000] as const
+const TRACED: Rate = { size: 100, gain: 1, everyMs: 10_000 }
+const FAILED: Rate = { size: 20, gain: 1, everyMs: 60_000 }
+const FOREIGN: Rate = { size: 200, gain: 1, everyMs: 2_000 }
 
 /** Failures of the network, which are logged. All others concern only the client. */
 const OURS: ReadonlySet<string> = new Set([
@@ -65,9 +67,9 @@ export class Followed {
   readonly #asked = new LruMap<string, string>(MAX_TRACKED_RPCS)
   /** RPCs that it has received for them. */
   readonly #served = new LruMap<string, Served>(MAX_TRACKED_RPCS)
-  readonly #traced = new Allowance(...TRACED)
-  readonly #failed = new Allowance(...FAILED)
-  readonly #foreign = new Allowance(...FOREIGN)
+  readonly #traced = new TokenBucket(TRACED)
+  readonly #failed = new TokenBucket(FAILED)
+  readonly #foreign = new TokenBucket(FOREIGN)
 
   constructor(say: (event: Said) => void) {
     this.#say = say
@@ -157,28 +159,6 @@ export class Followed {
       ...(failure === undefined ? {} : { cause: failure.message }),
       details: { request, ms, ...(failure === undefined ? {} : { code: failure.code }) }
     })
-  }
-}
-
-/** A token bucket: a burst of `most`, and then one every `everyMs`. */
-class Allowance {
-  readonly #most: number
-  readonly #everyMs: Millis
-  #left: number
-  #at = 0
-
-  constructor(most: number, everyMs: Millis) {
-    this.#most = most
-    this.#everyMs = everyMs
-    this.#left = most
-  }
-
-  take(now: Millis): boolean {
-    this.#left = Math.min(this.#most, this.#left + (now - this.#at) / this.#everyMs)
-    this.#at = now
-    if (this.#left < 1) return false
-    this.#left--
-    return true
   }
 }
 

@@ -10,7 +10,9 @@
 //
 // libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
 // throttle all connections to one rate.
+
 import { steadyMs } from '@halley/clock'
+import { TokenBucket } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
 import { passedOn } from '../faults.ts'
 import type { NodeId, RelayView } from '../port.ts'
@@ -187,12 +189,11 @@ async function handOver(client: Connection, from: NodeId): Promise<Stream | unde
 /** A token bucket of bytes per second. A sender that overdraws it waits until the overdraft is repaid. */
 export class Budget {
   readonly #bytesPerSecond: number
-  #left: number
-  #atMs = Number.NEGATIVE_INFINITY
+  readonly #bucket: TokenBucket
 
   constructor(bytesPerSecond: number) {
     this.#bytesPerSecond = bytesPerSecond
-    this.#left = bytesPerSecond
+    this.#bucket = new TokenBucket({ size: bytesPerSecond, gain: bytesPerSecond, everyMs: 1_000 })
   }
 
   /**
@@ -209,9 +210,8 @@ export class Budget {
 
   /** Returns how many milliseconds to wait before the next bytes are read. */
   spend(bytes: number, nowMs: number): number {
-    const earned = ((nowMs - this.#atMs) / 1_000) * this.#bytesPerSecond
-    this.#left = Math.min(this.#bytesPerSecond, this.#left + earned) - bytes
-    this.#atMs = nowMs
-    return this.#left >= 0 ? 0 : (-this.#left / this.#bytesPerSecond) * 1_000
+    this.#bucket.refill(nowMs)
+    const overdraft = Math.max(0, -this.#bucket.charge(bytes))
+    return (overdraft / this.#bytesPerSecond) * 1_000
   }
 }

@@ -6,7 +6,7 @@
 //
 // The cost of an event is known only when the event is over. So the last event may overdraw the bucket, and the next one waits until the
 // overdraft is paid off. In any time t, at most `most` + `perMs` · t is spent, plus that last event.
-import type { Millis } from '@halley/model'
+import { type Millis, type Rate, TokenBucket } from '@halley/model'
 
 export interface Terms {
   /** The size of the bucket. */
@@ -42,8 +42,7 @@ const STEP_MS = 60_000
 export class Budget {
   readonly #terms: Terms
   readonly #isForgiving: boolean
-  #left: number
-  #at: Millis
+  #bucket: TokenBucket
   #penalty = 1
   /** When the penalty is halved. If the bucket runs dry before, the penalty grows. */
   #easeAt: Millis = Number.NEGATIVE_INFINITY
@@ -53,14 +52,13 @@ export class Budget {
   constructor(terms: Terms, now: Millis, forgives?: 'forgiving') {
     this.#terms = terms
     this.#isForgiving = forgives !== undefined
-    this.#left = terms.most
-    this.#at = now
+    this.#bucket = new TokenBucket(rateOf(terms), now)
   }
 
   /** Restores a stored state, with the current size and rate. */
   static from(terms: Terms, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
     const budget = new Budget(terms, at)
-    budget.#left = Math.min(terms.most, left)
+    budget.#bucket = new TokenBucket(rateOf(terms), at, left)
     budget.#penalty = Math.min(HIGHEST_PENALTY, Math.max(1, penalty))
     budget.#easeAt = easeAt
     budget.#steppedAt = steppedAt
@@ -70,7 +68,7 @@ export class Budget {
   get state(): BudgetState {
     return {
       left: this.#left,
-      at: this.#at,
+      at: this.#bucket.at,
       penalty: this.#penalty,
       easeAt: Math.max(0, this.#easeAt),
       steppedAt: Math.max(0, this.#steppedAt)
@@ -81,8 +79,7 @@ export class Budget {
   spend(amount: number, now: Millis): boolean {
     this.#fill(now)
     const before = this.#left
-    this.#left -= amount
-    const isDry = before > 0 && this.#left <= 0
+    const isDry = this.#bucket.charge(amount) <= 0 && before > 0
     if (isDry && !this.#isForgiving) this.#ranDry(now)
     return isDry
   }
@@ -111,6 +108,10 @@ export class Budget {
     return this.#left <= 0 || this.#penalty > 1
   }
 
+  get #left(): number {
+    return this.#bucket.tokens
+  }
+
   get #gain(): number {
     return this.#terms.perMs / this.#penalty
   }
@@ -125,23 +126,18 @@ export class Budget {
 
   // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last longer.
   #fill(now: Millis): void {
-    const back = Math.max(0, this.#at - now)
+    const back = Math.max(0, this.#bucket.at - now)
     this.#easeAt -= back
     this.#steppedAt -= back
-    let from = Math.min(this.#at, now)
-    this.#at = now
-    if (back > 0) return
-    while (this.#penalty > 1 && this.#easeAt <= now) {
-      const until = Math.max(from, this.#easeAt)
-      this.#gainFor(until - from)
-      from = until
+    while (back === 0 && this.#penalty > 1 && this.#easeAt <= now) {
+      this.#bucket.refill(Math.max(this.#bucket.at, this.#easeAt), this.#penalty)
       this.#penalty /= 2
       if (this.#penalty > 1) this.#easeAt += EASE_MS
     }
-    this.#gainFor(now - from)
+    this.#bucket.refill(now, this.#penalty)
   }
+}
 
-  #gainFor(ms: Millis): void {
-    this.#left = Math.min(this.#terms.most, this.#left + ms * this.#gain)
-  }
+function rateOf({ most, perMs }: Terms): Rate {
+  return { size: most, gain: perMs, everyMs: 1 }
 }

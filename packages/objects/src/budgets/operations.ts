@@ -3,7 +3,7 @@
 // Unlike a budget of CPU (budget.ts), a bucket of operations is never overdrawn, because the cost of a call is known before it is made. So
 // there are no debts to store, and a start fills all buckets. The node that runs the object keeps its bucket: if another node becomes the
 // coordinator, the object begins there with a full one.
-import { LruMap, type Millis } from '@halley/model'
+import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/model'
 
 export interface OperationsOptions {
   /** Operations in the network that the handlers of one object may begin in `operationsMs`, and at once. */
@@ -17,41 +17,25 @@ export interface OperationsOptions {
 /** Buckets that are kept. The least recently used one is evicted, and is full when it is needed again. */
 const BUCKETS = 10_000
 
-interface Bucket {
-  left: number
-  at: Millis
-}
-
 export class OperationBudget {
   readonly most: number
-  readonly #fillsMs: Millis
-  readonly #buckets = new LruMap<string, Bucket>(BUCKETS)
+  readonly #rate: Rate
+  readonly #buckets = new LruMap<string, TokenBucket>(BUCKETS)
 
   constructor(most: number, fillsMs: Millis) {
     this.most = most
-    this.#fillsMs = fillsMs
+    this.#rate = { size: most, gain: most, everyMs: fillsMs }
   }
 
   /** What is left of a name's operations. */
   left(name: string, now: Millis): number {
-    return this.#filled(name, now).left
+    return this.#buckets.get(name)?.refill(now) ?? this.most
   }
 
   /** Takes this many operations, or none if fewer are left. */
   spend(name: string, count: number, now: Millis): boolean {
-    const bucket = this.#filled(name, now)
+    const bucket = this.#buckets.get(name) ?? new TokenBucket(this.#rate, now)
     this.#buckets.set(name, bucket)
-    if (bucket.left < count) return false
-    bucket.left -= count
-    return true
-  }
-
-  // A clock that was set back fills nothing, and takes nothing away.
-  #filled(name: string, now: Millis): Bucket {
-    const bucket = this.#buckets.get(name) ?? { left: this.most, at: now }
-    const gained = (Math.max(0, now - bucket.at) * this.most) / this.#fillsMs
-    bucket.left = Math.min(this.most, bucket.left + gained)
-    bucket.at = now
-    return bucket
+    return bucket.take(now, count)
   }
 }
