@@ -19,6 +19,7 @@ test('nodes survive odd messages in every protocol, and the fuzzer reaches each 
   const { code, output } = await fuzz(t, '--minutes', '0.05')
   for (const line of output.split('\n')) if (/skipped|no network namespace/.test(line)) t.diagnostic(line)
   assert.equal(code, 0, output)
+  for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
 })
 
 test('a crash fails the run, which prints the seed, the last messages and the stack', async (t) => {

@@ -125,9 +125,9 @@ async function rounds(
   }
 }
 
-/** Rejects if the node hangs. */
-async function pulse(session: Session, target: Target): Promise<void> {
-  while (!target.process.killed) {
+/** Rejects if the node hangs. It never resolves, because that would end the run as passed. */
+async function pulse(session: Session, target: Target): Promise<never> {
+  for (;;) {
     await checkPulse(target)
     session.beat()
     await setTimeout(BEAT_MS)
