@@ -142,7 +142,7 @@ export class Client {
     let silence: ReturnType<typeof setTimeout> | undefined
     const interrupted = () => {
       isInterrupted = true
-      const message = 'no node answers at present; the watch goes on when one does'
+      const message = 'no node answers at present; the watch resumes when one does'
       states.show({ ...before, error: new HalleyError('NODE_UNREACHABLE', message) })
     }
     const onPart = (reply: Reply) => {
@@ -407,6 +407,6 @@ function addressOf(text: string): string {
   if (url !== null && /^https?:$/.test(url.protocol)) return url.origin + url.pathname.replace(/\/+$/, '')
   throw new HalleyError(
     'REQUEST_INVALID',
-    `${JSON.stringify(text)} is no address of a node, such as http://127.0.0.1:7070`
+    `${JSON.stringify(text)} is not the address of a node, such as http://127.0.0.1:7070`
   )
 }

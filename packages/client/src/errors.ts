@@ -5,12 +5,12 @@
 export const CLIENT_ERRORS = {
   CRYPTO_MISSING: {
     means: 'the page may not use cryptography, or the browser has no Ed25519, so no user can sign',
-    advice: 'Serve the page by HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.',
+    advice: 'Serve the page over HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.',
     retry: false
   },
   NODE_UNREACHABLE: {
     means: 'none of the nodes that the client knows answers; details: node',
-    advice: 'Look whether the addresses in `nodes` are right, and whether a node runs there.',
+    advice: 'Check that the addresses in `nodes` are right, and that a node runs there.',
     retry: true
   },
   SECRET_INVALID: {

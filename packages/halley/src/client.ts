@@ -485,10 +485,7 @@ function written(key: Key, response: Exclude<ClientResponse, FailedResponse>): W
 
 // A peer's response belongs to another kind of request.
 function mismatch({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
-  return new HalleyError(
-    'TIMEOUT',
-    `the coordinator ${coordinator} gave the answer to another question (${op})`
-  )
+  return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
 }
 
 function checked<T>(make: () => T): T {

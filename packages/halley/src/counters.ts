@@ -14,11 +14,11 @@ const DRIVER_COUNTS = {
   invocations: 'handler invocations run by this node',
   instructions: 'bytecode instructions that handlers have used on this node',
   rememberedInvocations:
-    'gets answered as the same get was before, without running their handlers, which would have come to the same again; `invocations` has them, too',
-  mergeInvocations: 'invocations of onMerge: concurrent versions that an object was asked to make one of',
+    'gets answered from the cache of onGet results, without running the handler; `invocations` includes them',
+  mergeInvocations: 'invocations of onMerge: an object was asked to merge concurrent versions',
   failedInvocations: 'invocations that failed: by a limit, an error of the object, or the sandbox',
   failedMerges:
-    'invocations of onMerge that failed: the versions were left apart. Tell the author of the object: `halley logs KEY` says which handler it was',
+    'invocations of onMerge that failed: the versions stay concurrent. Tell the author of the object: `halley logs KEY` says which handler it was',
   overInstructions:
     'invocations that used up their bytecode instructions. Tell the author of the object: `halley logs KEY` says which handler it was',
   overSteps:
@@ -28,7 +28,7 @@ const DRIVER_COUNTS = {
   overState:
     'invocations that left a state larger than is allowed. Tell the author of the object: `halley logs KEY` says which handler it was',
   overWallClock:
-    'invocations of which the worker had to be replaced, because it did not answer. The machine is overloaded, or stood still',
+    'invocations whose worker had to be replaced because it did not answer. The machine is overloaded, or was paused',
   threw:
     'invocations whose handler threw. Tell the author of the object: `halley logs KEY` says which handler it was',
   sandboxBusy:
@@ -41,11 +41,12 @@ const DRIVER_COUNTS = {
     'times the addresses of other nodes, or the id of the cluster, could not be written to the disk. Make room on the disk, or replace it',
   corruptHints: 'hints found damaged on the disk at the start. Replace the disk',
   corruptDebts:
-    'what objects and owners owed, found damaged on the disk at the start: it is forgiven. Replace the disk',
+    'stored budget overdrafts found damaged on the disk at the start: they are forgiven. Replace the disk',
   unwrittenDebts:
-    'times what objects and owners owe could not be written to the disk: a restart forgives it. Make room on the disk, or replace it',
+    'times that budget overdrafts could not be written to the disk: a restart forgives them. Make room on the disk, or replace it',
   corruptIndexEntries: 'entries of the index found damaged on the disk at the start. Replace the disk',
-  corruptMemberships: 'times the disk could not tell at the start what it knew of the ring. Replace the disk',
+  corruptMemberships:
+    'times that the stored membership of the ring was unreadable at the start. Replace the disk',
   protocolFaults:
     'connections closed because a peer broke the protocol. The peer runs another version, or lies: `halley peers` lists the peers'
 } as const

@@ -14,7 +14,7 @@ export const LIBRARY_ERRORS = {
     retry: false
   },
   PLACEMENT_MISMATCH: {
-    means: 'the data folder is that of a member of a ring, or of a ring with another number of partitions',
+    means: 'the data folder belongs to a member of a ring, or to a ring with another number of partitions',
     advice: 'Start the node with the placement that it had, or with another folder.',
     retry: false
   },
@@ -34,7 +34,7 @@ export const LIBRARY_ERRORS = {
     retry: false
   },
   OPERATOR_KEY_INVALID: {
-    means: 'a key is no key of an operator',
+    means: 'a key is not an operator key',
     advice: '`halley keygen FILE` makes one, and prints the public key.',
     retry: false
   },

@@ -113,7 +113,7 @@ function publicKeyOf(text: string): KeyObject {
     if (!/^[\w-]{43}$/.test(text)) throw new Error('43 characters are wanted, of base64url')
     return createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: text }, format: 'jwk' })
   } catch (error) {
-    throw invalid(`"${text.slice(0, 80)}" is no operator's public key: ${(error as Error).message}`)
+    throw invalid(`"${text.slice(0, 80)}" is not an operator's public key: ${(error as Error).message}`)
   }
 }
 
@@ -122,10 +122,10 @@ function privateKeyOf(text: string): KeyObject {
   try {
     key = createPrivateKey(text)
   } catch {
-    throw invalid("this is no operator's private key; halley keygen makes one")
+    throw invalid("this is not an operator's private key; halley keygen makes one")
   }
   if (key.asymmetricKeyType !== 'ed25519')
-    throw invalid(`a key of type ${key.asymmetricKeyType}; Ed25519 is wanted`)
+    throw invalid(`a key of type ${key.asymmetricKeyType}; Ed25519 is required`)
   return key
 }
 

@@ -22,7 +22,7 @@ test('one sentence says how many objects lack copies, and when they will have th
     [{ short: [10, 5] }, '15 objects have fewer copies than they should, and 5 of them lack two or more'],
     [
       { unknown: 0.5 },
-      '1,000,000 objects have as many copies as they should, as far as those nodes know that answered'
+      '1,000,000 objects have as many copies as they should, according to the nodes that answered'
     ],
     [{ unknown: 1 }, 'the copies could not be counted, because other nodes do not answer yet']
   ] as const)

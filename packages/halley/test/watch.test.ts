@@ -136,7 +136,7 @@ test('counters of trouble are told with their own sentences', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }), ['trouble'])
   const [{ message, remedy } = {} as Said] = watched.said
-  assert.match(message ?? '', /^copiesDamaged grows: copies found damaged for good on the disk/)
+  assert.match(message ?? '', /^copiesDamaged grows: copies found permanently damaged on the disk/)
   assert.equal(remedy, 'Replace the disk')
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }, 60), ['trouble-over'])
 })

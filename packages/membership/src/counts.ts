@@ -2,9 +2,9 @@
 import type { Counts } from '@halley/model'
 
 export const LIVENESS_COUNTS = {
-  suspicions: 'times that a peer was taken for down, because it did not answer or its connection broke',
+  suspicions: 'times that a peer was considered down, because it did not answer or its connection broke',
   recoveries:
-    'times that a message came from a peer that was down. If suspicions and recoveries both grow without end, a connection breaks again and again',
+    'times that a message came from a peer that was down. If suspicions and recoveries both keep growing, a connection is flapping',
   probes: 'messages sent to see whether a peer is still down',
   peersForgotten:
     'peers that are no longer remembered as down, because that was long ago, or because there are too many'
@@ -16,13 +16,13 @@ export const COORDINATE_COUNTS = {
 } as const
 
 export const GOSSIP_COUNTS = {
-  gossipSent: 'messages of gossip sent: questions, answers and news',
+  gossipSent: 'gossip messages sent: digests, answers and member updates',
   gossipReceived: 'messages of gossip received',
   gossipForeign:
     'messages of gossip from nodes of another ring, which has another number of partitions. `halley peers` lists the peers',
   gossipNews: 'times that a message of gossip said something new about a member',
   membershipsRefused:
-    'times that the disk refused what this node knows of the ring. Make room on the disk, or replace it'
+    'times that the disk refused to store the membership of the ring. Make room on the disk, or replace it'
 } as const
 
 export type GossipCounts = Counts<keyof typeof GOSSIP_COUNTS>

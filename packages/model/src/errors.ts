@@ -37,12 +37,12 @@ export const MODEL_ERRORS = {
   },
   MESSAGE_INVALID: {
     means: 'the bytes of a message from another node cannot be read',
-    advice: 'Run versions of Halley that are neighbours, and check who else is connected: `halley peers`.',
+    advice: 'Run adjacent versions of Halley, and check who else is connected: `halley peers`.',
     retry: false
   },
   MEMBERSHIP_INVALID: {
     means: 'the stored list of the ring’s members cannot be read',
-    advice: 'The node learns it anew from the other members.',
+    advice: 'The node learns it again from the other members.',
     retry: false
   }
 } as const

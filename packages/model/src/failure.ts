@@ -21,7 +21,7 @@ export const FAILURES = {
   NO_REPLICA: {
     means:
       'no node that may coordinate the request can be reached, or the nodes do not agree yet on which one does',
-    advice: 'Wait some seconds. If it lasts, `halley peers` shows which nodes are down.',
+    advice: 'Wait a few seconds. If it persists, `halley peers` shows which nodes are down.',
     retry: true
   },
   TIMEOUT: {
@@ -33,9 +33,9 @@ export const FAILURES = {
   },
   BUSY: {
     means:
-      'the node, or the object, has as many requests or handlers under way as are allowed; details: allowed, and sometimes retryAfterMs',
+      'the node, or the object, has as many requests or handlers in flight as are allowed; details: allowed, and sometimes retryAfterMs',
     advice:
-      'Wait as long as `retryAfterMs` says, or a second. If it lasts, add nodes or spread the load over more objects.',
+      'Wait as long as `retryAfterMs` says, or a second. If it persists, add nodes or spread the load over more objects.',
     retry: true
   },
   STOPPING: {
@@ -45,14 +45,14 @@ export const FAILURES = {
   },
   STORAGE_FAILED: {
     means:
-      'the disk of the responsible node does not read or write, or the node was away for long and does not know yet whether its copy counts; details: reason, an error code of the disk',
-    advice: 'Look at the disk of the node: its room, its health.',
+      'the disk of the responsible node does not read or write, or the node was away for a long time and does not know yet whether its copy is valid; details: reason, an error code of the disk',
+    advice: 'Check the free space and the health of the node’s disk.',
     retry: true
   },
   CLOCK_OFF: {
     means:
       'the clock of the node differs by more than a minute from those of most nodes, so other nodes have to handle objects with lifetimes and timers; details: aheadMs',
-    advice: 'Set the clock of the node, best by NTP.',
+    advice: 'Set the clock of the node, preferably with NTP.',
     retry: true
   },
   CLUSTER_MISMATCH: {
@@ -126,11 +126,11 @@ export const FAILURES = {
   CONTEXT_AHEAD: {
     means:
       'the context names versions that no reachable node knows, or it is so old that they have forgotten it',
-    advice: 'Try again. If it lasts, get the object and use the new context.',
+    advice: 'Try again. If it persists, get the object and use the new context.',
     retry: true
   },
   CHAIN_TIMEOUT: {
-    means: 'a handler went on calling other nodes after its time for that was over',
+    means: 'a handler kept calling other nodes after its time limit',
     advice: 'Make fewer calls in one event.',
     retry: true
   },
@@ -142,7 +142,8 @@ export const FAILURES = {
     retry: true
   },
   STORAGE_EXCEEDED: {
-    means: 'the objects of one owner, or all, take up the room that they may; details: used, allowed (bytes)',
+    means:
+      'the objects of one owner, or all, have reached their storage limit; details: used, allowed (bytes)',
     advice: 'Delete objects. An operator can raise `--owner-storage` and `--storage`.',
     retry: false
   },
@@ -165,7 +166,8 @@ export const FAILURES = {
   PROOF_INVALID: {
     means:
       'the request names a user who did not sign it as it is, or signed it for another cluster, or used its id for another request',
-    advice: 'Sign each request anew, and change nothing afterwards. The [client](client.md#users) does that.',
+    advice:
+      'Sign each request separately, and change nothing afterwards. The [client](client.md#users) does that.',
     retry: false
   },
   PROOF_EXPIRED: {
@@ -184,7 +186,7 @@ export const FAILURES = {
     retry: false
   },
   STATE_NOT_REPLICAS: {
-    means: "`onTimer` of a timer with `on: 'replica'` changed the object; it may change `local` alone",
+    means: "`onTimer` of a timer with `on: 'replica'` changed the object; it may change only `local`",
     advice: "Change `local`, or use a timer with `on: 'primary'`.",
     retry: false
   },

@@ -97,13 +97,13 @@ export function callRefusal(call: Call, speaker: Speaker): Failure | undefined {
     )
   if (call.key === key) return ownKeyRefusal(call)
   if (!privileged) {
-    const message = `comet.${call.type}(${quoted(call.key)}): this object may address its own key alone; only code that an operator of the nodes has signed may address others`
+    const message = `comet.${call.type}(${quoted(call.key)}): this object may address only its own key; only code that an operator of the nodes has signed may address others`
     return failure('FOREIGN_KEY', message)
   }
   if (call.nodes !== undefined)
     return failure(
       'FOREIGN_NODES',
-      'nodes can be named for the own key alone; other objects are asked as a whole'
+      'nodes can be named only for the object’s own key; other objects are asked as a whole'
     )
   const depth = depthOf(speaker.caller) + 1
   if (depth <= CALL_DEPTH) return undefined
@@ -142,7 +142,7 @@ const GET_WHERE = 'the object itself is `this`; name nodes to ask their copies: 
 const PUT_WHERE =
   'an object is put by changing `this`; name nodes to give them copies: comet.put(key, this, nodes)'
 const PUT_WHAT =
-  'copies of an object say what it says: comet.put(key, this, nodes), with `this` itself, and nothing else'
+  'copies of an object must equal it: comet.put(key, this, nodes), with `this` itself, and nothing else'
 
 function quoted(key: Key): string {
   return JSON.stringify(key.length > 64 ? `${key.slice(0, 64)}…` : key)

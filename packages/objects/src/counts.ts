@@ -2,7 +2,7 @@
 import type { Counts } from '@halley/model'
 
 export const OBJECTS_COUNTS = {
-  busyTurns: 'events refused with BUSY because this node had too many under way: clients get 429. Add nodes',
+  busyTurns: 'events refused with BUSY because this node had too many in flight: clients get 429. Add nodes',
   busyMailboxes:
     'events refused with BUSY because too many were waiting for the same object: clients get 429. Spread the load over more objects',
   calls: 'operations in the network that handlers began with comet.get, comet.put and comet.lookup',
@@ -11,31 +11,30 @@ export const OBJECTS_COUNTS = {
     'calls of handlers refused because their objects had no operations left. The objects ask more than they may',
   handlerMicros: 'microseconds of CPU that the handlers run here were charged',
   shareMicros:
-    'microseconds of this node’s share that handlers took: as charged, or as measured where that is more; one for an answer that is remembered',
+    'microseconds of this node’s share that handlers took: as charged, or as measured where that is more; one for an answer from the cache',
   handlerBytes:
-    'bytes that the handlers run here were charged for replies, calls, and the copies of what nobody asked for',
+    'bytes that the handlers run here were charged for replies, calls, and the copies that timers and merges write',
   cpuOverspent:
-    'events refused or put off because the handlers of their objects had used their CPU: clients get 429. Tell the author of the object, or raise `--object-cpu`',
+    'events refused or postponed because the handlers of their objects had used their CPU: clients get 429. Tell the author of the object, or raise `--object-cpu`',
   bytesOverspent:
-    'events refused or put off because the handlers of their objects had sent their bytes: clients get 429. Tell the author of the object, or raise `--object-bytes`',
+    'events refused or postponed because the handlers of their objects had sent their bytes: clients get 429. Tell the author of the object, or raise `--object-bytes`',
   ownersOverspent:
-    'events refused or put off because the objects of the same owner had used their CPU: clients get 429. `halley inspect KEY` says through which node an object was put. Raise `--owner-cpu`, or ask there',
+    'events refused or postponed because the objects of the same owner had used their CPU: clients get 429. `halley inspect KEY` says through which node an object was put. Raise `--owner-cpu`, or ask there',
   ownerBytesOverspent:
-    'events refused or put off because the objects of the same owner had sent their bytes: clients get 429. `halley inspect KEY` says through which node an object was put. Raise `--owner-bytes`, or ask there',
+    'events refused or postponed because the objects of the same owner had sent their bytes: clients get 429. `halley inspect KEY` says through which node an object was put. Raise `--owner-bytes`, or ask there',
   refusedUnread:
-    'events refused without their object being read, because such a one was refused a moment ago for its budget',
+    'events refused without their object being read, because the same kind of event was refused a moment ago for its budget',
   mended: 'puts and deletes by the owners of objects that went through although a budget was used up',
   busyHandlers:
-    'events refused or put off because handlers had used this node’s share for them: clients get 429. Raise `--handler-percent` where cores are idle, or add nodes',
+    'events refused or postponed because handlers had used this node’s share for them: clients get 429. Raise `--handler-percent` where cores are idle, or add nodes',
   budgetsRunDry: 'times that the budget of an object or an owner ran dry',
-  chainsLate: 'handlers given up because they went on calling after the time that they may wait',
+  chainsLate: 'handlers aborted because they kept calling after their time limit',
   busyChains: 'handlers that wanted to wait, refused because too many were waiting',
   contextsAhead: 'writes refused because no replica in reach knew the versions that their contexts name',
   selections: 'times that objects chose here, by their selectReplicas, who holds copies of them',
-  selectionsFailed:
-    'of objects that were to choose, those whose selectReplicas failed or named what is none of its neighbors',
+  selectionsFailed: 'runs of selectReplicas that failed, or named a node that is not among its neighbors',
   ticks: 'ticks of timers that ran here',
-  ticksFailed: 'ticks of timers whose onTimer failed: the timer goes on, or is tried again if it runs once'
+  ticksFailed: 'ticks of timers whose onTimer failed: the timer continues, or is tried again if it runs once'
 } as const
 
 export type ObjectsCounts = Counts<keyof typeof OBJECTS_COUNTS>

@@ -10,18 +10,18 @@ export const CALL_ERRORS = {
     retry: false
   },
   FOREIGN_NODES: {
-    means: 'the call names nodes for another key; only copies of the own object can be asked by node',
+    means: 'the call names nodes for another key; only copies of the calling object can be asked by node',
     advice: 'Leave the nodes out.',
     retry: false
   },
   OWN_KEY: {
     means:
-      'a get or a put of the own key without nodes, a put of something else than `this`, or a delete of the own key',
+      'a get or a put of the object’s own key without nodes, a put of something other than `this`, or a delete of its own key',
     advice: 'The object itself is `this`: read it, change it, and delete it with `comet.deleteSelf()`.',
     retry: false
   },
   OWN_NODE: {
-    means: 'the call names the node that runs the handler; the other nodes answer all the same',
+    means: 'the call names the node that runs the handler; the other nodes still answer',
     advice: 'What this replica has is `local`.',
     retry: false
   },
@@ -69,7 +69,7 @@ export const CALL_ERRORS = {
     retry: false
   },
   SELECTION_INVALID: {
-    means: '`selectReplicas` returned something else than neighbors that it was given; nothing changes',
+    means: '`selectReplicas` returned something other than neighbors that it was given; nothing changes',
     advice: 'Return an array of them, each as it was given or by its id.',
     retry: false
   }

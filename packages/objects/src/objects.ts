@@ -293,7 +293,7 @@ export class Objects {
     const { turns, mailboxEvents } = this.#init.options
     if (this.#turns.size >= turns) {
       this.counts.add('busyTurns')
-      const message = `this node has ${this.#turns.size} requests under way; try again in a moment`
+      const message = `this node has ${this.#turns.size} requests in flight; try again in a moment`
       return { code: 'BUSY', message, details: { allowed: turns } }
     }
     if (!this.#mailboxes.arrive(request.key)) {

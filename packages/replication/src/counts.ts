@@ -11,18 +11,17 @@ export const REPLICATION_COUNTS = {
     'gets and puts that this node began to answer itself, and handed to the coordinator after all: its handlers decide, or the quorum was not met',
   handedOver: 'requests handed to other nodes to coordinate',
   getsSeconded:
-    'gets that a coordinator answered from its own copy, after a second home had said that it knows no more',
-  getsRepeated:
-    'gets that a coordinator answered likewise, and again, because the second home knew more or was late',
+    'gets that a coordinator answered from its own copy, checked against the copy of a second home',
+  getsRepeated: 'checked gets that were repeated, because the second home had newer versions or was late',
   movedOnSilence:
-    'requests that went on to the next coordinator because one was lost or silent. If it goes on growing, some node is slow or was lost',
+    'requests that moved to the next coordinator because one was lost or silent. If it keeps growing, some node is slow or was lost',
   movedOnRefusal:
-    'requests that went on to the next coordinator because one could not coordinate: its disk failed, its clock is off, or it leaves',
+    'requests that moved to the next coordinator because one could not coordinate: its disk failed, its clock is off, or it leaves',
   hedges: NO_LONGER_HEDGED,
   hedgesWon: NO_LONGER_HEDGED,
   hedgesDeclined: NO_LONGER_HEDGED,
   coordinatorsChecked:
-    'times that a coordinator was late and was asked whether it is there. If it goes on growing, some node is slow or was lost',
+    'times that a coordinator was late and was pinged. If it keeps growing, some node is slow or was lost',
   requestsTimedOut:
     'requests that no coordinator answered in time: clients get 504. Look at the load and the disks of the slow nodes',
   replicasAbsent:
@@ -53,38 +52,38 @@ export const REPLICATION_COUNTS = {
   hintsRefused:
     'copies for other homes that this node did not keep, because of the limits on hints. Bring the homes back soon: until replicas are compared, these objects have fewer copies than they should',
   hintsDelivered: 'kept copies that their homes now have',
-  hintsRehomed: 'kept copies that went to other homes, because theirs is none any more',
+  hintsRehomed: 'kept copies that went to other homes, because their home is no longer one',
   hintsGivenUp:
     'kept copies older than the grace time: not handed over until the homes were asked about them',
   handoffsFailed:
     'times that a kept copy could not be read, or did not arrive. `halley hints` names the home: look at its disk',
 
   // Copies besides the homes (leases/).
-  leasesAsked: 'times that this node asked another one to keep a copy of an object that it is no home of',
+  leasesAsked: 'times that this node asked another one to keep a copy of an object that it is not a home of',
   leasesGranted:
     'copies that this node was asked to keep, for the first time or again, and keeps for a while',
-  leasesRefused: 'copies that this node was asked to keep and did not, for want of room',
+  leasesRefused: 'copies that this node was asked to keep and did not, for lack of room',
   copiesSpread: 'copies sent to nodes that keep them besides the homes',
   copiesUnspread: 'copies sent to nodes that keep them besides the homes, which did not arrive',
   copiesSpared: 'copies not sent because the other node’s copy was the same',
 
   // Other nodes, and the disk (replication.ts).
   questionsLapsed:
-    'questions that other nodes did not answer in time. If it goes on growing, some node is slow or was lost',
+    'RPCs that other nodes did not answer in time. If it keeps growing, some node is slow or was lost',
   loadsRefused: 'copies that the disk could not read this time. Check the disk',
   copiesChecked: 'copies read in the background to find damage of the disk',
   copiesDamaged:
-    'copies found damaged for good on the disk: the other homes fill them again. Replace the disk',
+    'copies found permanently damaged on the disk: the other homes fill them again. Replace the disk',
   storesRefused: 'writes that the disk refused. Make room on the disk, or check whether it works',
 
   // Storage limits (replica/stored-bytes.ts).
   ownersFull:
-    'writes refused because the objects of their owner would take up more than one owner’s may: clients get 507. `halley inspect KEY` says whose an object is. Delete objects, or raise `--owner-storage`',
+    'writes refused because the objects of their owner would exceed an owner’s storage limit: clients get 507. `halley inspect KEY` names the owner of an object. Delete objects, or raise `--owner-storage`',
   storageFull:
-    'writes refused because all objects would take up more than they may at this node: clients get 507. Delete objects, or raise `--storage`',
+    'writes refused because the objects at this node would exceed its storage limit: clients get 507. Delete objects, or raise `--storage`',
 
   // Background work (throttle.ts, repair/).
-  busyBackground: 'background questions of other nodes that were refused with BUSY because too many waited',
+  busyBackground: 'background RPCs of other nodes that were refused with BUSY because too many waited',
   exchanges: 'exchanges begun with other homes',
   sumsCompared: 'sums of regions sent to other homes to be compared',
   keysCompared: 'keys with digests that other homes listed',
@@ -93,7 +92,7 @@ export const REPLICATION_COUNTS = {
   transfers:
     'copies read from or sent to other homes because they differed. After a failure that is expected; without one, look at `storesRefused` of the other homes',
   transfersFailed: 'copies that could not be read from or sent to other homes',
-  leftoversDropped: 'copies dropped because this node is no home of their keys any more',
+  leftoversDropped: 'copies dropped because this node is no longer a home of their keys',
   reclaimed: 'copies dropped because their objects were deleted or expired longer ago than the grace time',
   localsDropped:
     'copies whose `local` was emptied, because other nodes showed that this disk had gone back in time',
@@ -110,7 +109,7 @@ export const REPLICATION_COUNTS = {
   mergesLeft: 'keys whose versions met and were left to the next get, because too many waited to be merged',
   ticksBegun: 'onTimer events begun here because a timer was due',
   ticksPutOff:
-    'onTimer events tried again later: the object could not be read or written, or its handler not be run'
+    'onTimer events tried again later: the object could not be read or written, or its handler could not run'
 } as const
 
 export type ReplicationCount = keyof typeof REPLICATION_COUNTS

@@ -97,7 +97,7 @@ export class Throttle {
 
   /** When the pause is over, if any work waits for that. */
   deadline(): Deadline | undefined {
-    return this.#isPausing ? { at: this.#resumeAt, reason: 'background work goes on' } : undefined
+    return this.#isPausing ? { at: this.#resumeAt, reason: 'background work resumes' } : undefined
   }
 
   /** Returns whether the pause is over and waiting work may try again. */
@@ -151,7 +151,7 @@ export class BackgroundQueue {
     if (this.#queue.length >= QUEUE_LENGTH) {
       const failure: Failure = {
         code: 'BUSY',
-        message: `${QUEUE_LENGTH} questions like this one wait already`
+        message: `${QUEUE_LENGTH} RPCs like this one are already waiting`
       }
       this.#init.counts.add('busyBackground')
       this.#init.send(from, { type: 'failed', id: message.id, failure })

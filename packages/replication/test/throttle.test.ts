@@ -133,7 +133,7 @@ function answering(): {
   return { clock, queue, said, ask }
 }
 
-describe('background questions of other nodes', () => {
+describe('background RPCs of other nodes', () => {
   it('are served at once while there are no requests', () => {
     const { said, ask } = answering()
     ask('A', 1)

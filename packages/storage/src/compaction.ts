@@ -83,7 +83,7 @@ export class Compaction {
   constructor(old: LmdbEngine) {
     const { file } = old
     if (process.platform === 'win32')
-      throw refused('Windows replaces no file that is in use; start the node with --compact instead')
+      throw refused('Windows cannot replace a file that is in use; start the node with --compact instead')
     const { bavail, bsize } = statfsSync(dirname(file))
     const [free, needed] = [bavail * bsize, old.usedBytes() + COMPACTION_SPARE_BYTES]
     if (free < needed)

@@ -25,7 +25,7 @@ export const STORAGE_ERRORS = {
   },
   QUEUE_FULL: {
     means: 'too many bytes wait for the disk; details: waiting, max (bytes)',
-    advice: 'Wait a moment. If it lasts, the disk is too slow for the load.',
+    advice: 'Wait a moment. If it persists, the disk is too slow for the load.',
     retry: true
   },
   DISK_FULL: {
@@ -100,7 +100,7 @@ export const STORAGE_ERRORS = {
     retry: false
   },
   FOREIGN_LOG: {
-    means: '`halley.log` in the data folder is not that of its database; details: log',
+    means: '`halley.log` in the data folder does not belong to its database; details: log',
     advice: 'Put back the log that belongs to the database, or remove this one.',
     retry: false
   },

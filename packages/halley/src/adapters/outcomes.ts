@@ -111,7 +111,10 @@ function timerAction(call: TimerCall): TimerAction {
   if (call.type === 'clearTimer') return { type: 'clear', name }
   const { after, at, every, on = 'primary' } = call
   if (after !== undefined && at !== undefined)
-    throw invalid(name, 'has both after and at; the first tick comes either after so long or at a moment')
+    throw invalid(
+      name,
+      'has both after and at; the first tick comes either after a delay or at a point in time'
+    )
   if (after === undefined && at === undefined && every === undefined)
     throw invalid(name, 'has no time; give after, at or every')
   const moment = Math.round(Number(at ?? 0))

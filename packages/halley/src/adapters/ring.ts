@@ -24,13 +24,13 @@ export function checkStanding(
     if (standing === 'new' || standing === 'left') return
     throw new HalleyError(
       'PLACEMENT_MISMATCH',
-      'this data folder is that of a member of a ring; start it with placement ring (and let it leave first, if it shall be part of another network)'
+      'this data folder belongs to a member of a ring; start it with placement ring (and let it leave first, if it is to join another network)'
     )
   }
   if (known !== undefined && known.partitions !== partitions) {
     throw new HalleyError(
       'PLACEMENT_MISMATCH',
-      `this data folder is that of a ring of ${known.partitions} partitions, not ${partitions}; a ring keeps their number for ever`
+      `this data folder belongs to a ring of ${known.partitions} partitions, not ${partitions}; their number cannot be changed`
     )
   }
   // If records remain, the node crashed while it was leaving the ring, and resumes leaving.

@@ -140,7 +140,7 @@ export function copiesText(copies: CopiesView): string {
 function countText({ objects, short, unknown, repairedInMs }: CopiesView): string {
   const lacking = short.reduce((sum, count) => sum + count, 0)
   if (unknown === 1) return 'the copies could not be counted, because other nodes do not answer yet'
-  const doubt = unknown === 0 ? '' : ', as far as those nodes know that answered'
+  const doubt = unknown === 0 ? '' : ', according to the nodes that answered'
   if (lacking === 0)
     return objects === 0
       ? `there are no objects yet${doubt}`

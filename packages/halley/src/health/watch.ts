@@ -281,7 +281,7 @@ export class Watch {
       }),
       ends: (ms) => {
         const count = this.#growth([name], snapshot, this.#countersThen.get(name))
-        const message = `${name} grows no more: it counted ${count} in ${showDuration(ms)}`
+        const message = `${name} has stopped growing: it counted ${count} in ${showDuration(ms)}`
         return { level: 'info', event: 'trouble-over', message, details: { counter: name, count } }
       }
     })

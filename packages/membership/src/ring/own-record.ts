@@ -58,7 +58,7 @@ export function refusalToLeave(
   if (known === undefined)
     return {
       code: 'MEMBER_UNKNOWN',
-      message: `${member} is no member of the ring, as far as this node knows`
+      message: `${member} is not a member of the ring, as far as this node knows`
     }
   if (known.status === 'left')
     return { code: 'MEMBER_UNKNOWN', message: `${member} has left the ring already` }

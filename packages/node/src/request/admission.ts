@@ -89,7 +89,7 @@ export class Admission {
     const limit = own + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
     if (this.#open.size >= limit || own >= Math.ceil(this.#share * this.#allowed)) {
       const used = this.#open.size
-      const message = `this node has ${used} requests under way, and no room for more at the moment; try again`
+      const message = `this node has ${used} requests in flight, and no room for more at the moment; try again`
       return { code: 'BUSY', message, details: { used, allowed: this.#allowed } }
     }
     this.#open.set(name, { from, since: now, isUncontended: this.#open.size < UNCONTENDED })

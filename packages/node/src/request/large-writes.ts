@@ -67,8 +67,8 @@ function valueBytes(request: ClientRequest): number {
 
 const FULL: Failure = {
   code: 'BUSY',
-  message: 'as many bytes of large values wait at this node as are allowed; try again in a moment',
+  message: 'the queue of large writes at this node is full; try again in a moment',
   details: { allowed: QUEUED_BYTES, retryAfterMs: 1_000 }
 }
 
-const GONE: Failure = { code: 'TIMEOUT', message: 'the client waits no longer; nothing was written' }
+const GONE: Failure = { code: 'TIMEOUT', message: 'the client has stopped waiting; nothing was written' }

@@ -86,7 +86,7 @@ const DIRECT_FAILURES: ReadonlySet<string> = new Set([...NODE_FAILURES, HEDGE_DE
 
 const ABANDONED: Failure = {
   code: 'TIMEOUT',
-  message: 'the client waits no longer; a write may or may not have been made'
+  message: 'the client has stopped waiting; a write may or may not have been made'
 }
 
 export class Origin {

@@ -197,6 +197,6 @@ const NO_REPLY: ClientResponse = {
   ok: false,
   failure: {
     code: 'NO_REPLY',
-    message: 'the object took the get, and sent no reply in the time that you wait'
+    message: 'the object took the get, and sent no reply within the waiting time'
   }
 }

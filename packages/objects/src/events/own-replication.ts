@@ -85,7 +85,7 @@ function choiceOf({ state }: Content): Choice | undefined {
   if (!isChoice(choice))
     throw new ModelError(
       'QUORUM_INVALID',
-      `${PROPERTY} is no plain object; { n, r, w, lifetime, every } is allowed`
+      `${PROPERTY} is not a plain object; { n, r, w, lifetime, every } is allowed`
     )
   return choice
 }

@@ -39,7 +39,7 @@ function faultOf(nodes: Value, neighbors: readonly NodeId[]): string | undefined
   const ids = nodes.map(idOf)
   if (ids.includes(undefined)) return 'something that is no node'
   const stranger = ids.find((id) => id !== undefined && !neighbors.includes(id))
-  return stranger && `the node ${stranger.slice(0, 128)}, which is none of the neighbors`
+  return stranger && `the node ${stranger.slice(0, 128)}, which is not one of the neighbors`
 }
 
 /** The returned value. Nothing means: no nodes. */

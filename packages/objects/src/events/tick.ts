@@ -127,7 +127,7 @@ export function checkReplicaTick({ timer }: Invocation, outcome: Outcome): Outco
   if (timer?.on !== 'replica' || !outcome.ok) return outcome
   const what = changedBy(outcome)
   if (what === undefined) return outcome
-  const message = `onTimer of a timer with on: 'replica' ${what}; it may change local alone, because every replica runs it for itself`
+  const message = `onTimer of a timer with on: 'replica' ${what}; it may change only local, because every replica runs it for itself`
   const failure: Failure = { code: 'STATE_NOT_REPLICAS', message }
   return { ok: false, failure, usage: outcome.usage }
 }

@@ -288,7 +288,7 @@ export class Reads {
     counts.add('readQuorumsUnmet')
     const { need, got } = quorumRead.count
     const message = quorumRead.isUnsure
-      ? `no node that answered knows the object; the word of ${need} of its homes is needed to say that it does not exist, and ${got} answered`
+      ? `no node that answered knows the object; ${need} of its homes have to confirm that it does not exist, and ${got} answered`
       : `the read needs ${need} replicas to answer; ${got} of the ${list.length} nodes responsible did`
     emit({ type: 'unread', turn, failure: { code: 'READ_QUORUM_UNMET', message, details: { need, got } } })
   }

@@ -305,7 +305,7 @@ const N_AT_MOST = Number.POSITIVE_INFINITY
 
 const OUTDATED: Failure = {
   code: 'TIMEOUT',
-  message: 'the coordinator stood still for long during the write, which may or may not become visible'
+  message: 'the coordinator was paused for a long time during the write, which may or may not become visible'
 }
 
 const IGNORED = { stored: () => {}, failed: () => {} }

@@ -178,7 +178,7 @@ function readMerged(
   }
 }
 
-/** Asks the nodes one at a time, until one of them has answered. */
+/** Tries the nodes in order, until one of them has answered. */
 function readOne(
   init: CollectInit,
   key: Key,

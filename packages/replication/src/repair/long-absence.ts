@@ -194,7 +194,7 @@ const TRUSTED = 10_000
 
 const UNSURE: Failure = {
   code: 'STORAGE_FAILED',
-  message: 'this node was away for long, and the other homes have not said yet whether its copy still counts'
+  message: 'this node was away for a long time, and the other homes have not yet confirmed its copy'
 }
 
 /**

@@ -427,7 +427,8 @@ export class Replica {
 
 const MAY_BE_FORGOTTEN: Failure = {
   code: 'STORAGE_FAILED',
-  message: 'this node stood still for long, and does not know yet whether the object was deleted meanwhile'
+  message:
+    'this node was paused for a long time, and does not know yet whether the object was deleted meanwhile'
 }
 
 // Shared, because few writes have hints.

@@ -26,7 +26,7 @@ export interface VectorOptions {
   /**
    * Milliseconds by which any other entry may lie behind the latest one before it is pruned. A copy may be away for so long before
    * versions that were superseded meanwhile come back with it as siblings. The same at all nodes, and not less than the grace time:
-   * until then hinted copies are handed over without a question. A clock that is ahead shortens it by as much.
+   * until then hinted copies are handed over without asking the homes. A clock that is ahead shortens it by as much.
    */
   readonly vectorGraceMs: number
 }

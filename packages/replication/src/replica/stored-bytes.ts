@@ -152,6 +152,6 @@ class BytesByOwner {
 }
 
 function exceeded(whose: string, used: number, allowed: number): Failure {
-  const message = `${whose} would take up ${used} bytes at this node; ${allowed} are allowed. What makes them smaller, and deleting, is always possible`
+  const message = `${whose} would take up ${used} bytes at this node; ${allowed} are allowed. Shrinking or deleting them is always possible`
   return { code: 'STORAGE_EXCEEDED', message, details: { used, allowed } }
 }

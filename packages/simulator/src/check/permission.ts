@@ -6,7 +6,7 @@ import { tagOf, tagsIn } from './tags.ts'
 import { Makers, nameOf } from './versions.ts'
 
 /**
- * A request may be handed to several coordinators, one at a time. Some writes must not happen twice, and need permission from the
+ * A request may be handed to several coordinators in succession. Some writes must not happen twice, and need permission from the
  * client's node:
  *
  * 1. Only one coordinator gets permission, and only once: it may work on the request twice, because the message arrived twice.
