@@ -3,7 +3,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
 import { BittorrentCounts, figuresOf } from '../../packages/bittorrent/src/counts.ts'
-import type { RouteDescription } from '../../packages/gateway/src/routes.ts'
+import type { RouteDescription } from '../../packages/gateway/src/routes/description.ts'
 import { startGateway } from '../../packages/gateway/src/start.ts'
 import { FakeNode, GOT } from '../../packages/gateway/test/fake-node.ts'
 import { ask, JSON_BODY } from '../../packages/gateway/test/served.ts'

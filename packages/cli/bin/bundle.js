@@ -20,8 +20,8 @@ const BESIDE = {
   "new URL('./worker.ts', import.meta.url)": "new URL('./worker.mjs', import.meta.url)",
   "new URL('./thread.ts', import.meta.url)": "new URL('./thread.mjs', import.meta.url)",
   "new URL('./process.ts', import.meta.url)": "new URL('./process.mjs', import.meta.url)",
-  "new URL('../../client/src/index.ts', import.meta.url)": "new URL('./client.js', import.meta.url)",
-  "new URL('../../console/dist/', import.meta.url)": "new URL('./console/', import.meta.url)"
+  "new URL('../../../client/src/index.ts', import.meta.url)": "new URL('./client.js', import.meta.url)",
+  "new URL('../../../console/dist/', import.meta.url)": "new URL('./console/', import.meta.url)"
 }
 
 await build({

@@ -1,5 +1,6 @@
-// One WebSocket to a node (packages/gateway/src/socket.ts), with failure detection: the connection is abandoned if the node stays silent. A
-// slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long request arrives.
+// One WebSocket to a node (packages/gateway/src/adapters/socket-session.ts), with failure detection: the connection is abandoned if the node
+// stays silent. A slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long
+// request arrives.
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError } from './errors.ts'
 

@@ -1,4 +1,4 @@
-// Bundles the console for browsers. packages/cli/bin/bundle.js calls this, and nodes serve the files (packages/gateway/src/console.ts).
+// Bundles the console for browsers. packages/cli/bin/bundle.js calls this, and nodes serve the files (packages/gateway/src/routes/console.ts).
 //
 //   index.html                 the page
 //   main-HASH.js, …            its modules; the editor and the figures are loaded when they are needed

@@ -1,4 +1,4 @@
-export { GatewayError, type GatewayErrorCode } from './errors.ts'
+export { GatewayError, type GatewayErrorCode } from './errors/errors.ts'
+export { statusOf } from './errors/statuses.ts'
 export { GATEWAY_LIMITS } from './limits.ts'
 export { type Gateway, type GatewayOptions, startGateway } from './start.ts'
-export { statusOf } from './statuses.ts'

@@ -4,7 +4,7 @@ import test from 'node:test'
 import { encodeContext } from '@halley/model'
 import fc from 'fast-check'
 import { HalleyError } from 'halley'
-import { contextOf, parseTags, type Tag, tagOf } from '../src/tags.ts'
+import { contextOf, parseTags, type Tag, tagOf } from '../src/parsing/tags.ts'
 import { GOT, WRITTEN } from './fake-node.ts'
 import { JSON_BODY, served } from './served.ts'
 

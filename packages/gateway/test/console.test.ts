@@ -1,7 +1,7 @@
 // What the gateway does for the console. packages/console tests the console itself, with real nodes.
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { LastHour } from '../src/last-hour.ts'
+import { LastHour } from '../src/monitoring/last-hour.ts'
 import { FakeNode } from './fake-node.ts'
 import { served } from './served.ts'
 

@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from 'node:http'
 import { Socket } from 'node:net'
 import { Readable } from 'node:stream'
 import test from 'node:test'
-import { drained } from '../src/early-answers.ts'
+import { drained } from '../src/connections/early-answers.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { JSON_BODY, served } from './served.ts'
 

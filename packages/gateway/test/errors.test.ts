@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { HalleyError } from 'halley'
-import { statusOf } from '../src/statuses.ts'
+import { statusOf } from '../src/errors/statuses.ts'
 import { served } from './served.ts'
 
 const TABLE: Record<number, string[]> = {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { sha256 } from '@halley/model'
 import { createNode, type HalleyNode } from 'halley'
-import { peek } from '../src/peek.ts'
+import { peek } from '../src/routes/peek.ts'
 import { startGateway } from '../src/start.ts'
 import { ask } from './served.ts'
 

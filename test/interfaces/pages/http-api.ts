@@ -1,7 +1,8 @@
 // Generates docs/http-api.md from the description that each route of the gateway carries.
-import { ERRORS_OF, type RouteDescription } from '../../../packages/gateway/src/routes.ts'
-import { STATUSES } from '../../../packages/gateway/src/statuses.ts'
-import { RIGHTS } from '../../../packages/gateway/src/tokens.ts'
+
+import { RIGHTS } from '../../../packages/gateway/src/admission/tokens.ts'
+import { STATUSES } from '../../../packages/gateway/src/errors/statuses.ts'
+import { ERRORS_OF, type RouteDescription } from '../../../packages/gateway/src/routes/description.ts'
 import type { Route } from '../gateway.ts'
 import { anchor, MADE, sentence, table } from './markdown.ts'
 

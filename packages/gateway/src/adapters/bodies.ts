@@ -1,0 +1,75 @@
+// Decodes the bodies of requests to text. Two types are accepted: JSON, and the code of an object as plain JavaScript.
+import { decodeText } from '@halley/model'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { GatewayError } from '../errors/errors.ts'
+
+/** A decoded body. A request with an empty body has none. */
+export interface Body {
+  readonly type: 'json' | 'code'
+  readonly text: string
+  /** What the text says, if it was parsed before: a message on a WebSocket is parsed as a whole. */
+  readonly json?: unknown
+}
+
+const TYPES = {
+  'application/json': 'json',
+  'text/javascript': 'code',
+  'application/javascript': 'code'
+} as const
+
+export function understandBodies(app: FastifyInstance): void {
+  // Fastify refuses a Content-Type with spaces around `=`, or with an odd parameter that changes nothing. Only the charset matters here.
+  app.addHook('onRequest', ({ headers }, _, done) => {
+    const [type = '', ...parameters] = headers['content-type']?.split(';') ?? []
+    if (parameters.length > 0) {
+      const [, charset] = /charset\s*=\s*["']?([^"';\s]+)/i.exec(parameters.join(';')) ?? []
+      headers['content-type'] = charset === undefined ? type : `${type}; charset=${charset}`
+    }
+    done()
+  })
+  app.removeAllContentTypeParsers()
+  for (const [contentType, type] of Object.entries(TYPES)) {
+    app.addContentTypeParser(
+      contentType,
+      { parseAs: 'buffer' },
+      async (request: FastifyRequest, bytes: Buffer) =>
+        bytes.length === 0 ? undefined : ({ type, text: textOf(request, bytes) } satisfies Body)
+    )
+  }
+}
+
+function textOf(request: FastifyRequest, bytes: Buffer): string {
+  const encoding = request.headers['content-encoding'] ?? 'identity'
+  if (encoding.toLowerCase() !== 'identity') {
+    throw new GatewayError(
+      'MEDIA_TYPE_UNSUPPORTED',
+      `the body has the Content-Encoding ${encoding.slice(0, 40)}; send it without one`
+    )
+  }
+  const charset = request.headers['content-type']?.split('charset=')[1] ?? 'utf-8'
+  const unicode = unicodeOf(charset)
+  if (unicode === undefined) {
+    throw new GatewayError(
+      'MEDIA_TYPE_UNSUPPORTED',
+      `the body is in ${charset.slice(0, 40)}; send it in UTF-8`
+    )
+  }
+  const text = decodeText(bytes, unicode)
+  if (text !== undefined) return text
+  const message = 'the body is not UTF-8; PowerShell sends UTF-8 if Content-Type says charset=utf-8'
+  throw new GatewayError('MEDIA_TYPE_UNSUPPORTED', message)
+}
+
+/**
+ * The standard name of a Unicode encoding; undefined for any other encoding. All labels of UTF-8 and UTF-16 are known
+ * (https://encoding.spec.whatwg.org/#names-and-labels). ASCII counts as UTF-8, of which it is a part.
+ */
+function unicodeOf(charset: string): string | undefined {
+  if (/^(?:utf-?8|(?:us-)?ascii)$/i.test(charset)) return 'utf-8'
+  try {
+    const { encoding } = new TextDecoder(charset)
+    return encoding.startsWith('utf-') ? encoding : undefined
+  } catch {
+    return undefined
+  }
+}

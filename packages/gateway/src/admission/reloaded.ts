@@ -1,0 +1,98 @@
+// Files that the gateway reads again while it runs, so that tokens and certificates change without a restart.
+//
+// The contents are compared, not the times of the files: a mounted secret may change without a newer time. Contents that cannot be used are
+// logged once and remain a warning, and the last good ones stay in use.
+import { readFile, stat } from 'node:fs/promises'
+import { decodeText } from '@halley/model'
+import { GatewayError } from '../errors/errors.ts'
+
+export interface Reloaded<T> {
+  readonly current: T
+  /** Why the files are not in use as they are now. Undefined if they are. */
+  readonly problem: string | undefined
+  /** Reads the files again. @returns whether `current` is new */
+  reload(): Promise<boolean>
+}
+
+type Code = 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
+
+/**
+ * @param code of the error if the files cannot be read, or `parse` throws
+ * @param parse gets the texts of all files, one after the other, and whether it has refused the same at the last reload: then the files
+ *   were not just caught while they were being written
+ * @param notice is called with a line for the log
+ * @throws GatewayError
+ */
+export async function readReloaded<T>(
+  code: Code,
+  files: readonly string[],
+  parse: (text: string, isSettled: boolean) => T,
+  notice: (line: string) => void
+): Promise<Reloaded<T>> {
+  // A certificate and its key may be in the same file.
+  const each = [...new Set(files)]
+  const names = each.join(' and ')
+  const readers = await Promise.all(each.map((file) => readerOf(code, file)))
+  const read = async () => (await Promise.all(readers.map((reader) => reader()))).join('\n')
+  let refused: string | undefined
+  const use = (text: string) => {
+    try {
+      return parse(text, text === refused)
+    } catch (error) {
+      refused = text
+      const message = `cannot use ${names}: ${(error as Error).message}`
+      throw new GatewayError(code, message, { file: names }, error)
+    }
+  }
+  let text = await read()
+  let current = use(text)
+  let problem: string | undefined
+  return {
+    get current() {
+      return current
+    },
+    get problem() {
+      return problem
+    },
+    async reload() {
+      try {
+        const found = await read()
+        const isNew = found !== text
+        if (isNew) {
+          current = use(found)
+          text = found
+          notice(`${names} changed, and the new contents are in use`)
+        } else if (problem !== undefined) notice(`${names} can be used again`)
+        problem = undefined
+        refused = undefined
+        return isNew
+      } catch (error) {
+        const message = `${(error as Error).message}; what was read before stays in use`
+        if (message !== problem) notice(message)
+        problem = message
+        return false
+      }
+    }
+  }
+}
+
+/** A pipe can be read only once, so its text is kept. */
+async function readerOf(code: Code, file: string): Promise<() => Promise<string>> {
+  // `textOf` says why a file cannot be read.
+  const found = await stat(file).catch(() => undefined)
+  if (found?.isFile()) return () => textOf(code, file)
+  const text = await textOf(code, file)
+  return async () => text
+}
+
+async function textOf(code: Code, file: string): Promise<string> {
+  let why = 'it is not text'
+  try {
+    const text = decodeText(await readFile(file))
+    if (text !== undefined) return text
+  } catch (error) {
+    // `ENOENT: no such file or directory, open 'tokens'`
+    why = (error as Error).message.replace(/^\w+: (.*?), \w+(?: '.*')?$/s, '$1')
+  }
+  throw new GatewayError(code, `cannot read ${file}: ${why}`, { file })
+}

@@ -1,0 +1,294 @@
+// The connections of one HTTP address, from the moment they are accepted, and the limits that they share.
+//
+//   accepted ──▶ lobby ── has a token, if tokens are required, and there is room ──▶ seated
+//
+// Seats (`--http-connections`). Only a seated connection is served objects. If all seats are taken, a newcomer gets that of a connection
+// that has been idle for a second, or else one of the source that has the most. Otherwise its answer is CONNECTIONS_FULL. Requests that
+// monitor or operate the node are served in the lobby, so they get through while the node is busy.
+//
+// The lobby. When it is full, the source that has the most connections there loses its oldest one.
+//
+// Memory. Requests and unread answers are charged to their source. Near the limit, its further requests are refused. Beyond the limit, the
+// source that holds the most loses its largest connection.
+import type { ServerResponse } from 'node:http'
+import { isIP, isIPv4, type Server, type Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
+import { steadyMs } from '@halley/clock'
+import { type Quota, type Source, sourceOf } from '@halley/model'
+import { HalleyError } from 'halley'
+import { normalizeHost } from '../admission/foreign-pages.ts'
+import type { IsProxy } from '../admission/proxies.ts'
+import { GatewayError } from '../errors/errors.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import { greatest, Holdings } from './holdings.ts'
+import type { Incidents } from './incidents.ts'
+import { type Stranger, Strangers } from './strangers.ts'
+
+export interface ConnectionCounts {
+  /** Those that are open. */
+  connections: number
+  readonly allowed: number
+  /** Clients that were refused since the start. */
+  refused: number
+}
+
+export interface ConnectionOptions {
+  /** Is kept up to date. */
+  readonly counts: ConnectionCounts
+  readonly needsToken: boolean
+  readonly isProxy: IsProxy
+  /** In bytes. */
+  readonly memory: Quota
+  /** Connections that ended with an error. */
+  readonly errors: Incidents
+  /** Connections that were closed to enforce a limit. */
+  readonly drops: Incidents
+  readonly notice: (line: string) => void
+}
+
+export interface Connection extends Stranger {
+  /** Whether it comes from a named proxy. Its source is then the client of its latest request. */
+  readonly isProxied: boolean
+  /** When it connected, or got its last answer. */
+  lastMs: number
+  /** Memory that it holds. */
+  bytes: number
+  isSeated: boolean
+  isClosed: boolean
+  /** Ends whatever its token no longer allows. */
+  recheck?: (() => void) | undefined
+}
+
+export class Connections {
+  readonly #options: ConnectionOptions
+  readonly #all = new Set<Connection>()
+  readonly #bySocket = new WeakMap<Socket, Connection>()
+  readonly #seated = new Holdings<Connection>()
+  readonly #lobby = new Holdings<Connection>()
+  readonly #strangers = new Strangers<Connection>((connection, why) => this.drop(connection, why))
+  #isNoticed = false
+
+  constructor(server: Server, options: ConnectionOptions) {
+    this.#options = options
+    server.prependListener('connection', (tcp: Socket) => this.#accept(tcp))
+    const isSecure = server instanceof TlsServer
+    if (isSecure) this.#followHandshakes(server)
+    server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) =>
+      this.#strangers.listen(this.of(socket), socket)
+    )
+  }
+
+  /** @param socket of a request */
+  of(socket: Socket): Connection {
+    return this.#bySocket.get(socket) as Connection
+  }
+
+  /** Ends whatever the tokens no longer allow. */
+  recheck(): void {
+    for (const connection of this.#all) connection.recheck?.()
+  }
+
+  closeAll(): void {
+    for (const connection of this.#all) this.close(connection)
+  }
+
+  close(connection: Connection): void {
+    if (connection.isClosed) return
+    this.hold(connection, -connection.bytes)
+    connection.isClosed = true
+    connection.tcp.destroy()
+    this.#all.delete(connection)
+    this.#placeOf(connection).delete(connection.source, connection)
+    this.#strangers.delete(connection)
+    const { counts } = this.#options
+    counts.connections = this.#all.size
+    if (counts.connections < counts.allowed / 2) this.#isNoticed = false
+  }
+
+  /** Closes a connection to enforce a limit. */
+  drop(connection: Connection, why: string): void {
+    if (!connection.isClosed) this.#options.drops.add(`closed a connection from ${connection.source}: ${why}`)
+    this.close(connection)
+  }
+
+  /** Counts and logs an error that ends a connection. A client that merely went away is no error. */
+  report({ source, isClosed }: Pick<Connection, 'source' | 'isClosed'>, error: unknown): void {
+    const { code = '', reason, message = String(error) } = Object(error)
+    if (isClosed || ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code)) return
+    // The message may quote the client.
+    const why = JSON.stringify(String(reason ?? message).slice(0, 200))
+    this.#options.errors.add(`a connection from ${source} ended with an error: ${why}`)
+  }
+
+  /** Ends a connection because of an error. */
+  fail(connection: Connection, error: unknown): void {
+    this.report(connection, error)
+    this.close(connection)
+  }
+
+  // ── seats ──
+
+  /** Charges the connection to another source from now on. */
+  move(connection: Connection, source: Source): void {
+    if (source === connection.source || connection.isClosed) return
+    const place = this.#placeOf(connection)
+    place.delete(connection.source, connection)
+    place.add(source, connection)
+    this.#options.memory.add(connection.source, -connection.bytes)
+    this.#options.memory.add(source, connection.bytes)
+    connection.source = source
+  }
+
+  /** The client has shown a valid token. */
+  trust(connection: Connection): void {
+    this.#strangers.delete(connection)
+  }
+
+  /** The connection has no valid token any more, and a few seconds to show one. */
+  distrust(connection: Connection): void {
+    if (!connection.isClosed && this.isTrusted(connection)) this.#strangers.add(connection)
+  }
+
+  isTrusted(connection: Connection): boolean {
+    return !this.#strangers.has(connection)
+  }
+
+  /** @throws GatewayError CONNECTIONS_FULL */
+  seat(connection: Connection): void {
+    if (this.seatIfFree(connection)) return
+    const { counts, notice } = this.#options
+    const { allowed } = counts
+    const largest = this.#seated.largest()
+    // With a difference of one, two sources would take the seat from each other in turn.
+    if (largest.size > this.#seated.countOf(connection.source) + 1) {
+      const leastBusy = greatest(largest, ({ requests }) => -requests) as Connection
+      this.drop(leastBusy, `it has ${largest.size} of ${allowed} connections, and another address needs one`)
+      this.seatIfFree(connection)
+      return
+    }
+    counts.refused++
+    if (!this.#isNoticed)
+      notice(
+        `all ${allowed} HTTP connections are in use: further clients are refused, unless --http-connections allows more`
+      )
+    this.#isNoticed = true
+    const message = `this node serves ${allowed} connections at once, and all are in use`
+    throw new GatewayError('CONNECTIONS_FULL', message, { allowed, retryAfterMs: 1_000 })
+  }
+
+  /** Seats the connection if a seat is free or idle. @returns whether it has a seat */
+  seatIfFree(connection: Connection): boolean {
+    if (connection.isSeated || connection.isClosed) return true
+    if (!this.#hasSeat()) {
+      const idle = greatest(this.#all, ({ isSeated, requests, lastMs }) =>
+        isSeated && requests === 0 ? -lastMs : Number.NEGATIVE_INFINITY
+      ) as Connection
+      if (!idle.isSeated || idle.requests > 0 || steadyMs() - idle.lastMs < GATEWAY_LIMITS.idleMs)
+        return false
+      this.close(idle)
+    }
+    this.#lobby.delete(connection.source, connection)
+    this.#seated.add(connection.source, connection)
+    connection.isSeated = true
+    return true
+  }
+
+  // ── memory ──
+
+  /** Charges memory to a connection, which may close it or another one. A negative amount is given back. */
+  hold(connection: Connection, bytes: number): void {
+    if (connection.isClosed) return
+    const { memory } = this.#options
+    connection.bytes += bytes
+    memory.add(connection.source, bytes)
+    while (bytes > 0 && memory.isExceeded) {
+      const [source] = greatest(memory.held, ([, held]) => held) ?? []
+      const largest = greatest(this.#all, (each) => (each.source === source ? each.bytes : 0)) as Connection
+      this.drop(largest, 'its requests and unread answers hold more than its share of the memory')
+    }
+  }
+
+  /** Charges memory until the response has been sent. */
+  holdFor(response: ServerResponse, bytes: number): void {
+    if (bytes < GATEWAY_LIMITS.unchargedBytes) return
+    const connection = this.of(response.req.socket)
+    this.hold(connection, bytes)
+    response.once('close', () => this.hold(connection, -bytes))
+  }
+
+  /** @throws HalleyError BUSY if the source of the connection holds its share of the memory */
+  checkMemory({ source }: Connection): void {
+    const { memory } = this.#options
+    if (memory.admits(source)) return
+    const message =
+      'the requests and unread answers of this address hold its share of the memory of this node'
+    throw new HalleyError('BUSY', message, { allowed: memory.allowed })
+  }
+
+  #accept(tcp: Socket): void {
+    const { counts, needsToken, isProxy } = this.#options
+    const connection: Connection = {
+      tcp,
+      isProxied: isProxy(tcp.remoteAddress),
+      source: sourceAt(tcp.remoteAddress),
+      requests: 0,
+      lastMs: steadyMs(),
+      bytes: 0,
+      isSeated: false,
+      isClosed: false
+    }
+    this.#all.add(connection)
+    this.#lobby.add(connection.source, connection)
+    counts.connections = this.#all.size
+    this.#follow(tcp, connection)
+    if (needsToken) this.#strangers.add(connection)
+    else if (this.#hasSeat()) this.seatIfFree(connection)
+    if (this.#lobby.size <= GATEWAY_LIMITS.lobby) return
+    const [oldest] = this.#lobby.largest()
+    counts.refused++
+    this.drop(oldest as Connection, 'too many connections wait to be served')
+  }
+
+  #follow(socket: Socket, connection: Connection): void {
+    this.#bySocket.set(socket, connection)
+    // Node.js removes its own error listener when it hands a socket over for an upgrade.
+    socket.on('error', (error) => this.fail(connection, error))
+    socket.once('close', () => this.close(connection))
+  }
+
+  // Node.js does not say which TCP socket is below a TLS socket, but both have the same endpoints.
+  #followHandshakes(server: TlsServer): void {
+    const shaking = new Map<string, Connection>()
+    const endpointsOf = (socket: Socket) =>
+      `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
+    server.on('connection', (tcp: Socket) => {
+      const [endpoints, connection] = [endpointsOf(tcp), this.of(tcp)]
+      shaking.set(endpoints, connection)
+      tcp.once('close', () => shaking.get(endpoints) === connection && shaking.delete(endpoints))
+    })
+    server.prependListener('secureConnection', (socket) => {
+      const connection = shaking.get(endpointsOf(socket))
+      // A socket that was reset has no endpoints.
+      if (connection === undefined) socket.destroy()
+      else this.#follow(socket, connection)
+    })
+    // By now the socket is closed, and may have lost its endpoints.
+    server.prependListener('tlsClientError', (error, socket) => {
+      this.report(shaking.get(endpointsOf(socket)) ?? { source: sourceAt(), isClosed: false }, error)
+    })
+  }
+
+  #hasSeat(): boolean {
+    return this.#seated.size < this.#options.counts.allowed
+  }
+
+  #placeOf({ isSeated }: Connection): Holdings<Connection> {
+    return isSeated ? this.#seated : this.#lobby
+  }
+}
+
+/** @param address as a socket or X-Forwarded-For shows it. All that is no address counts as one source. */
+export function sourceAt(address = ''): Source {
+  const normal = isIPv4(address) ? address : (normalizeHost(address) ?? '')
+  return isIP(normal) === 0 ? 'an unknown address' : sourceOf(normal)
+}

@@ -1,0 +1,26 @@
+// Counts and logs connections that the gateway ends. Any client can cause these at will, so the log gets at most one line of each kind in
+// ten seconds.
+import { steadyMs } from '@halley/clock'
+import { GATEWAY_LIMITS } from '../limits.ts'
+
+/** Incidents of one kind. */
+export class Incidents {
+  count = 0
+  readonly #notice: (line: string) => void
+  #loggedCount = 0
+  #loggedMs = Number.NEGATIVE_INFINITY
+
+  constructor(notice: (line: string) => void) {
+    this.#notice = notice
+  }
+
+  add(line: string): void {
+    this.count++
+    const nowMs = steadyMs()
+    if (nowMs - this.#loggedMs < GATEWAY_LIMITS.noticeMs) return
+    const unlogged = this.count - this.#loggedCount - 1
+    this.#loggedCount = this.count
+    this.#loggedMs = nowMs
+    this.#notice(unlogged === 0 ? line : `${line} (and ${unlogged} more since the last such line)`)
+  }
+}

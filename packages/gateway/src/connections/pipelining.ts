@@ -1,0 +1,45 @@
+// Serves the requests of an HTTP connection one after the other. A client may send many without waiting (RFC 9112, 9.3.2). Node.js would
+// begin them all at once, and keep every answer in memory until the client has read those before it.
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { steadyMs } from '@halley/clock'
+import type { FastifyInstance } from 'fastify'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import type { Connection, Connections } from './connections.ts'
+
+/** What Node.js keeps for a request that waits, besides its headers. */
+const REQUEST_BYTES = 4_096
+
+export function serveInTurn(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
+  const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
+    try {
+      if (!connection.isClosed) serve(request, response)
+    } catch (error) {
+      connections.fail(connection, error)
+    }
+  }
+  app.server.off('request', app.routing)
+  app.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
+    const connection = connections.of(request.socket)
+    connection.requests++
+    response.once('close', () => {
+      connection.requests--
+      connection.lastMs = steadyMs()
+    })
+    // A response gets its socket when those before it have been sent.
+    if (response.socket !== null) return begin(connection, request, response)
+    const { socketRequests, strangerBytes } = GATEWAY_LIMITS
+    const allowed = connections.isTrusted(connection) ? socketRequests : strangerBytes / REQUEST_BYTES
+    if (connection.requests > allowed)
+      return connections.drop(connection, `it sent more than ${allowed} requests without waiting for answers`)
+    const bytes = [request.url ?? '', ...request.rawHeaders].reduce(
+      (sum, { length }) => sum + length,
+      REQUEST_BYTES + Math.min(Number(request.headers['content-length'] ?? 0), request.readableHighWaterMark)
+    )
+    connections.hold(connection, bytes)
+    response.once('socket', () => {
+      connections.hold(connection, -bytes)
+      // Node.js is still in the middle of handing the socket over.
+      process.nextTick(begin, connection, request, response)
+    })
+  })
+}

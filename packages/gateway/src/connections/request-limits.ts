@@ -1,0 +1,86 @@
+// Applies the limits of connections (connections.ts) to HTTP requests, and shows them as metrics.
+import type { FastifyInstance } from 'fastify'
+import { neededRight } from '../admission/tokens.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import type { Figure } from '../monitoring/metrics.ts'
+import { type ConnectionOptions, type Connections, sourceAt } from './connections.ts'
+import { opensSocket } from './upgrades.ts'
+
+/** Call this after `checkTokens`, so that a client without a token takes nobody's seat. */
+export function limitRequests(app: FastifyInstance, connections: Connections): void {
+  app.addHook('onRequest', (request, reply, done) => {
+    const connection = connections.of(request.socket)
+    if (connection.isProxied) connections.move(connection, sourceAt(request.ip))
+    if (connection.isSeated || !connections.isTrusted(connection) || connections.seatIfFree(connection))
+      return done()
+    const needed = neededRight(request)
+    try {
+      if (needed === 'read' || needed === 'write' || opensSocket(request)) connections.seat(connection)
+    } finally {
+      if (!connection.isSeated) reply.header('connection', 'close')
+    }
+    done()
+  })
+  app.addHook('preParsing', ({ raw, headers, socket }, reply, _payload, done) => {
+    const isSmall = Number(headers['content-length'] ?? 0) < GATEWAY_LIMITS.unchargedBytes
+    if (isSmall && headers['transfer-encoding'] === undefined) return done()
+    const connection = connections.of(socket)
+    connections.checkMemory(connection)
+    let held = 0
+    const count = ({ length }: Buffer) => {
+      if (connection.isDraining) return
+      held += length
+      connections.hold(connection, length)
+    }
+    // A listener for `data` starts the flow, so it waits until the route reads the body.
+    raw.once('resume', () => raw.on('data', count))
+    reply.raw.once('close', () => {
+      raw.off('data', count)
+      connections.hold(connection, -held)
+    })
+    done()
+  })
+  app.addHook('onSend', (_, reply, payload, done) => {
+    if (typeof payload === 'string') connections.holdFor(reply.raw, payload.length)
+    done()
+  })
+}
+
+export function connectionFigures({
+  counts,
+  errors,
+  drops
+}: Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>): readonly Figure[] {
+  return [
+    {
+      name: 'http_connections',
+      help: 'open HTTP connections',
+      kind: 'gauge',
+      read: () => counts.connections
+    },
+    {
+      name: 'http_connections_allowed',
+      help: 'HTTP connections that may be open at once (`--http-connections`)',
+      kind: 'gauge',
+      read: () => counts.allowed
+    },
+    {
+      name: 'http_connections_refused',
+      help: 'HTTP clients that were refused because too many were connected',
+      kind: 'counter',
+      read: () => counts.refused
+    },
+    {
+      name: 'http_connections_dropped',
+      help: 'HTTP connections that were closed because they showed no token in time, or held more than their share of connections or memory',
+      kind: 'counter',
+      read: () => drops.count
+    },
+    {
+      name: 'http_connection_errors',
+      help: 'HTTP connections and WebSockets that ended with an error, such as a failed TLS handshake or bytes that are not HTTP',
+      kind: 'counter',
+      read: () => errors.count
+    }
+  ]
+}

@@ -1,0 +1,119 @@
+// Creates the HTTP or HTTPS server with its limits. It also answers what never becomes a request: bytes that are not HTTP, headers that are
+// too large, and requests that do not arrive in time.
+import { lookup } from 'node:dns/promises'
+import { STATUS_CODES, setMaxIdleHTTPParsers } from 'node:http'
+import { type AddressInfo, createServer as createListener, type Socket } from 'node:net'
+import type { SecureContextOptions } from 'node:tls'
+import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
+import type { IsProxy } from '../admission/proxies.ts'
+import { errorAnswer } from '../errors/error-answers.ts'
+import { GatewayError } from '../errors/errors.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import type { Connection, Connections } from './connections.ts'
+import { drained } from './early-answers.ts'
+import { Upgradable } from './upgrades.ts'
+
+export interface Address {
+  /** Name or IP address to listen on. */
+  readonly host: string
+  /** TCP port; 0 takes a free one. */
+  readonly port: number
+}
+
+/** A server without routes. With a certificate, it serves HTTPS. */
+export function createServer(
+  isProxy: IsProxy,
+  onFault: (fault: unknown) => void,
+  certificate?: SecureContextOptions
+): FastifyInstance {
+  const { bodyBytes, headerBytes, headersMs, requestMs, slowCheckMs, keepAliveMs } = GATEWAY_LIMITS
+  // Node.js would keep 1,000 parsers for later connections, each with the unfinished headers of its last one.
+  setMaxIdleHTTPParsers(32)
+  const http = {
+    maxHeaderSize: headerBytes,
+    headersTimeout: headersMs,
+    connectionsCheckingInterval: slowCheckMs,
+    IncomingMessage: Upgradable
+  }
+  return fastify({
+    bodyLimit: bodyBytes,
+    requestTimeout: requestMs,
+    keepAliveTimeout: keepAliveMs,
+    forceCloseConnections: 'idle',
+    // The gateway answers requests during a stop itself, with the error STOPPING.
+    return503OnClosing: false,
+    ...(certificate === undefined
+      ? { http }
+      : { https: { ...http, ...certificate, handshakeTimeout: headersMs } }),
+    trustProxy: isProxy,
+    routerOptions: { maxParamLength: headerBytes },
+    frameworkErrors: (error, _request, reply: FastifyReply) => {
+      const { status, body } = errorAnswer(error, onFault)
+      reply.code(status).send(body)
+    },
+    // See `answerClientErrors`.
+    clientErrorHandler: () => {}
+  })
+}
+
+/** @throws GatewayError PORT_IN_USE, LISTEN_FAILED */
+export async function listen(app: FastifyInstance, { host, port }: Address): Promise<void> {
+  try {
+    // For `localhost`, fastify would start a second server at the address of the other family, with none of the gateway's limits.
+    const [first, ...others] = host === 'localhost' ? await lookup(host, { all: true }) : []
+    await app.listen({ host: first?.address ?? host, port })
+    await Promise.all(others.map(({ address }) => listenAlso(app, address)))
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    const address = `${host}:${port}`
+    if (code === 'EADDRINUSE') {
+      throw new GatewayError('PORT_IN_USE', `the HTTP address ${address} is in use`, { address }, error)
+    }
+    const why = code === 'EACCES' ? 'no permission' : (error as Error).message
+    throw new GatewayError('LISTEN_FAILED', `cannot serve HTTP on ${address}: ${why}`, { address }, error)
+  }
+}
+
+/** Hands the connections of another address to the server. The address is optional: a machine may name ::1 and have no IPv6. */
+function listenAlso({ server }: FastifyInstance, host: string): Promise<void> {
+  const { port } = server.address() as AddressInfo
+  const listener = createListener({ noDelay: true }, (socket) => server.emit('connection', socket))
+  server.once('close', () => listener.close())
+  return new Promise((resolve) => listener.on('error', () => resolve()).listen({ host, port }, resolve))
+}
+
+/** Ends connections that fail below the level of requests. If the client can still read, it is told why. */
+export function answerClientErrors(
+  app: FastifyInstance,
+  connections: Connections,
+  onFault: (fault: unknown) => void
+): void {
+  app.server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
+    // A socket whose TLS handshake failed has none.
+    const connection: Connection | undefined = connections.of(socket)
+    if (connection === undefined) return void socket.destroy()
+    const fromParser = error.code?.startsWith('HPE_') === true || error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
+    // A connection gets one answer. Whatever arrives after it is dropped.
+    if (connection.isDraining) {
+      if (!fromParser || socket.readableEnded) connections.close(connection)
+    } else if (fromParser && socket.writable) {
+      connections.report(connection, error)
+      connection.isDraining = true
+      answerOnSocket(error, socket, onFault)
+    } else connections.fail(connection, error)
+  })
+}
+
+// Without a request there is no reply object, so the answer is written to the socket.
+function answerOnSocket(error: Error, socket: Socket, onFault: (fault: unknown) => void): void {
+  const { status, body } = errorAnswer(error, onFault)
+  const text = JSON.stringify(body)
+  const head = [
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+    'Content-Type: application/json; charset=utf-8',
+    `Content-Length: ${Buffer.byteLength(text)}`,
+    'Connection: close'
+  ]
+  socket.end(`${head.join('\r\n')}\r\n\r\n${text}`)
+  void drained(socket, socket).then(() => socket.destroySoon())
+}

@@ -1,0 +1,95 @@
+// Limits connections that have not shown a token yet, at a gateway that requires one: each gets a few seconds and a few kilobytes, for
+// the TLS handshake and the headers together.
+//
+// The token of a get comes after its URL, which may hold a payload of 64 KiB. So strangers share a small reserve for what exceeds their
+// allowance. Node.js does not report the reads of a TLS handshake, so the sockets are also polled while there are strangers.
+
+import type { Socket } from 'node:net'
+import { Quota, type Source } from '@halley/model'
+import { GATEWAY_LIMITS } from '../limits.ts'
+
+/** The part of a connection that these limits look at. */
+export interface Stranger {
+  /** The socket below TLS. */
+  readonly tcp: Socket
+  source: Source
+  /** Requests in flight. */
+  requests: number
+  /** The rest of its request is read and discarded (early-answers.ts). */
+  isDraining?: boolean
+  /** Tells the client that its time to show a token is over, and closes the connection. Absent: it cannot be told. */
+  dismiss?: () => void
+}
+
+interface Account {
+  /** For how long it has been polled. A pause of this process does not count against a client whose token has arrived meanwhile. */
+  waitedMs: number
+  /** Bytes that it may have sent without the reserve. */
+  readonly allowance: number
+  /** What it has of the reserve, and who is charged for that. */
+  reserved: number
+  readonly source: Source
+}
+
+export class Strangers<Connection extends Stranger> {
+  readonly #accounts = new Map<Connection, Account>()
+  readonly #reserve = new Quota(GATEWAY_LIMITS.strangersReserveBytes)
+  readonly #drop: (connection: Connection, why: string) => void
+  #polling: NodeJS.Timeout | undefined
+
+  constructor(drop: (connection: Connection, why: string) => void) {
+    this.#drop = drop
+  }
+
+  add(connection: Connection): void {
+    const allowance = connection.tcp.bytesRead + GATEWAY_LIMITS.strangerBytes
+    this.#accounts.set(connection, { waitedMs: 0, allowance, reserved: 0, source: connection.source })
+    this.#polling ??= setInterval(() => this.#poll(), GATEWAY_LIMITS.strangerPollMs).unref()
+  }
+
+  /** Measures the connection after each read. Call this after the HTTP server has taken the socket, so that a token is seen first. */
+  listen(connection: Connection, socket: Socket): void {
+    const measure = () => (this.has(connection) ? this.#measure(connection) : socket.off('data', measure))
+    if (this.has(connection)) socket.on('data', measure)
+  }
+
+  has(connection: Connection): boolean {
+    return this.#accounts.has(connection)
+  }
+
+  delete(connection: Connection): void {
+    const account = this.#accounts.get(connection)
+    if (account === undefined) return
+    this.#accounts.delete(connection)
+    this.#reserve.add(account.source, -account.reserved)
+    if (this.#accounts.size > 0) return
+    clearInterval(this.#polling)
+    this.#polling = undefined
+  }
+
+  #measure(connection: Connection): void {
+    const account = this.#accounts.get(connection) as Account
+    const more = connection.tcp.bytesRead - account.allowance - account.reserved
+    // A refused body is discarded, so it needs no reserve. A client with a wrong token still gets its answer to the largest valid one.
+    if (more <= (connection.isDraining ? GATEWAY_LIMITS.bodyBytes : 0)) return
+    if (!connection.isDraining && this.#reserve.admits(account.source)) {
+      this.#reserve.add(account.source, more)
+      account.reserved += more
+    } else this.#drop(connection, 'it sent too much before its token')
+  }
+
+  #poll(): void {
+    const { strangerMs, strangerPollMs, requestMs } = GATEWAY_LIMITS
+    for (const [connection, account] of this.#accounts) {
+      const { tcp, isDraining, requests, dismiss } = connection
+      // The console needs no token, and takes a while on a slow line.
+      const isDownloading = requests > 0 && !isDraining
+      account.waitedMs += strangerPollMs
+      if (account.waitedMs < (isDownloading ? requestMs : strangerMs)) this.#measure(connection)
+      else if (dismiss !== undefined) dismiss()
+      // Browsers open connections in advance, so a silent one is no incident.
+      else if (tcp.bytesRead === 0) tcp.destroy()
+      else this.#drop(connection, 'it showed no token in time')
+    }
+  }
+}

@@ -1,0 +1,86 @@
+// Turns a thrown error into the HTTP answer: a status, and `{ error: { code, message, …details } }`.
+//
+// The client never sees a stack. An error of an unknown kind is a fault of the node: it is reported to the operator, and the client gets
+// INTERNAL without details.
+import { type ErrorDetails, ModelError } from '@halley/model'
+import { HalleyError } from 'halley'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import { GatewayError } from './errors.ts'
+import { statusOf } from './statuses.ts'
+
+export interface ErrorAnswer {
+  readonly status: number
+  /** Headers that only this answer has. */
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: {
+    readonly error: ErrorDetails & { readonly code: string; readonly message: string }
+  }
+}
+
+/** @param report is called with each fault of the node */
+export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): ErrorAnswer {
+  const known = knownError(thrown)
+  if (known === undefined) {
+    report(thrown)
+    return answerOf('INTERNAL', 'something went wrong inside this node; its log says more')
+  }
+  const { code, message } = known
+  return answerOf(code, message, known.details)
+}
+
+function answerOf(code: string, message: string, details: ErrorDetails = {}): ErrorAnswer {
+  return {
+    status: statusOf(code),
+    headers: code === 'TOKEN_INVALID' ? { 'WWW-Authenticate': 'Bearer realm="halley"' } : retryAfter(details),
+    // `details` comes first, so that none of its properties can replace the code or the message.
+    body: { error: { ...details, code, message } }
+  }
+}
+
+// Present if the node knows when it would serve the same request.
+function retryAfter({ retryAfterMs }: ErrorDetails): ErrorAnswer['headers'] {
+  return typeof retryAfterMs === 'number' ? { 'Retry-After': String(Math.ceil(retryAfterMs / 1_000)) } : {}
+}
+
+function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | undefined {
+  if (thrown instanceof HalleyError || thrown instanceof GatewayError || thrown instanceof ModelError)
+    return thrown
+  return fromFramework(thrown)
+}
+
+// Errors of fastify and of Node's HTTP parser, as errors of the gateway. Both identify their errors by `code`.
+function fromFramework(thrown: unknown): GatewayError | undefined {
+  const { code, statusCode } = thrown as { code?: unknown; statusCode?: unknown }
+  switch (code) {
+    case 'FST_ERR_CTP_BODY_TOO_LARGE': {
+      const allowed = GATEWAY_LIMITS.bodyBytes
+      return new GatewayError('BODY_TOO_LARGE', `the body is larger than ${allowed} bytes`, { allowed })
+    }
+    case 'FST_ERR_CTP_INVALID_MEDIA_TYPE':
+      return new GatewayError(
+        'MEDIA_TYPE_UNSUPPORTED',
+        'send the body as Content-Type application/json, or handler code as text/javascript'
+      )
+    case 'FST_ERR_BAD_URL':
+    case 'FST_ERR_MAX_PARAM_LENGTH':
+      return new GatewayError('URL_INVALID', 'the path has a malformed percent-encoding')
+    case 'HPE_HEADER_OVERFLOW': {
+      const allowed = GATEWAY_LIMITS.headerBytes
+      const message = `the request line and the headers are larger than ${allowed} bytes together`
+      return new GatewayError('HEADERS_TOO_LARGE', message, { allowed })
+    }
+    case 'ECONNRESET':
+      return new GatewayError('HTTP_INVALID', 'the connection ended before the request did')
+    case 'ERR_HTTP_REQUEST_TIMEOUT': {
+      const allowed = GATEWAY_LIMITS.requestMs
+      return new GatewayError('REQUEST_SLOW', 'the request did not arrive in time', { allowed })
+    }
+  }
+  if (typeof code === 'string' && code.startsWith('HPE_')) {
+    return new GatewayError('HTTP_INVALID', `this is not HTTP/1.1: ${(thrown as Error).message}`)
+  }
+  if (typeof code === 'string' && code.startsWith('FST_ERR_') && Number(statusCode) < 500) {
+    return new GatewayError('HTTP_INVALID', (thrown as Error).message)
+  }
+  return undefined
+}

@@ -1,0 +1,135 @@
+// The figures of the last hour, for the console and for whoever has no Prometheus: a sample of each ten seconds, in memory.
+import { steadyMs, wallMs } from '@halley/clock'
+import type { FastifyInstance } from 'fastify'
+import type { HalleyNode } from 'halley'
+import { readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from '../routes/description.ts'
+
+const EVERY_MS = 10_000
+const SAMPLES = 360
+
+const ABOUT = {
+  at: 'end of the ten seconds, in milliseconds since 1970',
+  requests: 'gets, puts and deletes by HTTP and WebSocket, in a second',
+  failed: 'those of them that the node could not serve: status 429 and from 500 on',
+  medianMs: 'milliseconds within which half of them had their answer; `null` if there were none',
+  slowMs: 'the same for 99 % of them',
+  runs: 'runs of handlers, in a second',
+  handlerShare: 'share of a core that they took, 0 to 1',
+  cpuShare: 'share of a core that the whole process took; above 1 if it used several',
+  memoryBytes: 'memory of the process',
+  databaseBytes: 'size of the database; `null` if it is in memory'
+} as const
+
+type Sample = { readonly [N in keyof typeof ABOUT]: number | null }
+
+const FIGURES: RouteDescription = {
+  does: 'Shows how the node did in the last hour, in steps of ten seconds.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: { ...ABOUT, at: `lists with an item for each step, the oldest first: ${ABOUT.at}` },
+  example: 'http://127.0.0.1:7070/v1/figures'
+}
+
+export function serveFigures(app: FastifyInstance, hour: LastHour): void {
+  app.get('/v1/figures', { config: { about: FIGURES } }, async (request) => {
+    readQuery(request)
+    return hour.columns()
+  })
+}
+
+/** Each bucket of durations reaches a quarter further than the one before, from 0.1 ms to half a minute. */
+const GROWTH = 1.25
+const SHORTEST_MS = 0.1
+const BUCKETS = 57
+
+/** What only grows. */
+interface Totals {
+  readonly atMs: number
+  readonly runs: number
+  readonly handlerSeconds: number
+  readonly cpuSeconds: number
+}
+
+export class LastHour {
+  readonly #node: Pick<HalleyNode, 'status'>
+  readonly #samples: Sample[] = []
+  #durations = new Uint32Array(BUCKETS)
+  #failed = 0
+  #before: Totals
+
+  constructor(node: Pick<HalleyNode, 'status'>, nowMs = steadyMs()) {
+    this.#node = node
+    this.#before = this.#totals(nowMs)
+  }
+
+  /** Takes a sample now, and then every ten seconds. Returns a function that ends this. */
+  begin(): () => void {
+    const timer = setInterval(() => this.take(steadyMs(), wallMs()), EVERY_MS).unref()
+    return () => clearInterval(timer)
+  }
+
+  /** Notes an answered request. @param route its pattern */
+  answered(route: string, status: number, seconds: number): void {
+    if (route !== '/v1/objects/:key') return
+    const bucket = Math.ceil(Math.log((seconds * 1_000) / SHORTEST_MS) / Math.log(GROWTH))
+    this.#durations[Math.min(BUCKETS - 1, Math.max(0, bucket))]!++
+    if (status === 429 || status >= 500) this.#failed++
+  }
+
+  /** @param nowMs of the monotonic clock */
+  take(nowMs: number, at: number): void {
+    const [before, now] = [this.#before, this.#totals(nowMs)]
+    const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1_000)
+    const count = this.#durations.reduce((sum, one) => sum + one, 0)
+    this.#samples.push({
+      at,
+      requests: rounded(count / seconds),
+      failed: rounded(this.#failed / seconds),
+      medianMs: this.#within(0.5, count),
+      slowMs: this.#within(0.99, count),
+      runs: rounded((now.runs - before.runs) / seconds),
+      handlerShare: rounded((now.handlerSeconds - before.handlerSeconds) / seconds),
+      cpuShare: rounded((now.cpuSeconds - before.cpuSeconds) / seconds),
+      memoryBytes: process.memoryUsage.rss(),
+      databaseBytes: this.#node.status().disk?.databaseBytes ?? null
+    })
+    if (this.#samples.length > SAMPLES) this.#samples.shift()
+    this.#durations = new Uint32Array(BUCKETS)
+    this.#failed = 0
+    this.#before = now
+  }
+
+  /** A list for each figure. */
+  columns(): Readonly<Record<string, readonly (number | null)[]>> {
+    const names = Object.keys(ABOUT) as (keyof Sample)[]
+    return Object.fromEntries(names.map((name) => [name, this.#samples.map((sample) => sample[name])]))
+  }
+
+  /** The end of the bucket in which this share of the requests is reached. */
+  #within(share: number, count: number): number | null {
+    if (count === 0) return null
+    let left = Math.ceil(share * count)
+    const bucket = this.#durations.findIndex((inBucket) => {
+      left -= inBucket
+      return left <= 0
+    })
+    return rounded(SHORTEST_MS * GROWTH ** bucket)
+  }
+
+  #totals(atMs: number): Totals {
+    const { invocations = 0, shareMicros = 0 } = this.#node.status().counters
+    const { user, system } = process.cpuUsage()
+    return {
+      atMs,
+      runs: invocations,
+      handlerSeconds: shareMicros / 1_000_000,
+      cpuSeconds: (user + system) / 1_000_000
+    }
+  }
+}
+
+/** Three digits are enough for a drawing, and the answer is half as long. */
+function rounded(figure: number): number {
+  return Number(figure.toPrecision(3))
+}

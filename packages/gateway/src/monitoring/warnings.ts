@@ -1,0 +1,91 @@
+// Warnings that only the gateway can give, because they concern its tokens and its certificate. They join those of the node in the log,
+// in `status`, in `health`, and so in the console.
+import { wallMs } from '@halley/clock'
+import type { FastifyInstance } from 'fastify'
+import type { HalleyNode } from 'halley'
+import type { Certificate } from '../admission/certificate.ts'
+import type { Reloaded } from '../admission/reloaded.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import type { Figure } from './metrics.ts'
+
+type Current = () => Certificate | undefined
+
+export class Warnings {
+  /** A node keeps its secret for as long as it runs. */
+  readonly #ofSecret: string | undefined
+  readonly #tokens: Reloaded<unknown> | undefined
+  readonly #certificate: Reloaded<Certificate> | undefined
+  #logged: readonly string[] = []
+
+  constructor(
+    node: HalleyNode,
+    tokens: Reloaded<unknown> | undefined,
+    certificate: Reloaded<Certificate> | undefined
+  ) {
+    this.#ofSecret = tokens === undefined ? undefined : secretWarning(node)
+    this.#tokens = tokens
+    this.#certificate = certificate
+  }
+
+  /** Those that hold at present, a sentence each. */
+  get all(): string[] {
+    return [...this.#own, this.#tokens?.problem, this.#certificate?.problem].filter(
+      (warning) => warning !== undefined
+    )
+  }
+
+  /** Without the problems of the files, which reloaded.ts logs itself. */
+  get #own(): string[] {
+    return [this.#ofSecret, expiryWarning(this.#certificate?.current)].filter(
+      (warning) => warning !== undefined
+    )
+  }
+
+  /** Logs those that are new since the last call. */
+  log(notice: (line: string) => void): void {
+    const own = this.#own
+    for (const warning of own) if (!this.#logged.includes(warning)) notice(warning)
+    this.#logged = own
+  }
+
+  /** Adds them to the answer of each later route that has `warnings`. */
+  serve(app: FastifyInstance): void {
+    app.addHook('onRoute', (route) => {
+      if (route.config?.about?.answer?.warnings === undefined) return
+      route.preSerialization = async (_request, _reply, payload) => {
+        const { warnings } = payload as { warnings?: readonly string[] }
+        // An error has none.
+        return warnings === undefined
+          ? payload
+          : { ...(payload as object), warnings: [...warnings, ...this.all] }
+      }
+    })
+  }
+}
+
+function secretWarning(node: HalleyNode): string | undefined {
+  const { cluster } = node.status()
+  if (cluster === undefined || cluster.secret === 'required') return undefined
+  const remedy =
+    cluster.secret === undefined
+      ? 'start all nodes with --secret-file'
+      : 'restart without --secret-optional once all nodes have the secret'
+  return `tokens guard only HTTP: this node requires no secret, so any node that reaches it can join, and read and replace every object; ${remedy}`
+}
+
+function expiryWarning(certificate: Certificate | undefined): string | undefined {
+  if (certificate === undefined) return undefined
+  const leftMs = certificate.expiresAt - wallMs()
+  if (leftMs > GATEWAY_LIMITS.expiryWarningMs) return undefined
+  const at = `${new Date(certificate.expiresAt).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+  return `the TLS certificate ${leftMs > 0 ? 'expires' : 'expired'} on ${at}; replace the file of --tls-cert, which needs no restart`
+}
+
+export function expiryFigure(certificate: Current): Figure {
+  return {
+    name: 'tls_certificate_expiry_timestamp_seconds',
+    help: 'when the certificate of `--tls-cert` expires, in seconds since 1970; 0 without one',
+    kind: 'gauge',
+    read: () => (certificate()?.expiresAt ?? 0) / 1_000
+  }
+}

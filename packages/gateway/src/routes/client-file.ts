@@ -1,0 +1,26 @@
+// Serves the client for web pages (packages/client) in one file, so that a page can use it without installing anything.
+import { readFile } from 'node:fs/promises'
+import type { FastifyInstance } from 'fastify'
+import { GatewayError } from '../errors/errors.ts'
+import { readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+/** packages/cli/bin/bundle.js puts the file there, and replaces this URL. */
+const FILE = new URL('../../../client/src/index.ts', import.meta.url)
+
+const CLIENT: RouteDescription = {
+  does: 'Answers the [client](client.md) as a JavaScript module for web pages.',
+  right: 'none',
+  // So the client can tell a page that its origin is not allowed. A browser would only say that the module cannot be loaded.
+  isForAllPages: true,
+  statuses: { 200: 'the client', 404: 'the node runs from its sources, where the client is not one file' },
+  example: 'http://127.0.0.1:7070/client.js'
+}
+
+export function serveClient(app: FastifyInstance): void {
+  app.get('/client.js', { config: { about: CLIENT } }, async (request, reply) => {
+    readQuery(request)
+    if (FILE.pathname.endsWith('.ts')) throw new GatewayError('ROUTE_UNKNOWN', CLIENT.statuses[404] as string)
+    return reply.type('text/javascript; charset=utf-8').send(await readFile(FILE))
+  })
+}

@@ -1,0 +1,163 @@
+// The routes of a server, and the description that each carries in its fastify `config`. The description serves two purposes: the gateway
+// refuses query parameters and body properties that are not described, and docs/http-api.md is generated from it.
+import type { FastifyInstance, RouteHandlerMethod } from 'fastify'
+import type { Right } from '../admission/tokens.ts'
+import { GatewayError } from '../errors/errors.ts'
+import type { STATUSES } from '../errors/statuses.ts'
+
+/** What each name means. */
+type Texts = Readonly<Record<string, string>>
+
+export interface RouteDescription {
+  readonly does: string
+  /** What the token of the client has to allow. */
+  readonly right: Right | 'none'
+  /** The answer does not end by itself, so a WebSocket cannot carry it as one message. */
+  readonly isEndless?: true
+  /** Pages of all origins are answered. */
+  readonly isForAllPages?: true
+  /** Parameters of the query. */
+  readonly query?: Texts
+  readonly headers?: Texts
+  /** Properties of a JSON body. */
+  readonly body?: Texts
+  /** What each status without an error means. */
+  readonly statuses: Readonly<Record<number, string>>
+  readonly answerHeaders?: Texts
+  /** Properties of the JSON in the answer. */
+  readonly answer?: Texts
+  /** Error codes, or groups of them, besides those of any request. */
+  readonly errors?: readonly (keyof typeof ERRORS_OF | AnsweredCode)[]
+  /** The arguments of `curl`. */
+  readonly example: string
+}
+
+type AnsweredCode = keyof typeof STATUSES
+
+/** Groups of error codes that several routes have in common. */
+export const ERRORS_OF = {
+  'any request': [
+    'REQUEST_INVALID',
+    'URL_INVALID',
+    'HTTP_INVALID',
+    'HEADERS_TOO_LARGE',
+    'REQUEST_SLOW',
+    'HOST_FOREIGN',
+    'ORIGIN_FOREIGN',
+    'TOKEN_INVALID',
+    'RIGHT_MISSING',
+    'ADMIN_ONLY',
+    'CONNECTIONS_FULL',
+    'ROUTE_UNKNOWN',
+    'METHOD_NOT_ALLOWED',
+    'STOPPING',
+    'INTERNAL',
+    'RECORD_INVALID',
+    'MESSAGE_INVALID',
+    'MEMBERSHIP_INVALID'
+  ],
+  'a body': ['BODY_TOO_LARGE', 'MEDIA_TYPE_UNSUPPORTED', 'JSON_INVALID'],
+  'a key': ['KEY_INVALID', 'KEY_TOO_LARGE'],
+  'the nodes that hold the object': [
+    'READ_QUORUM_UNMET',
+    'NO_REPLICA',
+    'TIMEOUT',
+    'BUSY',
+    'STORAGE_FAILED',
+    'CLUSTER_MISMATCH',
+    'CALLER_UNPROVEN',
+    'IDEMPOTENCY_KEY_REUSED',
+    'PROOF_INVALID',
+    'PROOF_EXPIRED'
+  ],
+  'a write': [
+    'WRITE_QUORUM_UNMET',
+    'CONTEXT_AHEAD',
+    'CLOCK_OFF',
+    'SIBLINGS_FULL',
+    'RECORD_FULL',
+    'STORAGE_EXCEEDED'
+  ],
+  'a context or a condition': ['CONTEXT_INVALID', 'PRECONDITION_FAILED', 'CONDITIONS_UNSUPPORTED'],
+  'a handler': [
+    'REFUSED',
+    'HANDLER_THREW',
+    'PROMISE_PENDING',
+    'VALUE_INVALID',
+    'VALUE_TOO_LARGE',
+    'STATE_TOO_LARGE',
+    'STATE_NOT_REPLICAS',
+    'TIMER_INVALID',
+    'INSTRUCTIONS_EXCEEDED',
+    'STEPS_EXCEEDED',
+    'MEMORY_EXCEEDED',
+    'STACK_EXCEEDED',
+    'WALL_CLOCK_EXCEEDED',
+    'BUDGET_EXCEEDED',
+    'CHAIN_TIMEOUT',
+    'CHAIN_LOST',
+    'SANDBOX_FAULT',
+    'CLOSED'
+  ]
+} as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>
+
+/** A route as the server has it. */
+export interface Route {
+  readonly method: string
+  /** `/v1/objects/:key` */
+  readonly pattern: string
+  /** Its parts between slashes. */
+  readonly parts: readonly string[]
+  readonly about: RouteDescription | undefined
+  readonly handler: RouteHandlerMethod
+}
+
+/** The routes that a server gets from now on, by the paths that they take. */
+export class RouteTable {
+  readonly #routes: Route[] = []
+
+  constructor(app: FastifyInstance) {
+    app.addHook('onRoute', ({ url, method, config, handler }) => {
+      for (const one of [method].flat())
+        this.#routes.push({ method: one, pattern: url, parts: url.split('/'), about: config?.about, handler })
+    })
+  }
+
+  /** @param parts of a path without a query */
+  find(method: string, parts: readonly string[]): Route | undefined {
+    return this.#routes.find((route) => route.method === method && takes(route, parts))
+  }
+
+  /** Says why there is no route: the path is unknown, or takes other methods, which are then in `details.allowed`. */
+  missing(method: string, path: string): GatewayError {
+    const allowed = this.#allOf(path)
+      .map((route) => route.method)
+      .join(', ')
+    if (allowed !== '') {
+      const message = `this path does not take ${method}, only ${allowed}`
+      return new GatewayError('METHOD_NOT_ALLOWED', message, { allowed })
+    }
+    return new GatewayError(
+      'ROUTE_UNKNOWN',
+      'there is no such path; an object is at /v1/objects/{key}, with the key percent-encoded'
+    )
+  }
+
+  #allOf(path: string) {
+    const parts = path.split('/')
+    return this.#routes.filter((route) => takes(route, parts))
+  }
+}
+
+function takes({ parts }: Route, path: readonly string[]): boolean {
+  return (
+    parts.length === path.length &&
+    parts.every((part, at) => part === path[at] || (part.startsWith(':') && path[at] !== ''))
+  )
+}
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    readonly about?: RouteDescription
+  }
+}

@@ -1,0 +1,119 @@
+// The routes /v1/export and /v1/import, which carry all objects out of a network and back, and /v1/copy, which copies one node. All go past
+// the handlers, which may keep clients from seeing or changing an object. So they need the right to operate the node.
+import { Readable } from 'node:stream'
+import { fromJson, ModelError, parseKey } from '@halley/model'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { type ExportedObject, type ExportedVersion, exportLine, type HalleyNode } from 'halley'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import { readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const VERSION = {
+  value: 'the state',
+  code: 'with `handlers`, the names of its handlers',
+  handlers: 'see `code`',
+  signature: 'of the code, by an operator',
+  timers: 'of each: `name`, `due`, `every`, `on`',
+  n: 'with `r` and `w`, if the object has its own',
+  r: 'see `n`',
+  w: 'see `n`',
+  owner: 'the node whose client put the object',
+  expiresAt: 'in milliseconds since 1970'
+}
+
+const EXPORT: RouteDescription = {
+  does: 'Shows the objects of the whole network, a page at a time. [`halley export`](backup.md) gets all pages.',
+  right: 'operate',
+  query: {
+    next: 'the `next` of the page before',
+    key: 'only this object'
+  },
+  statuses: { 200: 'always' },
+  answer: {
+    objects: 'of each: `key`, and the properties that `POST /v1/import` takes',
+    unread: 'keys that are missing, because a copy could not be read',
+    silent: 'nodes that did not answer, so that objects may be missing',
+    next: 'present if there is a further page'
+  },
+  errors: ['KEY_INVALID', 'NO_REPLICA'],
+  example: 'http://127.0.0.1:7070/v1/export'
+}
+
+const IMPORT: RouteDescription = {
+  does: 'Stores an object from an export in place of what is there. No handler runs.',
+  right: 'operate',
+  query: { ifNoneMatch: '`*`: only if there is no object' },
+  body: {
+    key: 'name of the object',
+    ...VERSION,
+    versions: 'instead of these, if there are concurrent versions: a list of them'
+  },
+  statuses: { 200: 'the object is durable, or it had expired' },
+  answer: { versions: 'names of the new versions; empty if the object had expired' },
+  errors: [
+    'a body',
+    'a key',
+    'the nodes that hold the object',
+    'a write',
+    'PRECONDITION_FAILED',
+    'CONDITIONS_UNSUPPORTED',
+    'VALUE_INVALID',
+    'VALUE_TOO_LARGE',
+    'QUORUM_INVALID',
+    'TIMER_INVALID'
+  ],
+  example: `-X POST http://127.0.0.1:7070/v1/import -H 'content-type: application/json' -d '{"key": "colour", "value": "blue"}'`
+}
+
+/** Concurrent versions take as much as four of the largest objects. */
+const BODY_BYTES = 4 * GATEWAY_LIMITS.bodyBytes
+
+const COPY: RouteDescription = {
+  does: 'Copies the database of this node, while it is in use. [`halley backup`](backup.md) makes a data folder of the answer.',
+  right: 'operate',
+  statuses: { 200: 'the copy follows, as `application/octet-stream`' },
+  example: 'http://127.0.0.1:7070/v1/copy --output copy'
+}
+
+export function serveExports(app: FastifyInstance, node: HalleyNode): void {
+  app.get('/v1/copy', { config: { about: COPY } }, async (request, reply) => {
+    readQuery(request)
+    return reply.type('application/octet-stream').send(Readable.from(node.copy(), { objectMode: false }))
+  })
+
+  app.get('/v1/export', { config: { about: EXPORT } }, async (request) => {
+    const { next, key } = readQuery(request)
+    if (next !== undefined && key !== undefined)
+      throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
+    const { objects, ...page } = await (key === undefined ? node.export(next) : node.exportOne(key))
+    return { objects: objects.map(exportLine), ...page }
+  })
+
+  app.post('/v1/import', { config: { about: IMPORT }, bodyLimit: BODY_BYTES }, async (request) => {
+    const { ifNoneMatch } = readQuery(request)
+    if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
+      throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
+    const { key, versions } = readObject(request)
+    const result = await node.import(key, versions, { ifAbsent: ifNoneMatch === '*' })
+    return { versions: result.versions }
+  })
+}
+
+function readObject(request: FastifyRequest): ExportedObject {
+  const { key, versions, ...only } = readProperties(request, 'an import needs a body: {"key": …, "value": …}')
+  if (versions === undefined) return { key: parseKey(key), versions: [readVersion(only)] }
+  if (Array.isArray(versions) && versions.length > 0 && Object.keys(only).length === 0)
+    return { key: parseKey(key), versions: versions.map(readVersion) }
+  throw new ModelError('REQUEST_INVALID', '"versions" has to be a list, and replaces the other properties')
+}
+
+function readVersion(version: unknown): ExportedVersion {
+  const { value, ...others } = (version ?? {}) as Record<string, unknown>
+  const unknown = Object.keys(others).find((name) => !Object.hasOwn(VERSION, name))
+  if (value === undefined || unknown !== undefined) {
+    const what = value === undefined ? 'no "value"' : `an unknown property ${JSON.stringify(unknown)}`
+    throw new ModelError('REQUEST_INVALID', `a version has ${what}`)
+  }
+  // The node checks the types of the other properties.
+  return { ...others, value: fromJson(value) }
+}

@@ -1,0 +1,75 @@
+// The routes for load balancers and monitors: whether the process lives, and whether it should get requests. Also tells clients when to try
+// again.
+import type { FastifyInstance } from 'fastify'
+import type { HalleyNode } from 'halley'
+import { readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const ALIVE: RouteDescription = {
+  does: 'Answers as long as the process runs. Restart it if there is no answer.',
+  right: 'none',
+  statuses: { 200: 'always' },
+  answer: { status: '`ok`', id: 'of the node' },
+  example: 'http://127.0.0.1:7070/healthz'
+}
+
+const READY: RouteDescription = {
+  does: 'Says whether a load balancer should send requests to this node: enough nodes are up for its quorums, its disk takes writes, and it is not about to stop or to leave.',
+  right: 'none',
+  statuses: { 200: 'yes', 503: 'no' },
+  answer: { ready: '`true` or `false`', reasons: 'why not, a sentence each' },
+  example: 'http://127.0.0.1:7070/readyz'
+}
+
+const HELLO: RouteDescription = {
+  does: 'Tells a client what it has to know before it signs or retries a request. A node without this route ignores `Idempotency-Key`.',
+  right: 'read',
+  statuses: { 200: 'always' },
+  answer: {
+    audience: 'the claim `aud` for the proofs of [users](client.md#users); absent while the cluster has no id'
+  },
+  example: 'http://127.0.0.1:7070/v1/hello'
+}
+
+const COPIES: RouteDescription = {
+  does: 'Counts the copies of all objects, together with the other nodes, and says whether another node may be stopped. With more than 64 nodes, only the objects of which this node has a copy are counted.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: {
+    summary: 'whether objects lack copies, in one sentence',
+    copies:
+      'number of `objects`; how many are `short` of one copy, of two, and so on; the share of the keys that is `unknown`, because nodes did not answer; `repairedInMs`, if copies are being repaired; `refusing`: `node` and `cause` of other nodes that refuse writes, if there are any',
+    beforeStop: 'why no further node may be stopped now, a sentence each; empty if one may',
+    warnings: 'as in `GET /v1/status`'
+  },
+  example: 'http://127.0.0.1:7070/v1/health'
+}
+
+/** Requests that are refused for a moment may come again after so many seconds. */
+const RETRY_AFTER_S = 1
+const FOR_A_MOMENT = new Set([429, 503])
+
+export function serveHealth(app: FastifyInstance, node: HalleyNode): void {
+  app.get('/healthz', { config: { about: ALIVE } }, async () => ({ status: 'ok', id: node.id }))
+
+  app.get('/readyz', { config: { about: READY } }, async (_, reply) => {
+    const readiness = node.readiness()
+    return reply.code(readiness.ready ? 200 : 503).send(readiness)
+  })
+
+  app.get('/v1/hello', { config: { about: HELLO } }, async (request) => {
+    readQuery(request)
+    return { audience: node.status().audience }
+  })
+
+  app.get('/v1/health', { config: { about: COPIES } }, async (request) => {
+    readQuery(request)
+    return node.health()
+  })
+
+  app.addHook('onSend', (_, reply, _payload, done) => {
+    if (FOR_A_MOMENT.has(reply.statusCode) && !reply.hasHeader('retry-after'))
+      reply.header('retry-after', RETRY_AFTER_S)
+    done()
+  })
+}

@@ -1,0 +1,31 @@
+// The route /v1/keys: lists the keys that this node has copies of. It needs the right to operate the node, because clients may keep an
+// object secret by a key that nobody can guess.
+import type { FastifyInstance } from 'fastify'
+import type { HalleyNode } from 'halley'
+import { readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const KEYS: RouteDescription = {
+  does: 'Lists the keys of the objects that this node has copies of, a page at a time. Other nodes are not asked.',
+  right: 'operate',
+  query: {
+    prefix: 'only keys that begin with this text. Default: all',
+    after: 'only keys behind this one: the `next` of the page before. Default: from the first one on',
+    limit: 'most keys of the page, 1 to 1,000. Default: 100'
+  },
+  statuses: { 200: 'always' },
+  answer: {
+    keys: 'of each, in the order of their UTF-8 bytes: `key`, the number of concurrent `versions`, and of the latest one `stateBytes`, `codeHash` (absent if it has no code) and `writtenAt`',
+    unread: 'keys whose copies at this node are damaged',
+    next: 'present if there may be further keys, even if this page has none'
+  },
+  errors: ['KEY_INVALID'],
+  example: "'http://127.0.0.1:7070/v1/keys?prefix=col'"
+}
+
+export function serveKeys(app: FastifyInstance, node: HalleyNode): void {
+  app.get('/v1/keys', { config: { about: KEYS } }, async (request) => {
+    const { limit, ...query } = readQuery(request)
+    return node.keys({ ...query, ...(limit === undefined ? {} : { limit: Number(limit) }) })
+  })
+}

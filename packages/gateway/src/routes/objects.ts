@@ -1,0 +1,415 @@
+// The routes below /v1/objects/{key}: put, get, delete, inspect, logs and source. Answers have the context as a header and in their ETag,
+// and concurrent versions in the body.
+import {
+  CODE_BYTES,
+  type Dot,
+  OBJECT_LIMITS,
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  REPLICAS,
+  SIBLINGS,
+  VALUE_BYTES,
+  WAIT_MS
+} from '@halley/model'
+import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify'
+import { type GetResult, type HalleyNode, type Inspection, showDot, toJson, type WriteResult } from 'halley'
+import { whileWaiting } from '../adapters/given-up.ts'
+import { GatewayError } from '../errors/errors.ts'
+import {
+  CONTEXT_HEADER,
+  hasTag,
+  isSet,
+  keyOf,
+  readAfter,
+  readDelete,
+  readDeploy,
+  readGet,
+  readPut,
+  readQuery
+} from '../parsing/read-request.ts'
+import { tagOf } from '../parsing/tags.ts'
+import { endOfRound } from '../rounds.ts'
+import type { RouteDescription } from './description.ts'
+import { peek } from './peek.ts'
+
+// Descriptions that several routes share.
+const PAYLOAD = `JSON of at most ${PAYLOAD_BYTES} bytes, which handlers read as \`caller.payload\``
+const CONTEXT = 'the context of an earlier answer: only the versions in that answer are superseded'
+const PIN =
+  'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise the error is `PIN_MISMATCH`'
+const PROOF =
+  'signed by the user of the client ([client.md](client.md#users)), for the handlers’ `caller.user`'
+// The command line sends its conditions in the query. An old node refuses unknown parameters, but would ignore an unknown header and write.
+const CONDITIONS = {
+  ifMatch:
+    'the same as the header `If-Match`. A node of an old version refuses this parameter, but ignores the header',
+  ifNoneMatch:
+    'the same as the header `If-None-Match`. A node of an old version refuses this parameter, but ignores the header'
+}
+const CONDITION_HEADERS = {
+  'If-Match':
+    'an `ETag`: write only if the object is still as it was in that answer. `*`: write only if the object exists. While nodes fail, [two such writes can both succeed](consistency.md#no-single-winner)',
+  'If-None-Match':
+    '`*`: write only if there is no object. An `ETag`: write only if the object has changed since that answer'
+}
+const RETRY_HEADERS = {
+  'Idempotency-Key':
+    'a random id, such as a UUID: a [retry](client.md#retries) with the same id gets the first answer',
+  'Halley-Elapsed':
+    'with that id: milliseconds since the first attempt, `0` for that one. A retry that says so is not carried out if an earlier attempt may have been'
+}
+const ANSWER_HEADERS = {
+  'Halley-Context':
+    'names the versions in this answer: send it with the PUT or DELETE that is to supersede them'
+}
+const TAG = { ETag: 'identifies this answer, for `If-Match` and `If-None-Match`' }
+const WORK = {
+  usage: 'what the handlers used: `instructions`, `steps`, and `memory` in bytes',
+  coordinator: 'id of the node that coordinated the request'
+}
+const WRITTEN = {
+  versions: 'names of the new versions; empty if the object stayed as it was',
+  value: 'what a handler gave to `comet.answer`; absent if nothing',
+  ...WORK
+}
+const STANDING = {
+  code: 'SHA-256 of the code that the object has now; absent if it has none',
+  codeKept: '`true` if code was sent and the object has kept its former code',
+  concurrent: 'names of all versions that are there now, if there are several',
+  signed: 'for code with a signature: whether the node that stored it accepts the operator’s key'
+}
+
+const UPDATE = '`true`: only change an existing object; if there is none, the error is `NOT_FOUND`'
+const CODE = `JavaScript of at most ${CODE_BYTES} bytes (\`--max-code\`): a module whose default export is the object`
+const SIGNATURE = 'signature of the code, as `halley sign` prints it'
+
+const PUT: RouteDescription = {
+  does: 'Stores a value, or an object with code. The body is JSON with the properties below, or the code itself as `text/javascript`.',
+  right: 'write',
+  query: {
+    set: '`true`: the value replaces all versions without code, whether the client has seen them or not. An `onUpdate` decides as always',
+    ...CONDITIONS
+  },
+  headers: {
+    ...CONDITION_HEADERS,
+    'Halley-Context': CONTEXT,
+    'Halley-Pin': PIN,
+    'Halley-Proof': PROOF,
+    ...RETRY_HEADERS,
+    'Halley-Update': UPDATE
+  },
+  body: {
+    value: `what to store, at most 1 MiB (${PLAIN_VALUE_BYTES} bytes encoded); with \`code\`, properties that replace those of the module’s state, which has at most ${VALUE_BYTES} bytes (\`--max-state\`)`,
+    code: CODE,
+    signature: SIGNATURE,
+    ttl: 'lifetime: milliseconds, or a string such as `"8h"`. Default: unlimited. With `set`, `"keep"` leaves it as it is',
+    n: `copies of the object, 1 to ${REPLICAS}. Default of \`n\`, \`r\` and \`w\`: those of the node`,
+    r: 'copies that a read waits for, 1 to `n`',
+    w: 'copies that a write waits for, 1 to `n`'
+  },
+  statuses: { 200: 'the object is durable at `w` nodes' },
+  answerHeaders: { ...ANSWER_HEADERS, ...TAG },
+  answer: { ...WRITTEN, ...STANDING },
+  errors: [
+    'a body',
+    'a key',
+    'the nodes that hold the object',
+    'a write',
+    'a context or a condition',
+    'a handler',
+    'NOT_FOUND',
+    'PIN_MISMATCH',
+    'CODE_INVALID',
+    'CODE_TOO_LARGE',
+    'QUORUM_INVALID',
+    'DURATION_INVALID'
+  ],
+  example: `-X PUT http://127.0.0.1:7070/v1/objects/colour -H 'content-type: application/json' -d '{"value": "blue"}'`
+}
+
+const DEPLOY: RouteDescription = {
+  does: 'Gives an object new code, and keeps its state ([objects.md](objects.md#new-code)). If there is no object, it is made. The body is the code as `text/javascript`, or JSON with the properties below.',
+  right: 'operate',
+  query: {
+    dryRun: '`true`: write nothing, and answer with the state that the object would have as `value`',
+    ...CONDITIONS
+  },
+  headers: {
+    ...CONDITION_HEADERS,
+    'Halley-Pin': PIN,
+    'Halley-Proof': PROOF,
+    ...RETRY_HEADERS,
+    'Halley-Update': UPDATE
+  },
+  body: { code: CODE, signature: SIGNATURE },
+  statuses: { 200: 'the object has the new code, durable at `w` nodes' },
+  answerHeaders: ANSWER_HEADERS,
+  answer: { ...WRITTEN, ...STANDING },
+  errors: [
+    'a body',
+    'a key',
+    'the nodes that hold the object',
+    'a write',
+    'a context or a condition',
+    'a handler',
+    'NOT_FOUND',
+    'PIN_MISMATCH',
+    'CODE_INVALID',
+    'CODE_TOO_LARGE',
+    'QUORUM_INVALID',
+    'DURATION_INVALID'
+  ],
+  example: `http://127.0.0.1:7070/v1/objects/greeting/code -H 'content-type: text/javascript' -d 'export default { onGet() { return "hello" } }'`
+}
+
+const GET: RouteDescription = {
+  does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: of such an object it tells only that it exists, and its context.',
+  right: 'read',
+  query: {
+    payload: PAYLOAD,
+    wait: `how long to wait if the object replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`
+  },
+  headers: {
+    'Halley-Pin': PIN,
+    'Halley-Proof': PROOF,
+    ...RETRY_HEADERS,
+    'If-None-Match':
+      'the `ETag` of an earlier answer: the status is 304 if the value is unchanged and no handler ran'
+  },
+  statuses: {
+    200: 'there is one version',
+    300: 'there are concurrent versions: combine them, and PUT the result with the context. If they have code, deploy it with an `onMerge`',
+    304: 'the client already has this answer'
+  },
+  answerHeaders: { ...ANSWER_HEADERS, ...TAG },
+  answer: {
+    value: 'the answer of the object',
+    version: 'name of the version',
+    siblings: 'with status 300, instead of these two: `value` and `version` of each version',
+    context: 'with status 300: the same as the header',
+    ...WORK
+  },
+  errors: [
+    'a key',
+    'the nodes that hold the object',
+    'a write',
+    'a handler',
+    'NOT_FOUND',
+    'PIN_MISMATCH',
+    'NO_REPLY',
+    'JSON_INVALID',
+    'DURATION_INVALID'
+  ],
+  example: '-i http://127.0.0.1:7070/v1/objects/colour'
+}
+
+const INSPECT: RouteDescription = {
+  does: 'Shows the versions of an object and the nodes that hold them, but never its state or its code.',
+  right: 'read',
+  statuses: { 200: 'there is an object, or the tombstone of a deleted one' },
+  answerHeaders: ANSWER_HEADERS,
+  answer: {
+    versions:
+      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner`, `handlers`, `stateBytes`, `timers`, `writtenAt` and `expiresAt` (milliseconds since 1970)',
+    replicas: 'of each: `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
+    quorum: '`n`, `r` and `w` of the object',
+    spent: 'how much of their budgets the object and its owner have used ([objects.md](objects.md#budgets))',
+    limits:
+      'of the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
+    coordinator: WORK.coordinator
+  },
+  errors: ['a key', 'the nodes that hold the object', 'NOT_FOUND'],
+  example: 'http://127.0.0.1:7070/v1/objects/colour/inspect'
+}
+
+const LOGS: RouteDescription = {
+  does: 'Shows what the handlers of an object logged at this node. Other nodes are not asked.',
+  right: 'read',
+  query: { after: 'only lines with a larger `seq`. Default: 0, all lines that are kept' },
+  statuses: { 200: 'always, also if there are no lines or no object' },
+  answer: {
+    node: 'id of this node',
+    lines:
+      'of each: `seq`, `at` (milliseconds since 1970), `event`, `text`, and `failed: true` if the handler failed',
+    lost: 'whether lines after `after` were dropped, because there were too many'
+  },
+  errors: ['a key'],
+  example: "'http://127.0.0.1:7070/v1/objects/colour/logs?after=0'"
+}
+
+const SOURCE: RouteDescription = {
+  does: 'Shows the code of an object whose state has `source: "public"`. For others the error is `REFUSED`.',
+  right: 'read',
+  statuses: { 200: 'there is an object with code' },
+  answer: { sources: 'of each version: `version`, `hash` (SHA-256, in hex) and `source`' },
+  errors: ['a key', 'the nodes that hold the object', 'REFUSED', 'NOT_FOUND'],
+  example: 'http://127.0.0.1:7070/v1/objects/greeting/source'
+}
+
+const DELETE: RouteDescription = {
+  does: 'Deletes an object; its `onDelete` may refuse.',
+  right: 'write',
+  query: { payload: PAYLOAD, ...CONDITIONS },
+  headers: {
+    ...CONDITION_HEADERS,
+    'Halley-Context': CONTEXT,
+    'Halley-Pin': 'refused, because a delete cannot be pinned: use `If-Match`',
+    'Halley-Proof': PROOF,
+    ...RETRY_HEADERS
+  },
+  statuses: { 200: 'the deletion is durable at `w` nodes' },
+  answerHeaders: ANSWER_HEADERS,
+  answer: WRITTEN,
+  errors: [
+    'a key',
+    'the nodes that hold the object',
+    'a write',
+    'a context or a condition',
+    'a handler',
+    'NOT_FOUND',
+    'CONFLICT',
+    'JSON_INVALID'
+  ],
+  example: '-X DELETE http://127.0.0.1:7070/v1/objects/colour'
+}
+
+export const OBJECT_PATH = '/v1/objects/:key'
+
+export function serveObjects(app: FastifyInstance, node: HalleyNode): void {
+  app.put('/v1/objects/:key', { config: { about: PUT } }, async (request, reply) => {
+    const key = keyOf(request)
+    const { value, ...options } = { ...readPut(request), signal: whileWaiting(reply) }
+    const written = isSet(request, options, value)
+      ? await node.set(key, value, options)
+      : await node.put(key, value === undefined ? options : { ...options, value })
+    // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
+    const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
+    return withContext(reply, written.context).header('ETag', `"${tag}"`).send(writtenBody(written))
+  })
+
+  app.post('/v1/objects/:key/code', { config: { about: DEPLOY } }, async (request, reply) => {
+    const written = await node.deploy(keyOf(request), {
+      ...readDeploy(request),
+      signal: whileWaiting(reply)
+    })
+    return withContext(reply, written.context).send(writtenBody(written))
+  })
+
+  const get: RouteHandlerMethod = async (request, reply) => {
+    const key = keyOf(request)
+    const options = readGet(request)
+    await endOfRound()
+    const result = await (request.method === 'HEAD' ? peek(node, key, options) : node.get(key, options))
+    withContext(reply, result.context)
+    if (!result.found) throw notFound(key)
+    if ('isWithheld' in result) return reply.header('ETag', `"${tagOf(result.context)}"`).send()
+    const { status, tag, body } = shown(result)
+    reply.header('ETag', `"${tag}"`)
+    // A handler may answer differently each time, so its answers are always sent.
+    if (!ranHandler(result) && hasTag(request, tag)) {
+      // For a HEAD request fastify needs the body to compute its length, but does not send it.
+      reply.code(304)
+      return request.method === 'HEAD' ? body : undefined
+    }
+    reply.code(status)
+    return body
+  }
+  // The HEAD route that fastify would add says `Content-Length: 0` where the length is unknown.
+  app.route({ method: ['GET', 'HEAD'], url: OBJECT_PATH, config: { about: GET }, handler: get })
+
+  app.get('/v1/objects/:key/inspect', { config: { about: INSPECT } }, async (request, reply) => {
+    const key = keyOf(request)
+    readQuery(request)
+    const inspection = await node.inspect(key)
+    if (inspection.versions.length === 0) throw notFound(key)
+    return withContext(reply, inspection.context).send(inspectBody(inspection))
+  })
+
+  app.get('/v1/objects/:key/logs', { config: { about: LOGS } }, async (request, reply) => {
+    const key = keyOf(request)
+    return reply.send({ node: node.id, ...node.logs(key, readAfter(request)) })
+  })
+
+  app.get('/v1/objects/:key/source', { config: { about: SOURCE } }, async (request, reply) => {
+    const key = keyOf(request)
+    readQuery(request)
+    const sources = await node.source(key)
+    if (sources.length === 0) throw notFound(key, 'with code ')
+    return reply.send({ sources })
+  })
+
+  app.delete('/v1/objects/:key', { config: { about: DELETE } }, async (request, reply) => {
+    const key = keyOf(request)
+    const { found, ...written } = await node.delete(key, {
+      ...readDelete(request),
+      signal: whileWaiting(reply)
+    })
+    if (!found) throw notFound(key)
+    return withContext(reply, written.context).send(writtenBody(written))
+  })
+}
+
+function writtenBody({ context: _, value, ...written }: WriteResult): object {
+  return { ...written, ...(value === undefined ? {} : { value: toJson(value) }) }
+}
+
+/** An object in the answer to a get. */
+export function shown(result: GetResult): {
+  readonly status: 200 | 300
+  readonly tag: string
+  readonly body: object
+} {
+  const { context, siblings } = result
+  const tag = tagOf(context, siblings?.length)
+  return siblings === undefined
+    ? { status: 200, tag, body: oneBody(result) }
+    : { status: 300, tag, body: siblingsBody(result) }
+}
+
+function oneBody({ value, version, usage, coordinator }: GetResult): object {
+  return { value: toJson(value ?? null), version, usage, coordinator }
+}
+
+function siblingsBody({ siblings, context, usage, coordinator }: GetResult): object {
+  const all = siblings?.map(({ value, version }) => ({ value: toJson(value), version }))
+  return { siblings: all, context, usage, coordinator }
+}
+
+function inspectBody({
+  versions,
+  replicas,
+  quorum,
+  spent,
+  coordinator,
+  limits = OBJECT_LIMITS
+}: Inspection): object {
+  return {
+    versions: versions.map(({ dot, ...version }) => ({ version: showDot(dot), ...version })),
+    replicas: replicas.map((replica) => ({
+      ...replica,
+      ...(replica.versions === undefined
+        ? {}
+        : { versions: replica.versions.map((dot: Dot) => showDot(dot)) })
+    })),
+    quorum,
+    spent,
+    coordinator,
+    limits: {
+      ...limits,
+      valueBytes: PLAIN_VALUE_BYTES,
+      siblings: SIBLINGS
+    }
+  }
+}
+
+function ranHandler({ usage }: Pick<GetResult, 'usage'>): boolean {
+  return usage.instructions > 0
+}
+
+function withContext(reply: FastifyReply, context: string): FastifyReply {
+  return reply.header(CONTEXT_HEADER, context)
+}
+
+export function notFound(key: string, kind = ''): GatewayError {
+  return new GatewayError('NOT_FOUND', `there is no object ${kind}under ${JSON.stringify(key)}`)
+}

@@ -1,0 +1,104 @@
+// The routes for operators, which only read: status, peers, hints, lookup and metrics.
+import type { FastifyInstance } from 'fastify'
+import type { HalleyNode } from 'halley'
+import type { ConnectionCounts } from '../connections/connections.ts'
+import type { Metrics } from '../monitoring/metrics.ts'
+import { keyOf, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const STATUS: RouteDescription = {
+  does: 'Shows the state of the node.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: {
+    id: 'of the node',
+    addresses: 'multiaddrs at which other nodes reach it',
+    placement: '`xor` or `ring`',
+    quorum: '`n`, `r` and `w` of objects that do not choose their own',
+    limits: '`instructions`, `memoryBytes`, `stateBytes` and `codeBytes` of objects with code',
+    programs:
+      '`version` of Halley that runs here; the latest form of messages and records that this node reads (`forms`), and that the others read, too (`readByAll`); what the `others` run ([wire.md](wire.md))',
+    peers: 'number of connected nodes',
+    coordinates:
+      'network coordinates of the node ([copies.md](copies.md#how-far-away-nodes-are)); absent until a round trip was measured',
+    clockAheadMs:
+      'milliseconds by which its clock is ahead of those of most nodes, negative if it is behind; absent if the difference is below a minute',
+    warnings: 'what an operator should know at present, a sentence each, such as a disk that refuses writes',
+    copies: 'how many objects lack copies, as counted last: see [`GET /v1/health`](#get-v1health)',
+    disk: '`databaseBytes`, the size of the database, and `freeBytes`, the space that is left; absent if the database is in memory',
+    records: 'number of records stored at this node',
+    uptimeMs: 'milliseconds since the start',
+    load: 'number of operations under way, by kind: see [`halley_load`](metrics.md#halley_load)',
+    budgets: 'how much of their budgets the objects use ([operating.md](operating.md#budgets))',
+    counters: 'counters since the start: see [metrics.md](metrics.md)',
+    http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
+  },
+  example: 'http://127.0.0.1:7070/v1/status'
+}
+
+const PEERS: RouteDescription = {
+  does: 'Lists the other nodes that this one knows.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: {
+    peers:
+      'of each: `id`, `addresses`, `connected`, `rttMs` (measured on the connection), `estimatedRttMs` (from the coordinates of both), and the `version` that it runs'
+  },
+  example: 'http://127.0.0.1:7070/v1/peers'
+}
+
+const HINTS: RouteDescription = {
+  does: 'Lists the nodes for which this one keeps hints: copies that it delivers when they are back.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: {
+    copies: 'number of kept copies',
+    homes: 'number of nodes that they are for',
+    allowed: 'the limits: `copies` in all, `copiesOfOneHome` for one node',
+    kept: 'of each node, those with the most copies first, at most 100: `home`, `copies`, `oldestMs`, `up`, `sending`, `nextTryMs`'
+  },
+  example: 'http://127.0.0.1:7070/v1/hints'
+}
+
+const LOOKUP: RouteDescription = {
+  does: 'Lists the nodes that are responsible for a key.',
+  right: 'monitor',
+  statuses: { 200: 'always, also if there is no object under the key' },
+  answer: { key: 'the key of the request', nodes: 'their ids, in the order of preference' },
+  errors: ['a key'],
+  example: 'http://127.0.0.1:7070/v1/lookup/colour'
+}
+
+const METRICS: RouteDescription = {
+  does: 'Answers all metrics in the format of Prometheus: see [metrics.md](metrics.md).',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  example: 'http://127.0.0.1:7070/metrics'
+}
+
+/** @param http the state of the address that serves objects */
+export function serveOperators(
+  app: FastifyInstance,
+  node: HalleyNode,
+  metrics: Metrics,
+  http: ConnectionCounts & { readonly open: boolean }
+): void {
+  app.get('/v1/status', { config: { about: STATUS } }, async () => ({ ...node.status(), http }))
+
+  app.get('/v1/peers', { config: { about: PEERS } }, async () => ({ peers: node.peers() }))
+
+  app.get('/v1/hints', { config: { about: HINTS } }, async (request) => {
+    readQuery(request)
+    return node.hints()
+  })
+
+  app.get('/v1/lookup/:key', { config: { about: LOOKUP } }, async (request) => {
+    const key = keyOf(request)
+    readQuery(request)
+    return { key, nodes: await node.lookup(key) }
+  })
+
+  app.get('/metrics', { config: { about: METRICS } }, async (_, reply) =>
+    reply.type(metrics.contentType).send(await metrics.text())
+  )
+}

@@ -1,0 +1,56 @@
+// The routes for the upkeep of a node. /v1/repair repairs the copies of one key, or of all that the node holds, at once; without it,
+// anti-entropy repairs them later. /v1/compact makes the database smaller.
+import { ModelError, parseKey } from '@halley/model'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { HalleyNode } from 'halley'
+import { readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const REPAIR: RouteDescription = {
+  does: 'Repairs copies now. Without a request, nodes do the same in the background.',
+  right: 'operate',
+  body: {
+    key: 'read all homes of this key, and send each the versions that it lacks',
+    all: '`true`, instead of `key`: compare all copies at this node with those of the other homes'
+  },
+  statuses: { 200: 'the copies of the key were compared', 202: 'the comparison of everything has begun' },
+  answer: {
+    key: 'the key of the request',
+    homes: 'number of nodes that are responsible for it',
+    repaired: 'number of homes that lacked versions and have them now',
+    failed: 'number of homes that did not answer, or did not store what they lacked',
+    exchanges: 'with status 202, instead of the others: number of exchanges with other homes that are due'
+  },
+  errors: ['a body', 'the nodes that hold the object', 'KEY_INVALID'],
+  example: `-X POST http://127.0.0.1:7070/v1/repair -H 'content-type: application/json' -d '{"key": "colour"}'`
+}
+
+const COMPACT: RouteDescription = {
+  does: 'Gives the disk space of deleted objects back, while the node goes on serving. The disk needs room for a copy of the others. The answer comes at the end.',
+  right: 'operate',
+  statuses: { 200: 'the database is compact' },
+  answer: { databaseBytes: 'size of the database', freedBytes: 'by how much it has shrunk' },
+  errors: ['COMPACTION_REFUSED'],
+  example: '-X POST http://127.0.0.1:7070/v1/compact'
+}
+
+export function serveRepair(app: FastifyInstance, node: HalleyNode): void {
+  app.post('/v1/compact', { config: { about: COMPACT } }, async (request) => {
+    readQuery(request)
+    return node.compact()
+  })
+
+  app.post('/v1/repair', { config: { about: REPAIR } }, async (request, reply) => {
+    const { key } = readRepair(request)
+    const report = await node.repair(key)
+    return key === undefined ? reply.code(202).send(report) : { key, ...report }
+  })
+}
+
+function readRepair(request: FastifyRequest): { readonly key?: string } {
+  const { key, all } = readProperties(request, 'a repair needs a body: {"key": KEY}, or {"all": true}')
+  if (all === true && key === undefined) return {}
+  if (all !== undefined || key === undefined)
+    throw new ModelError('REQUEST_INVALID', 'send either {"key": KEY} or {"all": true}')
+  return { key: parseKey(key) }
+}

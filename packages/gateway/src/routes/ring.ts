@@ -1,0 +1,81 @@
+// The routes /v1/ring and /v1/leave: they show the ring as this node knows it, and take a member out of it for good.
+import { ModelError } from '@halley/model'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { HalleyError, type HalleyNode, type RingView } from 'halley'
+import { readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const RING: RouteDescription = {
+  does: 'Shows the ring as this node knows it ([ring.md](ring.md)).',
+  right: 'monitor',
+  statuses: { 200: 'the node is in a ring' },
+  answer: {
+    partitions: 'number of partitions of the ring',
+    copies: 'copies of each object, on which `homes` below is based',
+    digest: 'checksum of the membership: equal at nodes that agree about it',
+    gossipRounds: 'rounds of gossip since the start',
+    leaving:
+      'present while this node leaves the ring, with the phase: `storing`, `telling`, `moving` or `gone`',
+    copiesLeft: 'copies that it still has to move to other nodes',
+    members:
+      'of each: `id`, `status` (`joined` or `left`), `weight`, `zone`, `addresses`, `version` (that it runs), `self`, `up`, and of how many partitions it is the `first` node and one of the `homes`'
+  },
+  errors: ['RING_ABSENT'],
+  example: 'http://127.0.0.1:7070/v1/ring'
+}
+
+const LEAVE: RouteDescription = {
+  does: 'Takes this node out of the ring for good, or removes another member that will never come back.',
+  right: 'operate',
+  body: { member: 'id of the other member. Default: this node' },
+  statuses: {
+    200: 'the other member is removed',
+    202: 'this node has begun to leave: `GET /v1/ring` shows its progress, and in the end it stops'
+  },
+  answer: { member: 'id of the node that leaves', leaving: 'as in `GET /v1/ring`' },
+  errors: ['a body', 'RING_ABSENT', 'MEMBER_UNKNOWN', 'LAST_MEMBER'],
+  example: `-X POST http://127.0.0.1:7070/v1/leave -H 'content-type: application/json' -d '{}'`
+}
+
+export function serveRing(app: FastifyInstance, node: HalleyNode): void {
+  app.get('/v1/ring', { config: { about: RING } }, async (request) => {
+    readQuery(request)
+    return ringOf(node)
+  })
+
+  app.post('/v1/leave', { config: { about: LEAVE } }, async (request, reply) => {
+    const { member } = readLeave(request)
+    ringOf(node)
+    if (member !== undefined && member !== node.id) {
+      await node.leave(member)
+      return { member }
+    }
+    await startOf(node.leave())
+    const { leaving } = ringOf(node)
+    return reply.code(202).send({ member: node.id, leaving })
+  })
+}
+
+function ringOf(node: HalleyNode): RingView {
+  const ring = node.ring()
+  if (ring !== undefined) return ring
+  throw new HalleyError(
+    'RING_ABSENT',
+    'this node has no ring: it was not started with --placement ring; to take it out of service, stop it'
+  )
+}
+
+/** Rejects if the node refuses to leave, which it does at once. Otherwise resolves without waiting until the node has left. */
+function startOf(leaving: Promise<void>): Promise<void> {
+  return Promise.race([leaving, new Promise<void>((resolve) => setImmediate(resolve))])
+}
+
+function readLeave(request: FastifyRequest): { readonly member?: string } {
+  const { member } = readProperties(
+    request,
+    'this request needs a body: {} for this node, or {"member": ID} for another member'
+  )
+  if (member === undefined) return {}
+  if (typeof member !== 'string') throw new ModelError('REQUEST_INVALID', '"member" has to be a string')
+  return { member }
+}
