@@ -8,40 +8,29 @@ import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { Quota } from '@halley/model'
 import type { FastifyInstance } from 'fastify'
-import { HalleyError, type HalleyNode } from 'halley'
-import { understandBodies } from './adapters/bodies.ts'
-import { servePlainGets } from './adapters/fast-path.ts'
-import { dropGivenUp } from './adapters/given-up.ts'
-import { Sockets } from './adapters/socket-session.ts'
+import type { HalleyNode } from 'halley'
+import type { Endpoint } from './adapters/endpoint.ts'
+import { serveFastPath } from './adapters/fast-path.ts'
+import { serveHttp } from './adapters/fastify.ts'
+import { Sockets } from './adapters/sockets.ts'
 import { parseCertificate } from './admission/certificate.ts'
-import { refuseForeignPages } from './admission/foreign-pages.ts'
+import { pageChecker } from './admission/foreign-pages.ts'
 import { namedProxies } from './admission/proxies.ts'
 import { readReloaded } from './admission/reloaded.ts'
-import { checkTokens, parseTokens, refuseOperators } from './admission/tokens.ts'
+import { parseTokens } from './admission/tokens.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
-import { deliverEarlyAnswers } from './connections/early-answers.ts'
 import { Incidents } from './connections/incidents.ts'
-import { serveInTurn } from './connections/pipelining.ts'
-import { connectionFigures, limitRequests } from './connections/request-limits.ts'
+import { serveInOrder } from './connections/pipelining.ts'
+import { connectionFigures } from './connections/request-limits.ts'
 import { type Address, answerClientErrors, createServer, listen } from './connections/server.ts'
-import { opensSocket } from './connections/upgrades.ts'
-import { type ErrorAnswer, errorAnswer } from './errors/error-answers.ts'
+import { errorAnswer } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
-import { LastHour, serveFigures } from './monitoring/last-hour.ts'
-import { createMetrics, type Figure, type Metrics } from './monitoring/metrics.ts'
+import { LastHour } from './monitoring/last-hour.ts'
+import { createMetrics, type Figure } from './monitoring/metrics.ts'
 import { expiryFigure, Warnings } from './monitoring/warnings.ts'
-import { nameRequests } from './parsing/request-ids.ts'
-import { serveClient } from './routes/client-file.ts'
-import { serveConsole } from './routes/console.ts'
-import { RouteTable } from './routes/description.ts'
-import { serveExports } from './routes/exports.ts'
-import { serveHealth } from './routes/health.ts'
-import { serveKeys } from './routes/keys.ts'
-import { serveObjects } from './routes/objects.ts'
-import { serveOperators } from './routes/operators.ts'
-import { serveRepair } from './routes/repair.ts'
-import { serveRing } from './routes/ring.ts'
-import { EVENT_STREAM, serveWatching, watchesOf } from './routes/watching.ts'
+import { requestIds } from './parsing/request-ids.ts'
+import { allRoutes } from './routes/all.ts'
+import { RouteTable } from './routes/table.ts'
 
 export interface GatewayOptions extends Address {
   /** Host names that clients may use for this gateway, besides `host` and the addresses of this machine. Default: none. */
@@ -90,10 +79,8 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const isProxy = namedProxies(options.proxies ?? [])
   const hour = new LastHour(node)
   const metrics = createMetrics(node, hour)
-  const state = { isStopping: false }
-  /** Aborted when all watches have to end. */
+  let isStopping = false
   const watches = new AbortController()
-  const watch = watchesOf(node, watches.signal)
   const http = { connections: 0, allowed, refused: 0, open: false }
   const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
   metrics.show([
@@ -101,10 +88,17 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     expiryFigure(() => certificate?.current)
   ])
   const warnings = new Warnings(node, tokens, certificate)
+  const routes = new RouteTable(allRoutes(node, { metrics, hour, warnings, http }, watches.signal))
+  const failed = (error: unknown) => {
+    const answer = errorAnswer(error, onFault)
+    metrics.failed(answer.body.error.code)
+    return answer
+  }
 
   const connected: Connections[] = []
   const sockets: Sockets[] = []
   const close = () => {
+    isStopping = true
     for (const each of sockets) each.finish()
     watches.abort()
     return Promise.all(apps.map((app) => app.close()))
@@ -112,7 +106,6 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
 
   const create = (host: string, counts: ConnectionCounts, isPublic: boolean) => {
     const app = createServer(isProxy, onFault, certificate?.current.context)
-    const routes = new RouteTable(app)
     const connections = new Connections(app.server, {
       ...incidents,
       counts,
@@ -123,69 +116,33 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     })
     connected.push(connections)
     answerClientErrors(app, connections, onFault)
-    watchRequests(app, state, metrics)
-    const nextId = nameRequests(app)
-    deliverEarlyAnswers(app, connections)
-    refuseForeignPages(app, {
-      names: [host, ...names],
-      origins: options.origins ?? [],
-      hasTokens: tokens !== undefined,
-      isProxy
-    })
-    if (tokens !== undefined) checkTokens(app, connections, () => tokens.current)
-    limitRequests(app, connections)
-    understandBodies(app)
-    dropGivenUp(app)
-    const failed = (error: unknown) => {
-      const answer = errorAnswer(error, onFault)
-      metrics.failed(answer.body.error.code)
-      return answer
-    }
-    const carried = tokens && (() => tokens.current)
-    const socket = new Sockets({
-      app,
+    const endpoint: Endpoint = {
+      isStopping: () => isStopping,
+      checkPage: pageChecker({
+        names: [host, ...names],
+        origins: options.origins ?? [],
+        hasTokens: tokens !== undefined,
+        isProxy
+      }),
+      tokens: tokens && (() => tokens.current),
+      isPublic,
+      connections,
       routes,
-      connections,
       metrics,
-      tokens: carried,
+      nextId: requestIds(),
       failed,
-      watch,
-      isPublic
-    })
-    sockets.push(socket)
-    answerErrors(app, routes, socket, failed)
-    const isStopping = () => state.isStopping
-    const serve = servePlainGets({
-      app,
-      node,
-      connections,
-      metrics,
-      tokens: carried,
-      isStopping,
-      nextId,
-      failed
-    })
-    serveInTurn(app, connections, serve)
-    warnings.serve(app)
-    serveObjects(app, node)
-    serveKeys(app, node)
-    socket.serve()
-    serveClient(app)
-    serveConsole(app)
-    serveWatching(app, connections, watch, onFault)
-    serveOperators(app, node, metrics, http)
-    serveFigures(app, hour)
-    serveHealth(app, node)
-    serveRepair(app, node)
-    serveRing(app, node)
-    serveExports(app, node)
+      onFault
+    }
+    const webSockets = new Sockets(app.server, app.routing, endpoint)
+    sockets.push(webSockets)
+    serveHttp(app, endpoint, webSockets)
+    serveInOrder(app, connections, serveFastPath(app, endpoint))
     return app
   }
   const main = create(options.host, http, admin !== undefined)
   const apps = [main]
   try {
     if (admin !== undefined) {
-      refuseOperators(main)
       const app = create(admin.host, { ...http }, false)
       apps.push(app)
       await listen(app, admin)
@@ -211,7 +168,6 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const isReloading = tokens !== undefined || certificate !== undefined
   const reloading = isReloading ? setInterval(reload, GATEWAY_LIMITS.reloadMs).unref() : undefined
   const stop = async () => {
-    state.isStopping = true
     endHour()
     clearInterval(reloading)
     const grace = setTimeout(() => {
@@ -243,51 +199,6 @@ async function readFiles({ tokens, tls }: GatewayOptions, notice: (line: string)
         ? undefined
         : await readReloaded('CERTIFICATE_INVALID', [tls.cert, tls.key], parseCertificate, notice)
   }
-}
-
-// Hooks that run for each request take `done`. With an `async` function, each would cost another round of promises.
-function watchRequests(app: FastifyInstance, state: { isStopping: boolean }, metrics: Metrics): void {
-  app.addHook('onRequest', (_, reply, done) => {
-    // HTTP caches must keep no answer, since the object may change at any moment. A client can still revalidate one by its ETag.
-    reply.header('Cache-Control', 'no-store')
-    if (state.isStopping) throw new HalleyError('STOPPING', 'this node is shutting down')
-    done()
-  })
-  app.addHook('onSend', (_, reply, _payload, done) => {
-    // An idle connection that is kept alive would delay the stop until it times out.
-    if (state.isStopping) reply.header('connection', 'close')
-    done()
-  })
-  app.addHook('onResponse', (request, reply, done) => {
-    // A watch lasts as long as its client likes.
-    if (reply.getHeader('content-type') !== EVENT_STREAM) {
-      const route = request.routeOptions.url ?? 'unknown'
-      metrics.answered(route, request.method, reply.statusCode, reply.elapsedTime / 1_000)
-    }
-    done()
-  })
-}
-
-function answerErrors(
-  app: FastifyInstance,
-  routes: RouteTable,
-  sockets: Sockets,
-  failed: (error: unknown) => ErrorAnswer
-): void {
-  app.setErrorHandler((error, request, reply) => {
-    const answer = failed(error)
-    if (opensSocket(request)) {
-      sockets.refuse(request, reply, answer)
-      return reply
-    }
-    const { status, headers, body } = answer
-    return reply.code(status).headers(headers).type('application/json; charset=utf-8').send(body)
-  })
-  app.setNotFoundHandler((request, reply) => {
-    const error = routes.missing(request.method, request.url.split('?', 1)[0] as string)
-    if (error.details.allowed !== undefined) reply.header('allow', error.details.allowed)
-    throw error
-  })
 }
 
 function addressOf({ server }: FastifyInstance): AddressInfo {

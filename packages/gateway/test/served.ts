@@ -1,7 +1,7 @@
 // A gateway over a fake node for one test, and three ways to talk to it: with HTTP, over a WebSocket, and with bytes of one's own.
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { request } from 'node:http'
+import { type Agent, request } from 'node:http'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -29,6 +29,8 @@ export interface Served {
 export interface Sent {
   readonly headers?: Record<string, string>
   readonly body?: string | Buffer
+  /** Default: a new connection. */
+  readonly agent?: Agent
 }
 
 export interface Got {
@@ -76,11 +78,11 @@ export function ask(
   url: string,
   method: string,
   path: string,
-  { headers = {}, body }: Sent = {}
+  { headers = {}, body, agent }: Sent = {}
 ): Promise<Got> {
   const { hostname, port } = new URL(url)
   return new Promise((resolve, reject) => {
-    const asking = request({ hostname, port, method, path, headers, agent: false }, (response) => {
+    const asking = request({ hostname, port, method, path, headers, agent: agent ?? false }, (response) => {
       let text = ''
       response.setEncoding('utf8')
       response.on('data', (part: string) => {

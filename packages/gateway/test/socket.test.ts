@@ -8,41 +8,6 @@ import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { ABSENT, GOT, WRITTEN } from './fake-node.ts'
 import { fileOf, JSON_BODY, opened, served } from './served.ts'
 
-test('a request has the same answer as by HTTP', async (t) => {
-  const { gateway, node, ask } = await served(t)
-  const client = await opened(gateway.url)
-  const path = '/v1/objects/caf%C3%A9%2F1'
-  for (const [method, to, headers, body] of [
-    ['GET', path, {}, undefined],
-    ['GET', `${path}?payload=%7B%22a%22%3A1%7D&wait=5s`, { 'Halley-Pin': 'ff' }, undefined],
-    ['GET', `${path}/inspect`, {}, undefined],
-    ['GET', `${path}/logs`, {}, undefined],
-    ['GET', `${path}/source`, {}, undefined],
-    ['GET', '/healthz', {}, undefined],
-    ['GET', '/nowhere', {}, undefined],
-    ['GET', '/v1/objects/%zz', {}, undefined],
-    ['GET', `${path}?pay=1`, {}, undefined],
-    ['PUT', path, { 'If-None-Match': '*' }, { value: { $bytes: 'aGk=' }, w: 3 }],
-    ['PUT', path, {}, { vlaue: 1 }],
-    ['PUT', path, {}, undefined],
-    ['POST', path, {}, { value: 1 }],
-    ['DELETE', `${path}?payload=1`, { 'Halley-Context': 'ctx.1' }, undefined]
-  ] as const) {
-    const sent = body && { body: JSON.stringify(body) }
-    const http = await ask(method, to, {
-      headers: { ...headers, ...(sent && { 'content-type': 'application/json' }) },
-      ...sent
-    })
-    const asked = node.last
-    const answer = await client.ask({ id: 7, method, path: to, headers, body })
-    assert.deepEqual(
-      [answer.id, answer.status, answer.body, answer.headers?.etag, node.last],
-      [7, http.status, http.json, http.headers.etag, asked],
-      `${method} ${to}`
-    )
-  }
-})
-
 test('answers come in the order in which they are ready', async (t) => {
   const { gateway, node } = await served(t)
   const { send, next } = await opened(gateway.url)

@@ -1,15 +1,8 @@
 // Decodes the bodies of requests to text. Two types are accepted: JSON, and the code of an object as plain JavaScript.
 import { decodeText } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { Body } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
-
-/** A decoded body. A request with an empty body has none. */
-export interface Body {
-  readonly type: 'json' | 'code'
-  readonly text: string
-  /** What the text says, if it was parsed before: a message on a WebSocket is parsed as a whole. */
-  readonly json?: unknown
-}
 
 const TYPES = {
   'application/json': 'json',
@@ -17,7 +10,7 @@ const TYPES = {
   'application/javascript': 'code'
 } as const
 
-export function understandBodies(app: FastifyInstance): void {
+export function decodeBodies(app: FastifyInstance): void {
   // Fastify refuses a Content-Type with spaces around `=`, or with an odd parameter that changes nothing. Only the charset matters here.
   app.addHook('onRequest', ({ headers }, _, done) => {
     const [type = '', ...parameters] = headers['content-type']?.split(';') ?? []
@@ -33,12 +26,12 @@ export function understandBodies(app: FastifyInstance): void {
       contentType,
       { parseAs: 'buffer' },
       async (request: FastifyRequest, bytes: Buffer) =>
-        bytes.length === 0 ? undefined : ({ type, text: textOf(request, bytes) } satisfies Body)
+        bytes.length === 0 ? undefined : ({ type, text: decodeBody(request, bytes) } satisfies Body)
     )
   }
 }
 
-function textOf(request: FastifyRequest, bytes: Buffer): string {
+function decodeBody(request: FastifyRequest, bytes: Buffer): string {
   const encoding = request.headers['content-encoding'] ?? 'identity'
   if (encoding.toLowerCase() !== 'identity') {
     throw new GatewayError(
@@ -47,7 +40,7 @@ function textOf(request: FastifyRequest, bytes: Buffer): string {
     )
   }
   const charset = request.headers['content-type']?.split('charset=')[1] ?? 'utf-8'
-  const unicode = unicodeOf(charset)
+  const unicode = unicodeEncoding(charset)
   if (unicode === undefined) {
     throw new GatewayError(
       'MEDIA_TYPE_UNSUPPORTED',
@@ -64,7 +57,7 @@ function textOf(request: FastifyRequest, bytes: Buffer): string {
  * The standard name of a Unicode encoding; undefined for any other encoding. All labels of UTF-8 and UTF-16 are known
  * (https://encoding.spec.whatwg.org/#names-and-labels). ASCII counts as UTF-8, of which it is a part.
  */
-function unicodeOf(charset: string): string | undefined {
+function unicodeEncoding(charset: string): string | undefined {
   if (/^(?:utf-?8|(?:us-)?ascii)$/i.test(charset)) return 'utf-8'
   try {
     const { encoding } = new TextDecoder(charset)

@@ -1,127 +1,140 @@
-// Answers plain gets without fastify, whose way for a request takes more than half of the gateway's CPU time.
+// The adapter for simple gets. It bypasses fastify, which takes more than half of the gateway's CPU time for such a request.
 //
-// The first get of a connection goes the usual way: through all hooks, which may refuse it. A later one is plain if it has the very same
-// headers and a simple path. Then the hooks would come to the same, so they are not asked again, and the headers are not read again. All
-// other requests go the usual way. The answer is the same, to the last byte.
-import type { RequestListener, ServerResponse } from 'node:http'
+// The first get on a connection goes through fastify. A later one takes the fast path if its path is simple and its headers are
+// identical, so that they need not be parsed or checked again. It runs the same route, and its answer is the same byte for byte.
+import type { IncomingHttpHeaders, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import type { Source } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { GetOptions, HalleyNode } from 'halley'
-import type { Tokens } from '../admission/tokens.ts'
-import type { Connections } from '../connections/connections.ts'
-import type { ErrorAnswer } from '../errors/error-answers.ts'
-import type { Metrics } from '../monitoring/metrics.ts'
-import { CONTEXT_HEADER, readGet } from '../parsing/read-request.ts'
-import { endOfRound } from '../rounds.ts'
-import { notFound, OBJECT_PATH, shown } from '../routes/objects.ts'
+import { admit } from '../admission/admit.ts'
+import { clientAddress } from '../admission/proxies.ts'
+import { Credential } from '../admission/tokens.ts'
+import { type Answer, JSON_TYPE, type Route } from '../call.ts'
+import { REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
+import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
 
-/** What plain gets need of their gateway. */
-interface Gateway {
-  readonly app: FastifyInstance
-  readonly node: HalleyNode
-  readonly connections: Connections
-  readonly metrics: Metrics
-  /** Absent: clients need no token. */
-  readonly tokens: (() => Tokens) | undefined
-  readonly isStopping: () => boolean
-  /** A new id for a request. */
-  readonly nextId: () => string
-  /** The answer to a request that threw. It is counted and reported. */
-  readonly failed: (error: unknown) => ErrorAnswer
-}
-
-/** The last get of a connection that went through the hooks. */
-interface Passed {
-  /** Names and values in turn, as they came. */
-  readonly headers: readonly string[]
-  readonly tokens: Tokens | undefined
+/** The last simple get that fastify served on a connection. */
+interface Template {
+  readonly route: Route
+  /** The path up to the key. */
+  readonly prefix: string
+  /** Names and values, alternating, as they arrived. */
+  readonly rawHeaders: readonly string[]
+  readonly headers: IncomingHttpHeaders
+  readonly credential: Credential
+  readonly address: string | undefined
   readonly source: Source
-  readonly options: GetOptions
 }
 
-/** The key needs no decoding, and there is no query. */
-const PLAIN_PATH = /^\/v1\/objects\/([\w.~-]{1,500})$/
+/** A key that needs no decoding, with no query after it. */
+const SIMPLE_KEY = /^[\w.~-]{1,500}$/
 
-/** With these, the answer depends on more than the object, or there is a body. */
-const SPECIAL_HEADERS = ['x-request-id', 'if-none-match', 'content-length', 'transfer-encoding', 'expect']
+/** These announce a body, or change the form of the answer. */
+const SPECIAL_HEADERS = [REQUEST_ID_HEADER, 'if-none-match', 'content-length', 'transfer-encoding', 'expect']
 
-/** The headers that each answer gets from the hooks. For the page of an allowed origin there are more. */
-const USUAL_HEADERS = 'cache-control x-request-id'
+/** The headers that every answer has before its route runs. The fast path does not write others, such as those of CORS. */
+const USUAL_HEADERS = `cache-control ${REQUEST_ID_HEADER}`
 
-/** @returns serves any request, a plain get or another one */
-export function servePlainGets(gateway: Gateway): RequestListener {
-  const { app, connections, tokens, isStopping } = gateway
-  const passed = new WeakMap<Socket, Passed>()
+/** @returns a listener for all requests, which passes those that are not simple gets to fastify */
+export function serveFastPath(app: FastifyInstance, endpoint: Endpoint): RequestListener {
+  const { connections, routes } = endpoint
+  const fastRoutes = new Map<string | undefined, Route>(
+    routes.all.filter(({ isFast }) => isFast).map((route) => [route.path, route])
+  )
+  const templates = new WeakMap<Socket, Template>()
   app.addHook('preHandler', (request, reply, done) => {
-    if (isPlain(request) && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS)
-      passed.set(request.socket, {
-        headers: request.raw.rawHeaders,
-        tokens: tokens?.(),
-        source: connections.of(request.socket).source,
-        options: readGet(request)
-      })
+    const route = request.method === 'GET' ? fastRoutes.get(request.routeOptions.url) : undefined
+    if (route !== undefined && Object.keys(reply.getHeaders()).join(' ') === USUAL_HEADERS) {
+      const template = toTemplate(route, request, connections.of(request.socket).source)
+      if (template !== undefined) templates.set(request.socket, template)
+    }
     done()
   })
   return (request, response) => {
-    const last = passed.get(request.socket)
-    const [, key] = (last && request.method === 'GET' && PLAIN_PATH.exec(request.url ?? '')) || []
-    const isPassed =
-      last !== undefined &&
-      key !== undefined &&
-      !isStopping() &&
-      last.tokens === tokens?.() &&
-      isSame(last.headers, request.rawHeaders)
-    if (!isPassed) return app.routing(request, response)
+    const template = templates.get(request.socket)
+    const key = template && request.method === 'GET' ? simpleKey(template.prefix, request.url) : undefined
     const connection = connections.of(request.socket)
-    connections.move(connection, last.source)
-    answer(gateway, response, key, last.options).catch((error) => connections.fail(connection, error))
+    const isFast =
+      template !== undefined &&
+      key !== undefined &&
+      isSame(template.rawHeaders, request.rawHeaders) &&
+      connections.isTrusted(connection) &&
+      isAdmitted(endpoint, template)
+    if (!isFast) return app.routing(request, response)
+    connections.move(connection, template.source)
+    serve(endpoint, template, key, response).catch((error) => connections.fail(connection, error))
   }
 }
 
-function isPlain({ method, url, headers }: FastifyRequest): boolean {
-  return (
-    method === 'GET' && PLAIN_PATH.test(url) && SPECIAL_HEADERS.every((name) => headers[name] === undefined)
-  )
+function toTemplate(route: Route, request: FastifyRequest, source: Source): Template | undefined {
+  const { url, headers, raw } = request
+  const prefix = route.path.slice(0, route.path.indexOf(':'))
+  if (simpleKey(prefix, url) === undefined) return undefined
+  if (SPECIAL_HEADERS.some((name) => headers[name] !== undefined)) return undefined
+  const [credential, address] = [Credential.from(headers), clientAddress(request.ip)]
+  return { route, prefix, rawHeaders: raw.rawHeaders, headers, credential, address, source }
+}
+
+function simpleKey(prefix: string, url = ''): string | undefined {
+  const key = url.slice(prefix.length)
+  return url.startsWith(prefix) && SIMPLE_KEY.test(key) ? key : undefined
 }
 
 function isSame(some: readonly string[], others: readonly string[]): boolean {
   return some.length === others.length && some.every((text, at) => text === others[at])
 }
 
-async function answer(
-  { node, connections, metrics, isStopping, nextId, failed }: Gateway,
-  response: ServerResponse,
+function isAdmitted(endpoint: Endpoint, { route, credential }: Template): boolean {
+  try {
+    admit(endpoint, route.about, credential)
+    return true
+  } catch {
+    // The request now goes to fastify, where it is refused again and gets its error.
+    return false
+  }
+}
+
+async function serve(
+  { connections, metrics, isStopping, nextId, failed }: Endpoint,
+  { route, headers, address }: Template,
   key: string,
-  options: GetOptions
+  response: ServerResponse
 ): Promise<void> {
   const startMs = steadyMs()
-  const requestId = nextId()
-  const headers = ['cache-control', 'no-store', 'x-request-id', requestId]
+  const id = nextId()
   response.once('finish', () => {
-    metrics.answered(OBJECT_PATH, 'GET', response.statusCode, (steadyMs() - startMs) / 1_000)
+    metrics.answered(route.path, 'GET', response.statusCode, (steadyMs() - startMs) / 1_000)
   })
-  const send = (status: number, body: object) => {
+  const send = ({ status, headers: own, body }: Answer) => {
     const text = JSON.stringify(body)
-    headers.push('content-type', 'application/json; charset=utf-8')
-    // An idle connection that is kept alive would delay the stop until it times out.
-    if (isStopping()) headers.push('connection', 'close')
-    headers.push('content-length', String(Buffer.byteLength(text)))
+    const head = ['cache-control', 'no-store', REQUEST_ID_HEADER, id]
+    for (const name in own) head.push(name, own[name] as string)
+    head.push('content-type', JSON_TYPE)
+    if (isStopping()) head.push('connection', 'close')
+    const seconds = defaultRetryAfter(status)
+    if (seconds !== undefined && own?.['retry-after'] === undefined) head.push('retry-after', seconds)
+    head.push('content-length', String(Buffer.byteLength(text)))
     connections.holdFor(response, text.length)
-    response.writeHead(status, headers).end(text)
+    response.writeHead(status, head).end(text)
   }
   try {
-    await endOfRound()
-    const result = await node.get(key, { ...options, requestId })
-    headers.push(CONTEXT_HEADER, result.context)
-    if (!result.found) throw notFound(key)
-    const { status, tag, body } = shown(result)
-    headers.push('etag', `"${tag}"`)
-    send(status, body)
+    const { about } = route
+    const signal = () => disconnectSignal(response)
+    send(
+      await route.answer({
+        id,
+        method: 'GET',
+        about,
+        key,
+        query: '',
+        headers,
+        body: undefined,
+        address,
+        signal
+      })
+    )
   } catch (error) {
-    const { status, headers: more, body } = failed(error)
-    for (const [name, value] of Object.entries(more)) headers.push(name.toLowerCase(), value)
-    send(status, body)
+    send(failed(error))
   }
 }

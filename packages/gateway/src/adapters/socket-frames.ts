@@ -1,23 +1,116 @@
-// Lets a client see that its WebSocket makes progress on a slow line. Browsers show a message only when all of it has arrived, and do not say
-// how much of their own has left. So a client that asks for the subprotocol gets:
+// Writes answers to a WebSocket. Answers that are ready in the same round of the event loop leave in one write.
 //
-//   +{"id":1,"status":200,"bo      a long answer in pieces
+// A browser shows a message only when all of it has arrived, and does not report upload progress. To tell a slow link from a dead one, a
+// client can ask for the subprotocol `halley.pieces`. It then receives:
+//
+//   +{"id":1,"status":200,"bo      a piece of a long answer
 //   =dy":{"value":"…"}}            the last piece
-//   +                              an empty piece: at the start, and while a long request arrives
+//   +                              an empty piece: at the start, and while a long request is arriving
+import type { Socket } from 'node:net'
+import { steadyMs } from '@halley/clock'
+import type { WebSocket } from 'ws'
+import type { Connection, Connections } from '../connections/connections.ts'
+import type { ErrorAnswer } from '../errors/error-answers.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
 
-export const PIECES_PROTOCOL = 'halley.pieces'
+const PIECES_PROTOCOL = 'halley.pieces'
 
-/** The empty piece. */
-export const PROGRESS = '+'
-
-/** Least interval between two of them, in milliseconds. Clients wait for several seconds. */
-export const PROGRESS_MS = 500
+/** Minimum interval between two empty pieces, in milliseconds. Clients wait for several seconds. */
+const PROGRESS_MS = 500
 
 /** A piece of ASCII takes a second at 64 kbit/s. */
 const PIECE_CHARACTERS = 8_192
 
-/** The messages that carry a text. */
-export function piecesOf(text: string): string[] {
+/** The longest frame header. */
+const HEAD_BYTES = 10
+
+/** The first byte of an unfragmented text frame. */
+const WHOLE_TEXT = 0x81
+
+export class Outbox {
+  readonly #socket: WebSocket
+  /** The TCP or TLS socket under the WebSocket. */
+  readonly #transport: Socket
+  readonly #connections: Connections
+  readonly #connection: Connection
+  #queued: string[] = []
+  #queuedCharacters = 0
+  /** Called when the queued answers have been written. */
+  #onWritten: (() => void)[] = []
+  /** When the last empty piece was sent. */
+  #progressMs = 0
+
+  constructor(socket: WebSocket, transport: Socket, connections: Connections) {
+    this.#socket = socket
+    this.#transport = transport
+    this.#connections = connections
+    this.#connection = connections.of(transport)
+  }
+
+  get isOpen(): boolean {
+    return this.#socket.readyState === this.#socket.OPEN && !this.#connection.isClosed
+  }
+
+  send(answer: object): void {
+    if (!this.isOpen) return
+    const text = JSON.stringify(answer)
+    if (this.#queued.push(text) === 1) setImmediate(() => this.#flush())
+    this.#queuedCharacters += text.length
+    this.#connections.hold(this.#connection, text.length)
+    if (this.#queuedCharacters + this.#socket.bufferedAmount > GATEWAY_LIMITS.socketBufferBytes)
+      this.#connections.drop(this.#connection, 'it sends requests, but does not read the answers')
+  }
+
+  /** Resolves when the client has room for more. */
+  written(): Promise<void> {
+    if (this.#queued.length === 0) return Promise.resolve()
+    return new Promise((resolve) => this.#onWritten.push(resolve))
+  }
+
+  /** Shows the client that its bytes are arriving. */
+  showProgress(): void {
+    // Buffered bytes will show that just as well.
+    if (this.#socket.protocol !== PIECES_PROTOCOL || !this.isOpen || this.#socket.bufferedAmount > 0) return
+    if (steadyMs() - this.#progressMs < PROGRESS_MS) return
+    this.#progressMs = steadyMs()
+    this.#socket.send('+')
+  }
+
+  close(code: number, reason: string): void {
+    this.#flush()
+    this.#socket.close(code, reason)
+  }
+
+  closeWithError(error: ErrorAnswer): void {
+    this.#flush()
+    closeWithError(this.#socket, this.#transport, error)
+  }
+
+  #flush(): void {
+    const [texts, characters, waiting] = [this.#queued, this.#queuedCharacters, this.#onWritten]
+    if (texts.length === 0) return
+    this.#queued = []
+    this.#queuedCharacters = 0
+    this.#onWritten = []
+    const done = () => {
+      this.#connections.hold(this.#connection, -characters)
+      for (const resolve of waiting) resolve()
+    }
+    const messages = this.#socket.protocol === PIECES_PROTOCOL ? texts.flatMap(toPieces) : texts
+    if (this.isOpen) this.#transport.write(toFrames(messages), done)
+    else done()
+  }
+}
+
+/** Sends the error and closes the connection. Further input is discarded before `ws` can buffer it. */
+export function closeWithError(socket: WebSocket, transport: Socket, { status, body }: ErrorAnswer): void {
+  socket.send(JSON.stringify({ status, body }))
+  socket.close(1008, body.error.code)
+  transport.removeAllListeners('data').on('data', () => {})
+  transport.end()
+}
+
+function toPieces(text: string): string[] {
   if (text.length <= PIECE_CHARACTERS) return [text]
   const pieces: string[] = []
   for (let from = 0; from < text.length; ) {
@@ -28,4 +121,20 @@ export function piecesOf(text: string): string[] {
     from = to
   }
   return pieces
+}
+
+/** Encodes messages as frames (RFC 6455, section 5.2). `ws` would use two writes for each, which doubles its cost per answer. */
+function toFrames(texts: readonly string[]): Buffer {
+  const lengths = texts.map((text) => Buffer.byteLength(text))
+  const frames = Buffer.allocUnsafe(lengths.reduce((sum, length) => sum + HEAD_BYTES + length, 0))
+  let at = 0
+  for (const [index, text] of texts.entries()) {
+    const length = lengths[index] as number
+    at = frames.writeUInt8(WHOLE_TEXT, at)
+    if (length < 126) at = frames.writeUInt8(length, at)
+    else if (length < 65_536) at = frames.writeUInt16BE(length, frames.writeUInt8(126, at))
+    else at = frames.writeBigUInt64BE(BigInt(length), frames.writeUInt8(127, at))
+    at += frames.write(text, at)
+  }
+  return frames.subarray(0, at)
 }

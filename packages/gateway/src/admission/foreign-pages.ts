@@ -19,11 +19,14 @@
 // Everybody may link to the console.
 //
 // This does not keep out other programs, which can send any header. Tokens do (tokens.ts).
-import { isIPv4, isIPv6, type Socket } from 'node:net'
+
+import type { IncomingMessage } from 'node:http'
+import { isIPv4, type Socket } from 'node:net'
 import { bareText } from '@halley/model'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { Answer } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
-import type { IsProxy } from './proxies.ts'
+import type { RouteDescription } from '../routes/description.ts'
+import { type IsProxy, normalizeHost } from './proxies.ts'
 
 interface Trusted {
   /** Host names that clients may use, besides those of this machine; each may have a port, or be a URL. */
@@ -34,17 +37,27 @@ interface Trusted {
   readonly isProxy: IsProxy
 }
 
-export function refuseForeignPages(
-  app: FastifyInstance,
-  { names, origins, hasTokens, isProxy }: Trusted
-): void {
+export type SetHeader = (name: string, value: string) => void
+
+/**
+ * @returns the answer, if the request is a CORS preflight from an allowed origin
+ * @throws GatewayError HOST_FOREIGN, ORIGIN_FOREIGN
+ */
+export type CheckPage = (
+  request: IncomingMessage,
+  about: RouteDescription | undefined,
+  setHeader: SetHeader
+) => Answer | undefined
+
+export function pageChecker({ names, origins, hasTokens, isProxy }: Trusted): CheckPage {
   const allowed = new Set(origins)
   const known = new Set(['localhost', ...names.map(nameInOption)])
   // A name that cannot be read, such as an empty one, allows nothing.
   known.delete(undefined)
   /** The Host that each connection last gave, if it was allowed. Its next requests nearly always have the same. */
   const hosts = new WeakMap<Socket, string>()
-  app.addHook('onRequest', (request, reply, done) => {
+  return (request, about, setHeader) => {
+    const isForAllPages = about?.isForAllPages === true
     const { socket } = request
     const { host, origin, 'sec-fetch-site': site } = request.headers
     const isProxied = !hasTokens && isProxy(socket.remoteAddress)
@@ -60,10 +73,8 @@ export function refuseForeignPages(
     if (isProxied)
       for (const forwarded of String(request.headers['x-forwarded-host'] ?? '').match(/[^,\s]+/g) ?? [])
         checkHost(forwarded)
-    if (origin !== undefined && (allowed.has(origin) || allowed.has('*') || isForAllPages(request))) {
-      if (!answersPage(request, reply, origin)) done()
-      return
-    }
+    if (origin !== undefined && (allowed.has(origin) || allowed.has('*') || isForAllPages))
+      return allowOrigin(request, origin, setHeader)
     if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {
       const name = normalizeHost(hostOfOrigin(origin) ?? '')
       // A rebound page is of the same origin, too. With HTTPS it would need a certificate that the proxy does not have.
@@ -71,10 +82,12 @@ export function refuseForeignPages(
       const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
       if (!(hasTokens || isProxied) || !isOwnPage) throw foreignPage(origin, isProxied)
     }
-    if (site !== undefined && site !== 'same-origin' && site !== 'none' && !isFollowedLink(request))
+    // A page that links to the console learns nothing from the answer.
+    const isFollowedLink = isForAllPages && request.headers['sec-fetch-mode'] === 'navigate'
+    if (site !== undefined && site !== 'same-origin' && site !== 'none' && !isFollowedLink)
       throw foreignPage(String(site))
-    done()
-  })
+    return undefined
+  }
 }
 
 /** Whether the name is none that a stranger can register in the DNS. */
@@ -82,33 +95,25 @@ function cannotBeRebound(name: string | undefined): boolean {
   return name !== undefined && (isIPv4(name) || !name.includes('.'))
 }
 
-/** Whether somebody comes from a link to a page that the node shows. The page with the link learns nothing of it. */
-function isFollowedLink(request: FastifyRequest): boolean {
-  return request.headers['sec-fetch-mode'] === 'navigate' && isForAllPages(request)
-}
-
-function isForAllPages({ routeOptions }: FastifyRequest): boolean {
-  return routeOptions.config.about?.isForAllPages === true
-}
-
-/**
- * Answers the question that a browser sends before some requests, and lets the page read the answers to all others.
- *
- * @returns whether it was such a question
- */
-function answersPage({ method, headers }: FastifyRequest, reply: FastifyReply, origin: string): boolean {
-  reply.header('Access-Control-Allow-Origin', origin)
+/** Adds the CORS headers that let a page read the answer. @returns the answer, if the request is a preflight */
+function allowOrigin(
+  { method, headers }: IncomingMessage,
+  origin: string,
+  setHeader: SetHeader
+): Answer | undefined {
+  setHeader('access-control-allow-origin', origin)
   if (method !== 'OPTIONS' || headers['access-control-request-method'] === undefined) {
-    reply.header('Access-Control-Expose-Headers', 'ETag, Halley-Context, Retry-After, X-Request-Id')
-    return false
+    setHeader('access-control-expose-headers', 'ETag, Halley-Context, Retry-After, X-Request-Id')
+    return undefined
   }
-  reply
-    .header('Access-Control-Allow-Methods', 'GET, HEAD, PUT, POST, DELETE')
-    .header('Access-Control-Allow-Headers', headers['access-control-request-headers'] ?? '')
-    .header('Access-Control-Max-Age', 7_200)
-    .code(204)
-    .send()
-  return true
+  return {
+    status: 204,
+    headers: {
+      'access-control-allow-methods': 'GET, HEAD, PUT, POST, DELETE',
+      'access-control-allow-headers': headers['access-control-request-headers'] ?? '',
+      'access-control-max-age': '7200'
+    }
+  }
 }
 
 function nameInOption(text: string): string | undefined {
@@ -118,37 +123,11 @@ function nameInOption(text: string): string | undefined {
 function isOwnName(
   name: string | undefined,
   known: ReadonlySet<string | undefined>,
-  { socket }: FastifyRequest
+  { socket }: IncomingMessage
 ): boolean {
   if (name === undefined) return false
   if (known.has(name) || name === '::1' || (isIPv4(name) && name.startsWith('127.'))) return true
   return name === normalizeHost(socket.localAddress ?? '')
-}
-
-/**
- * The normal form of a host name or address, without the port: `Node7.example.:7070` → `node7.example`, `[::1]:7070` → `::1`,
- * `FD00:0::5` → `fd00::5`, `::ffff:127.0.0.1` → `127.0.0.1`. Undefined if the text is neither.
- */
-export function normalizeHost(host: string): string | undefined {
-  // The zone of a link-local address, such as `%eth0`, means something on one machine only.
-  const address = host.replace(/^\[(.*)\](?::\d*)?$/, '$1').replace(/%[\w.-]+$/, '')
-  if (isIPv6(address))
-    return parsedHost(`[${address}]`)
-      ?.slice(1, -1)
-      .replace(IPV4_MAPPED, (_, high: string, low: string) => ipv4Of(high, low))
-  return /^[^\s/?#@\\[\]%]+$/.test(host) ? parsedHost(host)?.replace(/\.$/, '') : undefined
-}
-
-/** URL.parse writes each host in one way, whatever its spelling. */
-function parsedHost(host: string): string | undefined {
-  return URL.parse(`http://${host}`)?.hostname
-}
-
-/** An IPv4 address as an IPv6 socket shows it. */
-const IPV4_MAPPED = /^::ffff:([\da-f]+):([\da-f]+)$/
-
-function ipv4Of(high: string, low: string): string {
-  return parsedHost(`0x${high}${low.padStart(4, '0')}`) ?? ''
 }
 
 /** `http://localhost:7070` → `localhost:7070`. Undefined for `null` and for what is no URL. */

@@ -1,5 +1,6 @@
-// The proxies in front of the gateway, such as nginx. The operator names them, because anybody can send `X-Forwarded-For`.
-import { BlockList, isIP, isIPv6 } from 'node:net'
+// The addresses of clients, and of the proxies in front of the gateway, such as nginx. The operator has to list the proxies, because any
+// client can send `X-Forwarded-For`.
+import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 
 /** Whether an address is that of a named proxy. */
 export type IsProxy = (address: string | undefined) => boolean
@@ -14,4 +15,40 @@ export function namedProxies(named: readonly string[]): IsProxy {
     list.addSubnet(address, Number(bits ?? (isIPv6(address) ? 128 : 32)), familyOf(address))
   }
   return (address = '') => isIP(address) !== 0 && list.check(address, familyOf(address))
+}
+
+/**
+ * The client's IP address in its normal form, or undefined if the text is not an address. Some proxies add a port, or write a word such as
+ * `unknown`. An IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`.
+ */
+export function clientAddress(given = ''): string | undefined {
+  if (isIPv4(given)) return given
+  const address = normalizeHost(given)
+  return address === undefined || isIP(address) === 0 ? undefined : address
+}
+
+/**
+ * The normal form of a host name or address, without the port: `Node7.example.:7070` → `node7.example`, `[::1]:7070` → `::1`,
+ * `FD00:0::5` → `fd00::5`, `::ffff:127.0.0.1` → `127.0.0.1`. Undefined if the text is neither.
+ */
+export function normalizeHost(host: string): string | undefined {
+  // The zone of a link-local address, such as `%eth0`, means something on one machine only.
+  const address = host.replace(/^\[(.*)\](?::\d*)?$/, '$1').replace(/%[\w.-]+$/, '')
+  if (isIPv6(address))
+    return parsedHost(`[${address}]`)
+      ?.slice(1, -1)
+      .replace(IPV4_MAPPED, (_, high: string, low: string) => ipv4Of(high, low))
+  return /^[^\s/?#@\\[\]%]+$/.test(host) ? parsedHost(host)?.replace(/\.$/, '') : undefined
+}
+
+/** URL.parse writes each host in one way, whatever its spelling. */
+function parsedHost(host: string): string | undefined {
+  return URL.parse(`http://${host}`)?.hostname
+}
+
+/** An IPv4 address as an IPv6 socket shows it. */
+const IPV4_MAPPED = /^::ffff:([\da-f]+):([\da-f]+)$/
+
+function ipv4Of(high: string, low: string): string {
+  return parsedHost(`0x${high}${low.padStart(4, '0')}`) ?? ''
 }

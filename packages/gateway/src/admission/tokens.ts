@@ -7,8 +7,7 @@
 //
 // Each right includes those before it. A client sends its token as `Authorization: Bearer TOKEN`. No message shows a line of the file.
 import { createHmac, randomBytes } from 'node:crypto'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Connection, Connections } from '../connections/connections.ts'
+import type { IncomingHttpHeaders } from 'node:http'
 import { GatewayError } from '../errors/errors.ts'
 
 /** From the least to the greatest. Each route says which one it needs. */
@@ -43,78 +42,42 @@ export function parseTokens(text: string, mayBeEmpty = false): Tokens {
   return (token) => rights.get(hashOf(token))
 }
 
-/** The right that a request needs. Without a route there is nothing to protect: the answer is ROUTE_UNKNOWN or METHOD_NOT_ALLOWED. */
-export function neededRight(request: FastifyRequest): Right | 'none' {
-  return request.is404 ? 'none' : (request.routeOptions.config.about?.right ?? 'operate')
-}
+/** The token that a client presented, if any. Its right is cached until the tokens are reloaded, because each lookup computes an HMAC. */
+export class Credential {
+  readonly token: string | undefined
+  #tokens: Tokens | undefined
+  #right: Right | undefined
 
-/** Refuses requests whose token does not give the right that they need, and ends those that lose it before their answer is complete. */
-export function checkTokens(app: FastifyInstance, connections: Connections, tokens: () => Tokens): void {
-  // Made outside the hook, so that an idle connection does not keep its last request in memory.
-  const recheckIdle =
-    (connection: Connection, token = '') =>
-    () => {
-      if (tokens()(token) === undefined) connections.distrust(connection)
+  constructor(token: string | undefined) {
+    this.token = token
+  }
+
+  static from({ authorization = '' }: IncomingHttpHeaders): Credential {
+    return new Credential(/^Bearer +(\S+)\s*$/i.exec(authorization)?.[1])
+  }
+
+  /** Undefined if the token is missing or unknown. */
+  right(tokens: Tokens): Right | undefined {
+    if (tokens !== this.#tokens) {
+      this.#tokens = tokens
+      this.#right = this.token === undefined ? undefined : tokens(this.token)
     }
-  app.addHook('onRequest', (request, reply, done) => {
-    const { raw, method, headers, socket } = request
-    const [, token] = /^Bearer +(\S+)\s*$/i.exec(headers.authorization ?? '') ?? []
-    const before = tokens()
-    const right = token === undefined ? undefined : before(token)
-    const needed = neededRight(request)
-    const connection = connections.of(socket)
-    // Only clients with a token may keep a connection.
-    if (right === undefined) reply.header('connection', 'close')
-    else connections.trust(connection)
-    connection.recheck = () => {
-      // A write that has begun cannot be taken back, so its client learns the outcome.
-      const isWriting = method !== 'GET' && method !== 'HEAD' && raw.complete
-      if (!isWriting && refusalOf(needed, token, tokens()) !== undefined) connections.close(connection)
-    }
-    reply.raw.once('finish', () => {
-      connection.recheck = recheckIdle(connection, token)
-      if (tokens() !== before) connection.recheck()
-    })
-    checkRight(needed, token, () => right)
-    done()
-  })
-}
+    return this.#right
+  }
 
-/** @throws GatewayError TOKEN_INVALID or RIGHT_MISSING */
-export function checkRight(needed: Right | 'none', token: string | undefined, tokens: Tokens): void {
-  const refusal = refusalOf(needed, token, tokens)
-  if (refusal !== undefined) throw refusal
-}
+  /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants the right. */
+  refusal(needed: Right | 'none', tokens: Tokens): GatewayError | undefined {
+    if (needed === 'none') return undefined
+    const right = this.right(tokens)
+    if (right === undefined) return this.invalid()
+    if (RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return undefined
+    const message = `the token gives the right "${right}", but this request needs "${needed}"`
+    return new GatewayError('RIGHT_MISSING', message, { right, needed })
+  }
 
-/** Why the token does not give the right; undefined if it does. */
-export function refusalOf(
-  needed: Right | 'none',
-  token: string | undefined,
-  tokens: Tokens
-): GatewayError | undefined {
-  if (needed === 'none') return undefined
-  const right = token === undefined ? undefined : tokens(token)
-  if (right === undefined) return invalidToken(token)
-  if (RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return undefined
-  const message = `the token gives the right "${right}", but this request needs "${needed}"`
-  return new GatewayError('RIGHT_MISSING', message, { right, needed })
-}
-
-export function invalidToken(token: string | undefined): GatewayError {
-  const message = token === undefined ? 'this request needs a token' : 'this node does not know the token'
-  return new GatewayError('TOKEN_INVALID', message)
-}
-
-/** Refuses requests that watch or operate the node, because another address serves them. */
-export function refuseOperators(app: FastifyInstance): void {
-  app.addHook('onRequest', (request, _, done) => {
-    checkPublic(neededRight(request))
-    done()
-  })
-}
-
-/** @throws GatewayError ADMIN_ONLY */
-export function checkPublic(needed: Right | 'none'): void {
-  if (needed === 'monitor' || needed === 'operate')
-    throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
+  invalid(): GatewayError {
+    const message =
+      this.token === undefined ? 'this request needs a token' : 'this node does not know the token'
+    return new GatewayError('TOKEN_INVALID', message)
+  }
 }

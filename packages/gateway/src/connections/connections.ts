@@ -11,13 +11,12 @@
 // Memory. Requests and unread answers are charged to their source. Near the limit, its further requests are refused. Beyond the limit, the
 // source that holds the most loses its largest connection.
 import type { ServerResponse } from 'node:http'
-import { isIP, isIPv4, type Server, type Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
 import { steadyMs } from '@halley/clock'
 import { type Quota, type Source, sourceOf } from '@halley/model'
 import { HalleyError } from 'halley'
-import { normalizeHost } from '../admission/foreign-pages.ts'
-import type { IsProxy } from '../admission/proxies.ts'
+import { clientAddress, type IsProxy } from '../admission/proxies.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { greatest, Holdings } from './holdings.ts'
@@ -287,8 +286,8 @@ export class Connections {
   }
 }
 
-/** @param address as a socket or X-Forwarded-For shows it. All that is no address counts as one source. */
-export function sourceAt(address = ''): Source {
-  const normal = isIPv4(address) ? address : (normalizeHost(address) ?? '')
-  return isIP(normal) === 0 ? 'an unknown address' : sourceOf(normal)
+/** @param given as a socket or X-Forwarded-For shows it. Everything that is not an address counts as one source. */
+export function sourceAt(given?: string): Source {
+  const address = clientAddress(given)
+  return address === undefined ? 'an unknown address' : sourceOf(address)
 }

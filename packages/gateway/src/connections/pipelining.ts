@@ -9,7 +9,7 @@ import type { Connection, Connections } from './connections.ts'
 /** What Node.js keeps for a request that waits, besides its headers. */
 const REQUEST_BYTES = 4_096
 
-export function serveInTurn(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
+export function serveInOrder(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
   const begin = (connection: Connection, request: IncomingMessage, response: ServerResponse) => {
     try {
       if (!connection.isClosed) serve(request, response)

@@ -1,26 +1,10 @@
-// Applies the limits of connections (connections.ts) to HTTP requests, and shows them as metrics.
+// Charges the bodies of HTTP requests and answers to their connection (connections.ts), and exposes the connection limits as metrics.
 import type { FastifyInstance } from 'fastify'
-import { neededRight } from '../admission/tokens.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Figure } from '../monitoring/metrics.ts'
-import { type ConnectionOptions, type Connections, sourceAt } from './connections.ts'
-import { opensSocket } from './upgrades.ts'
+import type { ConnectionOptions, Connections } from './connections.ts'
 
-/** Call this after `checkTokens`, so that a client without a token takes nobody's seat. */
-export function limitRequests(app: FastifyInstance, connections: Connections): void {
-  app.addHook('onRequest', (request, reply, done) => {
-    const connection = connections.of(request.socket)
-    if (connection.isProxied) connections.move(connection, sourceAt(request.ip))
-    if (connection.isSeated || !connections.isTrusted(connection) || connections.seatIfFree(connection))
-      return done()
-    const needed = neededRight(request)
-    try {
-      if (needed === 'read' || needed === 'write' || opensSocket(request)) connections.seat(connection)
-    } finally {
-      if (!connection.isSeated) reply.header('connection', 'close')
-    }
-    done()
-  })
+export function chargeMemory(app: FastifyInstance, connections: Connections): void {
   app.addHook('preParsing', ({ raw, headers, socket }, reply, _payload, done) => {
     const isSmall = Number(headers['content-length'] ?? 0) < GATEWAY_LIMITS.unchargedBytes
     if (isSmall && headers['transfer-encoding'] === undefined) return done()

@@ -1,6 +1,5 @@
 // Tells requests that open a WebSocket from all others. The server, its hooks and the WebSocket adapter need this.
 import { IncomingMessage } from 'node:http'
-import type { FastifyRequest } from 'fastify'
 
 export const SOCKET_PATH = '/v1/socket'
 
@@ -26,6 +25,6 @@ export class Upgradable extends IncomingMessage {
   }
 }
 
-export function opensSocket({ raw }: FastifyRequest): boolean {
-  return raw instanceof Upgradable && raw.upgrade
+export function opensSocket(request: IncomingMessage): boolean {
+  return request instanceof Upgradable && request.upgrade
 }

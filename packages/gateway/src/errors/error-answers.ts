@@ -4,14 +4,12 @@
 // INTERNAL without details.
 import { type ErrorDetails, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
+import { type Answer, CONTEXT_HEADER } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import { GatewayError } from './errors.ts'
+import { GatewayError, ObjectNotFound } from './errors.ts'
 import { statusOf } from './statuses.ts'
 
-export interface ErrorAnswer {
-  readonly status: number
-  /** Headers that only this answer has. */
-  readonly headers: Readonly<Record<string, string>>
+export interface ErrorAnswer extends Answer {
   readonly body: {
     readonly error: ErrorDetails & { readonly code: string; readonly message: string }
   }
@@ -19,27 +17,30 @@ export interface ErrorAnswer {
 
 /** @param report is called with each fault of the node */
 export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): ErrorAnswer {
-  const known = knownError(thrown)
-  if (known === undefined) {
+  const error = knownError(thrown)
+  if (error === undefined) {
     report(thrown)
-    return answerOf('INTERNAL', 'something went wrong inside this node; its log says more')
+    return errorAnswer(
+      new GatewayError('INTERNAL', 'something went wrong inside this node; its log says more'),
+      report
+    )
   }
-  const { code, message } = known
-  return answerOf(code, message, known.details)
-}
-
-function answerOf(code: string, message: string, details: ErrorDetails = {}): ErrorAnswer {
+  const { code, message, details } = error
   return {
     status: statusOf(code),
-    headers: code === 'TOKEN_INVALID' ? { 'WWW-Authenticate': 'Bearer realm="halley"' } : retryAfter(details),
+    headers: errorHeaders(error, details),
     // `details` comes first, so that none of its properties can replace the code or the message.
     body: { error: { ...details, code, message } }
   }
 }
 
-// Present if the node knows when it would serve the same request.
-function retryAfter({ retryAfterMs }: ErrorDetails): ErrorAnswer['headers'] {
-  return typeof retryAfterMs === 'number' ? { 'Retry-After': String(Math.ceil(retryAfterMs / 1_000)) } : {}
+function errorHeaders(error: { readonly code: string }, { retryAfterMs }: ErrorDetails): Answer['headers'] {
+  if (error.code === 'TOKEN_INVALID') return { 'www-authenticate': 'Bearer realm="halley"' }
+  if (error instanceof ObjectNotFound && error.context !== undefined)
+    return { [CONTEXT_HEADER]: error.context }
+  return typeof retryAfterMs === 'number'
+    ? { 'retry-after': String(Math.ceil(retryAfterMs / 1_000)) }
+    : undefined
 }
 
 function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | undefined {

@@ -122,3 +122,13 @@ export type GatewayErrorCode = keyof typeof GATEWAY_ERRORS | Extract<FailureCode
 export class GatewayError extends CodedError<GatewayErrorCode> {
   override name = 'GatewayError'
 }
+
+export class ObjectNotFound extends GatewayError {
+  /** The context of the read, which a client can send with the put that creates the object. */
+  readonly context: string | undefined
+
+  constructor(key: string, { what = 'object', context }: { what?: string; context?: string } = {}) {
+    super('NOT_FOUND', `there is no ${what} under ${JSON.stringify(key)}`)
+    this.context = context
+  }
+}

@@ -1,14 +1,12 @@
 // The figures of the last hour, for the console and for whoever has no Prometheus: a sample of each ten seconds, in memory.
 import { steadyMs, wallMs } from '@halley/clock'
-import type { FastifyInstance } from 'fastify'
 import type { HalleyNode } from 'halley'
-import { readQuery } from '../parsing/read-request.ts'
-import type { RouteDescription } from '../routes/description.ts'
+import { KEY_SPACES } from '../routes/key-spaces.ts'
 
 const EVERY_MS = 10_000
 const SAMPLES = 360
 
-const ABOUT = {
+export const COLUMNS = {
   at: 'end of the ten seconds, in milliseconds since 1970',
   requests: 'gets, puts and deletes by HTTP and WebSocket, in a second',
   failed: 'those of them that the node could not serve: status 429 and from 500 on',
@@ -21,22 +19,7 @@ const ABOUT = {
   databaseBytes: 'size of the database; `null` if it is in memory'
 } as const
 
-type Sample = { readonly [N in keyof typeof ABOUT]: number | null }
-
-const FIGURES: RouteDescription = {
-  does: 'Shows how the node did in the last hour, in steps of ten seconds.',
-  right: 'monitor',
-  statuses: { 200: 'always' },
-  answer: { ...ABOUT, at: `lists with an item for each step, the oldest first: ${ABOUT.at}` },
-  example: 'http://127.0.0.1:7070/v1/figures'
-}
-
-export function serveFigures(app: FastifyInstance, hour: LastHour): void {
-  app.get('/v1/figures', { config: { about: FIGURES } }, async (request) => {
-    readQuery(request)
-    return hour.columns()
-  })
-}
+type Sample = { readonly [N in keyof typeof COLUMNS]: number | null }
 
 /** Each bucket of durations reaches a quarter further than the one before, from 0.1 ms to half a minute. */
 const GROWTH = 1.25
@@ -71,7 +54,7 @@ export class LastHour {
 
   /** Notes an answered request. @param route its pattern */
   answered(route: string, status: number, seconds: number): void {
-    if (route !== '/v1/objects/:key') return
+    if (!KEY_SPACES.some(({ object }) => object === route)) return
     const bucket = Math.ceil(Math.log((seconds * 1_000) / SHORTEST_MS) / Math.log(GROWTH))
     this.#durations[Math.min(BUCKETS - 1, Math.max(0, bucket))]!++
     if (status === 429 || status >= 500) this.#failed++
@@ -102,7 +85,7 @@ export class LastHour {
 
   /** A list for each figure. */
   columns(): Readonly<Record<string, readonly (number | null)[]>> {
-    const names = Object.keys(ABOUT) as (keyof Sample)[]
+    const names = Object.keys(COLUMNS) as (keyof Sample)[]
     return Object.fromEntries(names.map((name) => [name, this.#samples.map((sample) => sample[name])]))
   }
 

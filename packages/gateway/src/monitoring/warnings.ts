@@ -1,7 +1,6 @@
 // Warnings that only the gateway can give, because they concern its tokens and its certificate. They join those of the node in the log,
 // in `status`, in `health`, and so in the console.
 import { wallMs } from '@halley/clock'
-import type { FastifyInstance } from 'fastify'
 import type { HalleyNode } from 'halley'
 import type { Certificate } from '../admission/certificate.ts'
 import type { Reloaded } from '../admission/reloaded.ts'
@@ -27,13 +26,6 @@ export class Warnings {
     this.#certificate = certificate
   }
 
-  /** Those that hold at present, a sentence each. */
-  get all(): string[] {
-    return [...this.#own, this.#tokens?.problem, this.#certificate?.problem].filter(
-      (warning) => warning !== undefined
-    )
-  }
-
   /** Without the problems of the files, which reloaded.ts logs itself. */
   get #own(): string[] {
     return [this.#ofSecret, expiryWarning(this.#certificate?.current)].filter(
@@ -48,18 +40,10 @@ export class Warnings {
     this.#logged = own
   }
 
-  /** Adds them to the answer of each later route that has `warnings`. */
-  serve(app: FastifyInstance): void {
-    app.addHook('onRoute', (route) => {
-      if (route.config?.about?.answer?.warnings === undefined) return
-      route.preSerialization = async (_request, _reply, payload) => {
-        const { warnings } = payload as { warnings?: readonly string[] }
-        // An error has none.
-        return warnings === undefined
-          ? payload
-          : { ...(payload as object), warnings: [...warnings, ...this.all] }
-      }
-    })
+  /** Appends the current warnings to those in a view of the node. */
+  addTo<View extends { readonly warnings: readonly string[] }>(view: View): View {
+    const problems = [this.#tokens?.problem, this.#certificate?.problem].filter((one) => one !== undefined)
+    return { ...view, warnings: [...view.warnings, ...this.#own, ...problems] }
   }
 }
 

@@ -6,7 +6,6 @@
 //   GET /v1/objects/greeting?payload=%7B%22name%22%3A%22Ann%22%7D&wait=60s
 //
 // Unknown parameters and properties are refused, not ignored. Otherwise a typo such as `{"vlaue": 1}` would store an empty object.
-import { isIP, isIPv4 } from 'node:net'
 import {
   decodeContext,
   fromJson,
@@ -16,23 +15,19 @@ import {
   parseKey,
   type Value
 } from '@halley/model'
-import type { FastifyRequest } from 'fastify'
 import type { DeleteOptions, DeployOptions, GetOptions, PutOptions, WatchOptions } from 'halley'
-import type { Body } from '../adapters/bodies.ts'
-import { normalizeHost } from '../admission/foreign-pages.ts'
+import { type Body, type Call, CONTEXT_HEADER } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
-import { requestNameOf } from './request-ids.ts'
+import { requestIdOptions } from './request-ids.ts'
 import { retryOptions } from './retries.ts'
 import { contextOf, parseTags, type Tag } from './tags.ts'
 
-export const CONTEXT_HEADER = 'halley-context'
 const PIN_HEADER = 'halley-pin'
 const UPDATE_HEADER = 'halley-update'
 const PROOF_HEADER = 'halley-proof'
 
 /** @throws GatewayError KEY_TOO_LARGE, ModelError KEY_INVALID */
-export function keyOf(request: FastifyRequest): string {
-  const { key } = request.params as { key: string }
+export function readKey({ key }: Call): string {
   const used = Buffer.byteLength(key)
   if (used > KEY_BYTES) {
     const message = `the key has ${used} bytes; at most ${KEY_BYTES} are allowed`
@@ -41,99 +36,90 @@ export function keyOf(request: FastifyRequest): string {
   return parseKey(key)
 }
 
-export function readGet(request: FastifyRequest): GetOptions {
-  const query = readQuery(request)
+export function readGet(call: Call): GetOptions {
+  const query = readQuery(call)
   return {
-    ...addressOption(request),
-    ...proofOption(request),
-    ...requestNameOf(request),
-    ...retryOptions(request),
-    ...pinOption(request),
+    ...callerOptions(call),
+    ...requestIdOptions(call),
+    ...retryOptions(call),
+    ...pinOption(call),
     ...payloadOption(query),
     ...(query.wait === undefined ? {} : { wait: query.wait })
   }
 }
 
-export function readWatch(request: FastifyRequest): WatchOptions {
-  const query = readQuery(request)
+export function readWatch(call: Call): WatchOptions {
+  const query = readQuery(call)
   return {
-    ...addressOption(request),
-    ...proofOption(request),
-    ...pinOption(request),
+    ...callerOptions(call),
+    ...pinOption(call),
     ...payloadOption(query)
   }
 }
 
 /** The parameter `after` of a request for logs: the number of the last line that the client has. @throws ModelError REQUEST_INVALID */
-export function readAfter(request: FastifyRequest): number {
-  const { after = '0' } = readQuery(request)
+export function readAfter(call: Call): number {
+  const { after = '0' } = readQuery(call)
   const number = /^\d{1,16}$/.test(after) ? Number(after) : Number.NaN
   if (Number.isSafeInteger(number)) return number
   throw invalid('"after" has to be the "seq" of a line that was answered before')
 }
 
-export function readDelete(request: FastifyRequest): DeleteOptions {
-  const query = readQuery(request)
-  if (request.body !== undefined) throw invalid('a DELETE has no body')
-  if (request.headers[PIN_HEADER] !== undefined) throw invalid('a DELETE cannot be pinned; use If-Match')
+export function readDelete(call: Call): DeleteOptions {
+  const query = readQuery(call)
+  if (call.body !== undefined) throw invalid('a DELETE has no body')
+  if (call.headers[PIN_HEADER] !== undefined) throw invalid('a DELETE cannot be pinned; use If-Match')
   return {
-    ...addressOption(request),
-    ...proofOption(request),
-    ...requestNameOf(request),
-    ...retryOptions(request),
-    ...contextOption(request),
+    ...callerOptions(call),
+    ...requestIdOptions(call),
+    ...retryOptions(call),
+    ...contextOption(call),
     ...payloadOption(query),
-    ...conditionOptions(request, query)
+    ...conditionOptions(call, query)
   }
 }
 
-export function readPut(request: FastifyRequest): PutOptions {
-  const query = readQuery(request)
-  const body = request.body as Body | undefined
+export function readPut(call: Call): PutOptions {
+  const query = readQuery(call)
+  const { body } = call
   if (body === undefined) {
     throw invalid('a PUT needs a body: JSON such as {"value": 1}, or handler code as text/javascript')
   }
   return {
-    ...(body.type === 'code' ? { code: body.text } : readPutJson(request, body)),
-    ...addressOption(request),
-    ...proofOption(request),
-    ...requestNameOf(request),
-    ...retryOptions(request),
-    ...contextOption(request),
-    ...pinOption(request),
-    ...updateOption(request),
-    ...conditionOptions(request, query)
+    ...(body.type === 'code' ? { code: body.text } : readPutJson(call, body)),
+    ...callerOptions(call),
+    ...requestIdOptions(call),
+    ...retryOptions(call),
+    ...contextOption(call),
+    ...pinOption(call),
+    ...updateOption(call),
+    ...conditionOptions(call, query)
   }
 }
 
 /** Whether the query says that the value replaces all that is there. @throws ModelError REQUEST_INVALID if it cannot */
-export function isSet(
-  request: FastifyRequest,
-  { code, context }: PutOptions,
-  value: Value | undefined
-): value is Value {
-  if (!isTrue(readQuery(request), 'set')) return false
+export function isSet(call: Call, { code, context }: PutOptions, value: Value | undefined): value is Value {
+  if (!isTrue(readQuery(call), 'set')) return false
   if (value !== undefined && code === undefined && context === undefined) return true
   throw invalid('with "set" a PUT has a value, but neither code nor a context')
 }
 
-export function readDeploy(request: FastifyRequest): DeployOptions {
-  const query = readQuery(request)
-  const body = request.body as Body | undefined
+export function readDeploy(call: Call): DeployOptions {
+  const query = readQuery(call)
+  const { body } = call
   const { code, signature } =
-    body?.type === 'code' ? { code: body.text } : body === undefined ? {} : propertiesOf(request, body)
+    body?.type === 'code' ? { code: body.text } : body === undefined ? {} : propertiesOf(call, body)
   if (!isString(code)) throw invalid('the body is the code as text/javascript, or JSON such as {"code": "…"}')
   return {
     code,
     ...optional('signature', signature, 'a string', isString),
     ...(isTrue(query, 'dryRun') ? { dryRun: true } : {}),
-    ...addressOption(request),
-    ...proofOption(request),
-    ...requestNameOf(request),
-    ...retryOptions(request),
-    ...pinOption(request),
-    ...updateOption(request),
-    ...conditionOptions(request, query)
+    ...callerOptions(call),
+    ...requestIdOptions(call),
+    ...retryOptions(call),
+    ...pinOption(call),
+    ...updateOption(call),
+    ...conditionOptions(call, query)
   }
 }
 
@@ -143,9 +129,9 @@ function isTrue(query: Record<string, string>, name: string): boolean {
   throw invalid(`the parameter "${name}" has to be "true", or absent`)
 }
 
-function readPutJson(request: FastifyRequest, body: Body): PutOptions {
+function readPutJson(call: Call, body: Body): PutOptions {
   const { code, signature, value, n, r, w, ttl } = propertiesOf(
-    request,
+    call,
     body,
     '; to store a value, wrap it: {"value": …}'
   )
@@ -172,18 +158,18 @@ function readPutJson(request: FastifyRequest, body: Body): PutOptions {
  * but not one with a JSON body.
  * @param wanted the error message for a request without a JSON body
  */
-export function readProperties(request: FastifyRequest, wanted: string): Record<string, unknown> {
-  readQuery(request)
-  const body = request.body as Body | undefined
-  if (body?.type !== 'json') throw invalid(wanted)
-  return propertiesOf(request, body)
+export function readProperties(call: Call, wanted: string): Record<string, unknown> {
+  readQuery(call)
+  const { body } = call
+  if (body === undefined || body.type === 'code') throw invalid(wanted)
+  return propertiesOf(call, body)
 }
 
-function propertiesOf(request: FastifyRequest, body: Body, advice = ''): Record<string, unknown> {
-  const json = 'json' in body ? body.json : parseStrictJson(body.text, 'the body')
+function propertiesOf(call: Call, body: Body, advice = ''): Record<string, unknown> {
+  const json = body.type === 'parsed' ? body.json : parseStrictJson(body.text, 'the body')
   if (typeof json !== 'object' || json === null || Array.isArray(json))
     throw invalid(`the body is JSON, but not an object${advice}`)
-  const allowed = Object.keys(request.routeOptions.config.about?.body ?? {})
+  const allowed = Object.keys(call.about.body ?? {})
   const unknown = Object.keys(json).find((name) => !allowed.includes(name))
   if (unknown === undefined) return json as Record<string, unknown>
   const name = JSON.stringify(unknown.slice(0, 100))
@@ -201,12 +187,11 @@ export function parseStrictJson(text: string, what: string): unknown {
 }
 
 /** The parameters of the query. Each may occur once, and only those are allowed that the route describes. */
-export function readQuery(request: FastifyRequest): Record<string, string> {
-  const start = request.url.indexOf('?')
+export function readQuery(call: Call): Record<string, string> {
   const found: Record<string, string> = {}
-  if (start < 0) return found
-  const allowed = Object.keys(request.routeOptions.config.about?.query ?? {})
-  for (const part of request.url.slice(start + 1).split('&')) {
+  if (call.query === '') return found
+  const allowed = Object.keys(call.about.query ?? {})
+  for (const part of call.query.split('&')) {
     if (part === '') continue
     const [name, value] = (part.includes('=') ? part : `${part}=`).split(/=(.*)/s).map(decodeQuery)
     if (name === undefined || value === undefined || !allowed.includes(name)) {
@@ -227,35 +212,33 @@ function decodeQuery(text: string): string {
   }
 }
 
-// Behind a named proxy, `ip` is what the proxy wrote into X-Forwarded-For. Some add the port, and some write a word such as `unknown`. An
-// IPv6 socket shows an IPv4 client as `::ffff:192.0.2.1`. Handlers see its IPv4 address.
-function addressOption({ ip = '' }: FastifyRequest): { address?: string } {
-  if (isIPv4(ip)) return { address: ip }
-  const address = normalizeHost(ip)
-  return address === undefined || isIP(address) === 0 ? {} : { address }
+/** The options that every request passes to the node. */
+function callerOptions({ address, headers }: Call): { address?: string; proof?: string } {
+  const proof = headers[PROOF_HEADER]
+  return { ...(address === undefined ? {} : { address }), ...(typeof proof === 'string' ? { proof } : {}) }
 }
 
-function contextOption(request: FastifyRequest): { context?: string } {
-  const context = request.headers[CONTEXT_HEADER]
+function contextOption(call: Call): { context?: string } {
+  const context = call.headers[CONTEXT_HEADER]
   return typeof context === 'string' ? { context } : {}
 }
 
 function conditionOptions(
-  request: FastifyRequest,
+  call: Call,
   query: Record<string, string>
 ): Pick<DeleteOptions, 'ifMatch' | 'ifNoneMatch'> {
-  const [match, noneMatch] = [headerOf(request, 'if-match'), headerOf(request, 'if-none-match')]
+  const [match, noneMatch] = [headerOf(call, 'if-match'), headerOf(call, 'if-none-match')]
   if ((match && query.ifMatch) || (noneMatch && query.ifNoneMatch))
     throw invalid('the query and a header give the same condition; send only one of them')
   // A weak tag never satisfies If-Match, but it can fail If-None-Match (RFC 9110, section 13.1).
-  const ifMatch = contextsOf(request, query.ifMatch ?? match, ({ weak }) => !weak)
-  const ifNoneMatch = contextsOf(request, query.ifNoneMatch ?? noneMatch)
+  const ifMatch = contextsOf(call, query.ifMatch ?? match, ({ weak }) => !weak)
+  const ifNoneMatch = contextsOf(call, query.ifNoneMatch ?? noneMatch)
   return { ...(ifMatch && { ifMatch }), ...(ifNoneMatch && { ifNoneMatch }) }
 }
 
 // The contexts that the tags of a condition were made from. A tag that is no context of this key can match no version, so it is dropped.
 function contextsOf(
-  request: FastifyRequest,
+  call: Call,
   text: string | undefined,
   isCompared: (tag: Tag) => boolean = () => true
 ): '*' | string[] | undefined {
@@ -264,7 +247,7 @@ function contextsOf(
   if (tags === '*') return tags
   if (tags.length === 0)
     throw invalid('If-Match and If-None-Match need the ETag of an answer, or *; one of them is empty')
-  const key = keyOf(request)
+  const key = readKey(call)
   return tags
     .filter(isCompared)
     .map(contextOf)
@@ -282,15 +265,15 @@ function isContext(key: string, text: string): boolean {
 }
 
 /** Whether If-None-Match says that the client already has the answer with this tag. */
-export function hasTag(request: FastifyRequest, tag: string): boolean {
-  const header = headerOf(request, 'if-none-match')
+export function hasTag(call: Call, tag: string): boolean {
+  const header = headerOf(call, 'if-none-match')
   if (header === undefined) return false
   const tags = parseTags(header)
   return tags === '*' || tags.some(({ text }) => text === tag)
 }
 
 /** Node.js decodes headers as Latin-1, but shells send UTF-8. */
-function headerOf({ headers }: FastifyRequest, name: 'if-match' | 'if-none-match'): string | undefined {
+function headerOf({ headers }: Call, name: 'if-match' | 'if-none-match'): string | undefined {
   const text = headers[name]
   return text === undefined ? undefined : Buffer.from(text, 'latin1').toString()
 }
@@ -299,18 +282,13 @@ function payloadOption({ payload }: Record<string, string>): { payload?: Value }
   return payload === undefined ? {} : { payload: fromJson(parseStrictJson(payload, 'the payload')) }
 }
 
-function proofOption(request: FastifyRequest): { proof?: string } {
-  const proof = request.headers[PROOF_HEADER]
-  return typeof proof === 'string' ? { proof } : {}
-}
-
-function pinOption(request: FastifyRequest): { pin?: string } {
-  const pin = request.headers[PIN_HEADER]
+function pinOption(call: Call): { pin?: string } {
+  const pin = call.headers[PIN_HEADER]
   return typeof pin === 'string' ? { pin } : {}
 }
 
-function updateOption(request: FastifyRequest): { update?: true } {
-  const update = request.headers[UPDATE_HEADER]
+function updateOption(call: Call): { update?: true } {
+  const update = call.headers[UPDATE_HEADER]
   if (update === undefined) return {}
   if (update === 'true') return { update: true }
   throw invalid('the header Halley-Update has to be "true", or absent')

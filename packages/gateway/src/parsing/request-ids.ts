@@ -1,33 +1,27 @@
-// Gives each HTTP request an id, under which it stands in the logs: the one in its header X-Request-Id, or a new one. The answer has it in
-// the same header.
+// Gives each request the id that identifies it in the logs: the one in its X-Request-Id header, or a new one. An HTTP answer returns the id
+// in the same header.
 import { randomBytes } from 'node:crypto'
 import { REQUEST_ID_CHARACTERS } from '@halley/model'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { GetOptions } from 'halley'
+import type { Call } from '../call.ts'
 
-const HEADER = 'x-request-id'
+export const REQUEST_ID_HEADER = 'x-request-id'
 const USABLE = new RegExp(`^[!-~]{1,${REQUEST_ID_CHARACTERS}}$`)
 
-/** @returns makes the id of a request that does not go through fastify */
-export function nameRequests(app: FastifyInstance): () => string {
-  const start = randomBytes(4).toString('hex')
+/** @returns a function that generates ids */
+export function requestIds(): () => string {
+  const prefix = randomBytes(4).toString('hex')
   let count = 0
-  const next = () => `${start}-${(++count).toString(36)}`
-  app.setGenReqId(({ headers }) => requestIdOf(headers, next()))
-  app.addHook('onRequest', ({ id }, reply, done) => {
-    reply.header(HEADER, id)
-    done()
-  })
-  return next
+  return () => `${prefix}-${(++count).toString(36)}`
 }
 
-/** The id of a request: `ownId`, unless the client gave one. */
-export function requestIdOf(headers: FastifyRequest['headers'], ownId: string): string {
-  const given = headers[HEADER]
-  return typeof given === 'string' && USABLE.test(given) ? given : ownId
+/** The id that the client sent, if it is usable. Otherwise `generated`. */
+export function chooseRequestId(headers: Call['headers'], generated: string): string {
+  const given = headers[REQUEST_ID_HEADER]
+  return typeof given === 'string' && USABLE.test(given) ? given : generated
 }
 
-/** The options of the library that name the request. */
-export function requestNameOf({ id, headers }: FastifyRequest): Pick<GetOptions, 'requestId' | 'traced'> {
-  return { requestId: id, traced: headers[HEADER] === id }
+/** A request is traced if its client chose the id. */
+export function requestIdOptions({ id, headers }: Call): Pick<GetOptions, 'requestId' | 'traced'> {
+  return { requestId: id, traced: headers[REQUEST_ID_HEADER] === id }
 }

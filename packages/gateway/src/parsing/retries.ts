@@ -1,7 +1,7 @@
 // Reads the headers by which a client names a request for retries (packages/node/src/request/repeats.ts).
 import { LruMap, ModelError, sha256 } from '@halley/model'
-import type { FastifyRequest } from 'fastify'
 import type { GetOptions } from 'halley'
+import type { Call } from '../call.ts'
 
 /** The scope for each value of the header Authorization. A hash would take a tenth of the time of a get. */
 const scopes = new LruMap<string, string>(256)
@@ -12,7 +12,7 @@ const CACHED_CHARACTERS = 1_024
 /** @throws ModelError REQUEST_INVALID */
 export function retryOptions({
   headers
-}: FastifyRequest): Pick<GetOptions, 'idempotencyKey' | 'idempotencyScope' | 'elapsedMs'> {
+}: Call): Pick<GetOptions, 'idempotencyKey' | 'idempotencyScope' | 'elapsedMs'> {
   const { 'idempotency-key': key, 'halley-elapsed': elapsed, authorization } = headers
   if (typeof key !== 'string') {
     if (elapsed === undefined) return {}

@@ -1,6 +1,6 @@
 // Serves the client for web pages (packages/client) in one file, so that a page can use it without installing anything.
 import { readFile } from 'node:fs/promises'
-import type { FastifyInstance } from 'fastify'
+import type { Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
@@ -17,10 +17,14 @@ const CLIENT: RouteDescription = {
   example: 'http://127.0.0.1:7070/client.js'
 }
 
-export function serveClient(app: FastifyInstance): void {
-  app.get('/client.js', { config: { about: CLIENT } }, async (request, reply) => {
-    readQuery(request)
+export const CLIENT_ROUTE: Route = {
+  method: 'GET',
+  path: '/client.js',
+  about: CLIENT,
+  answer: async (call) => {
+    readQuery(call)
     if (FILE.pathname.endsWith('.ts')) throw new GatewayError('ROUTE_UNKNOWN', CLIENT.statuses[404] as string)
-    return reply.type('text/javascript; charset=utf-8').send(await readFile(FILE))
-  })
+    const headers = { 'content-type': 'text/javascript; charset=utf-8' }
+    return { status: 200, headers, content: await readFile(FILE) }
+  }
 }

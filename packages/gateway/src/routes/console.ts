@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { Answer, Call, Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
@@ -45,34 +45,37 @@ const POLICY = [
   ...['form-action', 'base-uri', 'frame-ancestors'].map((name) => `${name} 'none'`)
 ].join('; ')
 
-export function serveConsole(app: FastifyInstance): void {
-  app.get('/console', { config: { about: PAGE } }, (request, reply) => send('index.html', request, reply))
+export const CONSOLE_ROUTES: readonly Route[] = [
+  { method: 'GET', path: '/console', about: PAGE, answer: (call) => serveFile('index.html', call) },
+  {
+    method: 'GET',
+    path: '/console/:file',
+    about: FILE,
+    answer: (call) =>
+      call.key === '' ? { status: 302, headers: { location: '../console' } } : serveFile(call.key, call)
+  }
+]
 
-  app.get<{ Params: { file: string } }>('/console/:file', { config: { about: FILE } }, (request, reply) => {
-    const { file } = request.params
-    if (file === '') return reply.redirect('../console')
-    return send(file, request, reply)
-  })
-}
-
-async function send(name: string, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
-  readQuery(request)
+async function serveFile(name: string, call: Call): Promise<Answer> {
+  readQuery(call)
   const files = await readdir(FOLDER).catch(() => undefined)
   if (files === undefined) throw new GatewayError('ROUTE_UNKNOWN', PAGE.statuses[404] as string)
   if (!files.includes(`${name}.gz`))
     throw new GatewayError('ROUTE_UNKNOWN', 'the console has no such file; load its page again')
   const compressed = await readFile(new URL(`${name}.gz`, FOLDER))
-  const isTaken = /\bgzip\b/.test(String(request.headers['accept-encoding']))
-  if (isTaken) reply.header('Content-Encoding', 'gzip')
-  return reply
-    .headers({
-      'Content-Security-Policy': POLICY,
-      'Referrer-Policy': 'no-referrer',
-      'X-Content-Type-Options': 'nosniff',
-      // Only the names of the other files change with their contents. Errors are not kept either.
-      ...(name === 'index.html' ? {} : { 'Cache-Control': 'public, max-age=31536000, immutable' }),
-      Vary: 'Accept-Encoding'
-    })
-    .type(TYPES[extname(name)] ?? 'application/octet-stream')
-    .send(isTaken ? compressed : gunzipSync(compressed))
+  const acceptsGzip = /\bgzip\b/.test(String(call.headers['accept-encoding']))
+  return {
+    status: 200,
+    headers: {
+      ...(acceptsGzip ? { 'content-encoding': 'gzip' } : {}),
+      'content-security-policy': POLICY,
+      'referrer-policy': 'no-referrer',
+      'x-content-type-options': 'nosniff',
+      // Every file but the page has a name that changes with its contents, so it can be cached forever.
+      ...(name === 'index.html' ? {} : { 'cache-control': 'public, max-age=31536000, immutable' }),
+      vary: 'Accept-Encoding',
+      'content-type': TYPES[extname(name)] ?? 'application/octet-stream'
+    },
+    content: acceptsGzip ? compressed : gunzipSync(compressed)
+  }
 }

@@ -1,8 +1,6 @@
-// The routes of a server, and the description that each carries in its fastify `config`. The description serves two purposes: the gateway
-// refuses query parameters and body properties that are not described, and docs/http-api.md is generated from it.
-import type { FastifyInstance, RouteHandlerMethod } from 'fastify'
+// The description that each route carries. The gateway refuses query parameters and body properties that are not described, and
+// docs/http-api.md is generated from the descriptions.
 import type { Right } from '../admission/tokens.ts'
-import { GatewayError } from '../errors/errors.ts'
 import type { STATUSES } from '../errors/statuses.ts'
 
 /** What each name means. */
@@ -14,7 +12,7 @@ export interface RouteDescription {
   readonly right: Right | 'none'
   /** The answer does not end by itself, so a WebSocket cannot carry it as one message. */
   readonly isEndless?: true
-  /** Pages of all origins are answered. */
+  /** Pages of any origin may request it. */
   readonly isForAllPages?: true
   /** Parameters of the query. */
   readonly query?: Texts
@@ -100,64 +98,3 @@ export const ERRORS_OF = {
     'CLOSED'
   ]
 } as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>
-
-/** A route as the server has it. */
-export interface Route {
-  readonly method: string
-  /** `/v1/objects/:key` */
-  readonly pattern: string
-  /** Its parts between slashes. */
-  readonly parts: readonly string[]
-  readonly about: RouteDescription | undefined
-  readonly handler: RouteHandlerMethod
-}
-
-/** The routes that a server gets from now on, by the paths that they take. */
-export class RouteTable {
-  readonly #routes: Route[] = []
-
-  constructor(app: FastifyInstance) {
-    app.addHook('onRoute', ({ url, method, config, handler }) => {
-      for (const one of [method].flat())
-        this.#routes.push({ method: one, pattern: url, parts: url.split('/'), about: config?.about, handler })
-    })
-  }
-
-  /** @param parts of a path without a query */
-  find(method: string, parts: readonly string[]): Route | undefined {
-    return this.#routes.find((route) => route.method === method && takes(route, parts))
-  }
-
-  /** Says why there is no route: the path is unknown, or takes other methods, which are then in `details.allowed`. */
-  missing(method: string, path: string): GatewayError {
-    const allowed = this.#allOf(path)
-      .map((route) => route.method)
-      .join(', ')
-    if (allowed !== '') {
-      const message = `this path does not take ${method}, only ${allowed}`
-      return new GatewayError('METHOD_NOT_ALLOWED', message, { allowed })
-    }
-    return new GatewayError(
-      'ROUTE_UNKNOWN',
-      'there is no such path; an object is at /v1/objects/{key}, with the key percent-encoded'
-    )
-  }
-
-  #allOf(path: string) {
-    const parts = path.split('/')
-    return this.#routes.filter((route) => takes(route, parts))
-  }
-}
-
-function takes({ parts }: Route, path: readonly string[]): boolean {
-  return (
-    parts.length === path.length &&
-    parts.every((part, at) => part === path[at] || (part.startsWith(':') && path[at] !== ''))
-  )
-}
-
-declare module 'fastify' {
-  interface FastifyContextConfig {
-    readonly about?: RouteDescription
-  }
-}

@@ -2,8 +2,8 @@
 // the handlers, which may keep clients from seeing or changing an object. So they need the right to operate the node.
 import { Readable } from 'node:stream'
 import { fromJson, ModelError, parseKey } from '@halley/model'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { type ExportedObject, type ExportedVersion, exportLine, type HalleyNode } from 'halley'
+import type { Call, Route } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
@@ -75,32 +75,49 @@ const COPY: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/copy --output copy'
 }
 
-export function serveExports(app: FastifyInstance, node: HalleyNode): void {
-  app.get('/v1/copy', { config: { about: COPY } }, async (request, reply) => {
-    readQuery(request)
-    return reply.type('application/octet-stream').send(Readable.from(node.copy(), { objectMode: false }))
-  })
-
-  app.get('/v1/export', { config: { about: EXPORT } }, async (request) => {
-    const { next, key } = readQuery(request)
-    if (next !== undefined && key !== undefined)
-      throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
-    const { objects, ...page } = await (key === undefined ? node.export(next) : node.exportOne(key))
-    return { objects: objects.map(exportLine), ...page }
-  })
-
-  app.post('/v1/import', { config: { about: IMPORT }, bodyLimit: BODY_BYTES }, async (request) => {
-    const { ifNoneMatch } = readQuery(request)
-    if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
-      throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
-    const { key, versions } = readObject(request)
-    const result = await node.import(key, versions, { ifAbsent: ifNoneMatch === '*' })
-    return { versions: result.versions }
-  })
+export function exportRoutes(node: HalleyNode): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/copy',
+      about: COPY,
+      answer: (call) => {
+        readQuery(call)
+        const content = Readable.from(node.copy(), { objectMode: false })
+        return { status: 200, headers: { 'content-type': 'application/octet-stream' }, content }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/export',
+      about: EXPORT,
+      answer: async (call) => {
+        const { next, key } = readQuery(call)
+        if (next !== undefined && key !== undefined)
+          throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
+        const { objects, ...page } = await (key === undefined ? node.export(next) : node.exportOne(key))
+        return { status: 200, body: { objects: objects.map(exportLine), ...page } }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/import',
+      about: IMPORT,
+      bodyBytes: BODY_BYTES,
+      answer: async (call) => {
+        const { ifNoneMatch } = readQuery(call)
+        if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
+          throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
+        const { key, versions } = readObject(call)
+        const result = await node.import(key, versions, { ifAbsent: ifNoneMatch === '*' })
+        return { status: 200, body: { versions: result.versions } }
+      }
+    }
+  ]
 }
 
-function readObject(request: FastifyRequest): ExportedObject {
-  const { key, versions, ...only } = readProperties(request, 'an import needs a body: {"key": …, "value": …}')
+function readObject(call: Call): ExportedObject {
+  const { key, versions, ...only } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
   if (versions === undefined) return { key: parseKey(key), versions: [readVersion(only)] }
   if (Array.isArray(versions) && versions.length > 0 && Object.keys(only).length === 0)
     return { key: parseKey(key), versions: versions.map(readVersion) }

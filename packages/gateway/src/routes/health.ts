@@ -1,7 +1,9 @@
 // The routes for load balancers and monitors: whether the process lives, and whether it should get requests. Also tells clients when to try
 // again.
-import type { FastifyInstance } from 'fastify'
+
 import type { HalleyNode } from 'halley'
+import type { Route } from '../call.ts'
+import type { Warnings } from '../monitoring/warnings.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -45,31 +47,40 @@ const COPIES: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/health'
 }
 
-/** Requests that are refused for a moment may come again after so many seconds. */
-const RETRY_AFTER_S = 1
-const FOR_A_MOMENT = new Set([429, 503])
-
-export function serveHealth(app: FastifyInstance, node: HalleyNode): void {
-  app.get('/healthz', { config: { about: ALIVE } }, async () => ({ status: 'ok', id: node.id }))
-
-  app.get('/readyz', { config: { about: READY } }, async (_, reply) => {
-    const readiness = node.readiness()
-    return reply.code(readiness.ready ? 200 : 503).send(readiness)
-  })
-
-  app.get('/v1/hello', { config: { about: HELLO } }, async (request) => {
-    readQuery(request)
-    return { audience: node.status().audience }
-  })
-
-  app.get('/v1/health', { config: { about: COPIES } }, async (request) => {
-    readQuery(request)
-    return node.health()
-  })
-
-  app.addHook('onSend', (_, reply, _payload, done) => {
-    if (FOR_A_MOMENT.has(reply.statusCode) && !reply.hasHeader('retry-after'))
-      reply.header('retry-after', RETRY_AFTER_S)
-    done()
-  })
+export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/healthz',
+      about: ALIVE,
+      answer: () => ({ status: 200, body: { status: 'ok', id: node.id } })
+    },
+    {
+      method: 'GET',
+      path: '/readyz',
+      about: READY,
+      answer: () => {
+        const readiness = node.readiness()
+        return { status: readiness.ready ? 200 : 503, body: readiness }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/hello',
+      about: HELLO,
+      answer: (call) => {
+        readQuery(call)
+        return { status: 200, body: { audience: node.status().audience } }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/health',
+      about: COPIES,
+      answer: async (call) => {
+        readQuery(call)
+        return { status: 200, body: warnings.addTo(await node.health()) }
+      }
+    }
+  ]
 }

@@ -1,7 +1,8 @@
 // The route /v1/keys: lists the keys that this node has copies of. It needs the right to operate the node, because clients may keep an
 // object secret by a key that nobody can guess.
-import type { FastifyInstance } from 'fastify'
+
 import type { HalleyNode } from 'halley'
+import type { Route } from '../call.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -23,9 +24,15 @@ const KEYS: RouteDescription = {
   example: "'http://127.0.0.1:7070/v1/keys?prefix=col'"
 }
 
-export function serveKeys(app: FastifyInstance, node: HalleyNode): void {
-  app.get('/v1/keys', { config: { about: KEYS } }, async (request) => {
-    const { limit, ...query } = readQuery(request)
-    return node.keys({ ...query, ...(limit === undefined ? {} : { limit: Number(limit) }) })
-  })
+export function keysRoute(path: string, store: Pick<HalleyNode, 'keys'>): Route {
+  return {
+    method: 'GET',
+    path,
+    about: KEYS,
+    answer: async (call) => {
+      const { limit, ...query } = readQuery(call)
+      const body = await store.keys({ ...query, ...(limit === undefined ? {} : { limit: Number(limit) }) })
+      return { status: 200, body }
+    }
+  }
 }

@@ -1,5 +1,5 @@
-// The routes below /v1/objects/{key}: put, get, delete, inspect, logs and source. Answers have the context as a header and in their ETag,
-// and concurrent versions in the body.
+// The routes for one object: put, deploy, get, inspect, logs, source and delete. An answer carries the context in a header and in its
+// ETag, and concurrent versions in its body.
 import {
   CODE_BYTES,
   type Dot,
@@ -11,25 +11,24 @@ import {
   VALUE_BYTES,
   WAIT_MS
 } from '@halley/model'
-import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify'
-import { type GetResult, type HalleyNode, type Inspection, showDot, toJson, type WriteResult } from 'halley'
-import { whileWaiting } from '../adapters/given-up.ts'
-import { GatewayError } from '../errors/errors.ts'
+import { type GetResult, type Inspection, showDot, toJson, type WriteResult } from 'halley'
+import { type Answer, type Call, CONTEXT_HEADER, type Route } from '../call.ts'
+import { ObjectNotFound } from '../errors/errors.ts'
+import { endOfRound } from '../event-loop.ts'
 import {
-  CONTEXT_HEADER,
   hasTag,
   isSet,
-  keyOf,
   readAfter,
   readDelete,
   readDeploy,
   readGet,
+  readKey,
   readPut,
   readQuery
 } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
-import { endOfRound } from '../rounds.ts'
 import type { RouteDescription } from './description.ts'
+import type { Store } from './key-spaces.ts'
 import { peek } from './peek.ts'
 
 // Descriptions that several routes share.
@@ -273,97 +272,84 @@ const DELETE: RouteDescription = {
   example: '-X DELETE http://127.0.0.1:7070/v1/objects/colour'
 }
 
-export const OBJECT_PATH = '/v1/objects/:key'
+/** @param path of one object, such as `/v1/objects/:key` */
+export function objectRoutes(path: string, store: Store, nodeId: string): Route[] {
+  const routes: Route[] = [
+    { method: 'PUT', path, about: PUT, answer: (call) => put(store, call) },
+    { method: 'POST', path: `${path}/code`, about: DEPLOY, answer: (call) => deploy(store, call) },
+    // HEAD must not run `onGet`, and fastify's own HEAD route would send `Content-Length: 0` where the length is unknown.
+    { method: 'GET', path, about: GET, handlesHead: true, isFast: true, answer: (call) => get(store, call) },
+    { method: 'GET', path: `${path}/inspect`, about: INSPECT, answer: (call) => inspect(store, call) },
+    { method: 'GET', path: `${path}/logs`, about: LOGS, answer: (call) => logs(store, call, nodeId) },
+    { method: 'GET', path: `${path}/source`, about: SOURCE, answer: (call) => source(store, call) },
+    { method: 'DELETE', path, about: DELETE, answer: (call) => remove(store, call) }
+  ]
+  return routes.map((route) => ({ ...route, isOnSockets: true }))
+}
 
-export function serveObjects(app: FastifyInstance, node: HalleyNode): void {
-  app.put('/v1/objects/:key', { config: { about: PUT } }, async (request, reply) => {
-    const key = keyOf(request)
-    const { value, ...options } = { ...readPut(request), signal: whileWaiting(reply) }
-    const written = isSet(request, options, value)
-      ? await node.set(key, value, options)
-      : await node.put(key, value === undefined ? options : { ...options, value })
-    // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
-    const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
-    return withContext(reply, written.context).header('ETag', `"${tag}"`).send(writtenBody(written))
-  })
+async function put(store: Store, call: Call): Promise<Answer> {
+  const key = readKey(call)
+  const { value, ...options } = { ...readPut(call), signal: call.signal() }
+  const written = isSet(call, options, value)
+    ? await store.set(key, value, options)
+    : await store.put(key, value === undefined ? options : { ...options, value })
+  // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
+  const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
+  return { status: 200, headers: tagged(written.context, tag), body: writtenBody(written) }
+}
 
-  app.post('/v1/objects/:key/code', { config: { about: DEPLOY } }, async (request, reply) => {
-    const written = await node.deploy(keyOf(request), {
-      ...readDeploy(request),
-      signal: whileWaiting(reply)
-    })
-    return withContext(reply, written.context).send(writtenBody(written))
-  })
+async function deploy(store: Store, call: Call): Promise<Answer> {
+  const written = await store.deploy(readKey(call), { ...readDeploy(call), signal: call.signal() })
+  return withContext(written.context, writtenBody(written))
+}
 
-  const get: RouteHandlerMethod = async (request, reply) => {
-    const key = keyOf(request)
-    const options = readGet(request)
-    await endOfRound()
-    const result = await (request.method === 'HEAD' ? peek(node, key, options) : node.get(key, options))
-    withContext(reply, result.context)
-    if (!result.found) throw notFound(key)
-    if ('isWithheld' in result) return reply.header('ETag', `"${tagOf(result.context)}"`).send()
-    const { status, tag, body } = shown(result)
-    reply.header('ETag', `"${tag}"`)
-    // A handler may answer differently each time, so its answers are always sent.
-    if (!ranHandler(result) && hasTag(request, tag)) {
-      // For a HEAD request fastify needs the body to compute its length, but does not send it.
-      reply.code(304)
-      return request.method === 'HEAD' ? body : undefined
-    }
-    reply.code(status)
-    return body
-  }
-  // The HEAD route that fastify would add says `Content-Length: 0` where the length is unknown.
-  app.route({ method: ['GET', 'HEAD'], url: OBJECT_PATH, config: { about: GET }, handler: get })
+async function get(store: Store, call: Call): Promise<Answer> {
+  const key = readKey(call)
+  const options = readGet(call)
+  const isHead = call.method === 'HEAD'
+  await endOfRound()
+  const result = await (isHead ? peek(store, key, options) : store.get(key, options))
+  const { context } = result
+  if (!result.found) throw new ObjectNotFound(key, { context })
+  if ('isWithheld' in result) return { status: 200, headers: tagged(context, tagOf(context)) }
+  const tag = tagOf(context, result.siblings?.length)
+  const headers = tagged(context, tag)
+  const [status, body] = result.siblings === undefined ? [200, oneBody(result)] : [300, siblingsBody(result)]
+  // A handler may answer differently each time, so its answers are always sent.
+  if (ranHandler(result) || !hasTag(call, tag)) return { status, headers, body }
+  // The body of a HEAD answer is not sent, but it determines Content-Length.
+  return { status: 304, headers, body: isHead ? body : undefined }
+}
 
-  app.get('/v1/objects/:key/inspect', { config: { about: INSPECT } }, async (request, reply) => {
-    const key = keyOf(request)
-    readQuery(request)
-    const inspection = await node.inspect(key)
-    if (inspection.versions.length === 0) throw notFound(key)
-    return withContext(reply, inspection.context).send(inspectBody(inspection))
-  })
+async function inspect(store: Store, call: Call): Promise<Answer> {
+  const key = readKey(call)
+  readQuery(call)
+  const inspection = await store.inspect(key)
+  if (inspection.versions.length === 0) throw new ObjectNotFound(key)
+  return withContext(inspection.context, inspectBody(inspection))
+}
 
-  app.get('/v1/objects/:key/logs', { config: { about: LOGS } }, async (request, reply) => {
-    const key = keyOf(request)
-    return reply.send({ node: node.id, ...node.logs(key, readAfter(request)) })
-  })
+function logs(store: Store, call: Call, node: string): Answer {
+  return { status: 200, body: { node, ...store.logs(readKey(call), readAfter(call)) } }
+}
 
-  app.get('/v1/objects/:key/source', { config: { about: SOURCE } }, async (request, reply) => {
-    const key = keyOf(request)
-    readQuery(request)
-    const sources = await node.source(key)
-    if (sources.length === 0) throw notFound(key, 'with code ')
-    return reply.send({ sources })
-  })
+async function source(store: Store, call: Call): Promise<Answer> {
+  const key = readKey(call)
+  readQuery(call)
+  const sources = await store.source(key)
+  if (sources.length === 0) throw new ObjectNotFound(key, { what: 'object with code' })
+  return { status: 200, body: { sources } }
+}
 
-  app.delete('/v1/objects/:key', { config: { about: DELETE } }, async (request, reply) => {
-    const key = keyOf(request)
-    const { found, ...written } = await node.delete(key, {
-      ...readDelete(request),
-      signal: whileWaiting(reply)
-    })
-    if (!found) throw notFound(key)
-    return withContext(reply, written.context).send(writtenBody(written))
-  })
+async function remove(store: Store, call: Call): Promise<Answer> {
+  const key = readKey(call)
+  const { found, ...written } = await store.delete(key, { ...readDelete(call), signal: call.signal() })
+  if (!found) throw new ObjectNotFound(key)
+  return withContext(written.context, writtenBody(written))
 }
 
 function writtenBody({ context: _, value, ...written }: WriteResult): object {
   return { ...written, ...(value === undefined ? {} : { value: toJson(value) }) }
-}
-
-/** An object in the answer to a get. */
-export function shown(result: GetResult): {
-  readonly status: 200 | 300
-  readonly tag: string
-  readonly body: object
-} {
-  const { context, siblings } = result
-  const tag = tagOf(context, siblings?.length)
-  return siblings === undefined
-    ? { status: 200, tag, body: oneBody(result) }
-    : { status: 300, tag, body: siblingsBody(result) }
 }
 
 function oneBody({ value, version, usage, coordinator }: GetResult): object {
@@ -406,10 +392,10 @@ function ranHandler({ usage }: Pick<GetResult, 'usage'>): boolean {
   return usage.instructions > 0
 }
 
-function withContext(reply: FastifyReply, context: string): FastifyReply {
-  return reply.header(CONTEXT_HEADER, context)
+function withContext(context: string, body: object): Answer {
+  return { status: 200, headers: { [CONTEXT_HEADER]: context }, body }
 }
 
-export function notFound(key: string, kind = ''): GatewayError {
-  return new GatewayError('NOT_FOUND', `there is no object ${kind}under ${JSON.stringify(key)}`)
+function tagged(context: string, tag: string): Answer['headers'] {
+  return { [CONTEXT_HEADER]: context, etag: `"${tag}"` }
 }

@@ -1,9 +1,12 @@
 // The routes for operators, which only read: status, peers, hints, lookup and metrics.
-import type { FastifyInstance } from 'fastify'
+
 import type { HalleyNode } from 'halley'
+import type { Route } from '../call.ts'
 import type { ConnectionCounts } from '../connections/connections.ts'
+import { COLUMNS, type LastHour } from '../monitoring/last-hour.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
-import { keyOf, readQuery } from '../parsing/read-request.ts'
+import type { Warnings } from '../monitoring/warnings.ts'
+import { readKey, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
 const STATUS: RouteDescription = {
@@ -76,29 +79,74 @@ const METRICS: RouteDescription = {
   example: 'http://127.0.0.1:7070/metrics'
 }
 
-/** @param http the state of the address that serves objects */
-export function serveOperators(
-  app: FastifyInstance,
-  node: HalleyNode,
-  metrics: Metrics,
-  http: ConnectionCounts & { readonly open: boolean }
-): void {
-  app.get('/v1/status', { config: { about: STATUS } }, async () => ({ ...node.status(), http }))
+const FIGURES: RouteDescription = {
+  does: 'Shows how the node did in the last hour, in steps of ten seconds.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: { ...COLUMNS, at: `lists with an item for each step, the oldest first: ${COLUMNS.at}` },
+  example: 'http://127.0.0.1:7070/v1/figures'
+}
 
-  app.get('/v1/peers', { config: { about: PEERS } }, async () => ({ peers: node.peers() }))
+/** What the gateway itself can tell operators. */
+export interface Monitoring {
+  readonly metrics: Metrics
+  readonly hour: LastHour
+  readonly warnings: Warnings
+  /** The state of the address that serves objects. */
+  readonly http: ConnectionCounts & { readonly open: boolean }
+}
 
-  app.get('/v1/hints', { config: { about: HINTS } }, async (request) => {
-    readQuery(request)
-    return node.hints()
-  })
-
-  app.get('/v1/lookup/:key', { config: { about: LOOKUP } }, async (request) => {
-    const key = keyOf(request)
-    readQuery(request)
-    return { key, nodes: await node.lookup(key) }
-  })
-
-  app.get('/metrics', { config: { about: METRICS } }, async (_, reply) =>
-    reply.type(metrics.contentType).send(await metrics.text())
-  )
+export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http }: Monitoring): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/status',
+      about: STATUS,
+      answer: () => ({ status: 200, body: { ...warnings.addTo(node.status()), http } })
+    },
+    {
+      method: 'GET',
+      path: '/v1/peers',
+      about: PEERS,
+      answer: () => ({ status: 200, body: { peers: node.peers() } })
+    },
+    {
+      method: 'GET',
+      path: '/v1/hints',
+      about: HINTS,
+      answer: (call) => {
+        readQuery(call)
+        return { status: 200, body: node.hints() }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/v1/lookup/:key',
+      about: LOOKUP,
+      answer: async (call) => {
+        const key = readKey(call)
+        readQuery(call)
+        return { status: 200, body: { key, nodes: await node.lookup(key) } }
+      }
+    },
+    {
+      method: 'GET',
+      path: '/metrics',
+      about: METRICS,
+      answer: async () => ({
+        status: 200,
+        headers: { 'content-type': metrics.contentType },
+        content: await metrics.text()
+      })
+    },
+    {
+      method: 'GET',
+      path: '/v1/figures',
+      about: FIGURES,
+      answer: (call) => {
+        readQuery(call)
+        return { status: 200, body: hour.columns() }
+      }
+    }
+  ]
 }

@@ -1,8 +1,8 @@
 // The routes for the upkeep of a node. /v1/repair repairs the copies of one key, or of all that the node holds, at once; without it,
 // anti-entropy repairs them later. /v1/compact makes the database smaller.
 import { ModelError, parseKey } from '@halley/model'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { HalleyNode } from 'halley'
+import type { Call, Route } from '../call.ts'
 import { readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -34,21 +34,32 @@ const COMPACT: RouteDescription = {
   example: '-X POST http://127.0.0.1:7070/v1/compact'
 }
 
-export function serveRepair(app: FastifyInstance, node: HalleyNode): void {
-  app.post('/v1/compact', { config: { about: COMPACT } }, async (request) => {
-    readQuery(request)
-    return node.compact()
-  })
-
-  app.post('/v1/repair', { config: { about: REPAIR } }, async (request, reply) => {
-    const { key } = readRepair(request)
-    const report = await node.repair(key)
-    return key === undefined ? reply.code(202).send(report) : { key, ...report }
-  })
+export function repairRoutes(node: HalleyNode): Route[] {
+  return [
+    {
+      method: 'POST',
+      path: '/v1/compact',
+      about: COMPACT,
+      answer: async (call) => {
+        readQuery(call)
+        return { status: 200, body: await node.compact() }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/repair',
+      about: REPAIR,
+      answer: async (call) => {
+        const { key } = readRepair(call)
+        const report = await node.repair(key)
+        return key === undefined ? { status: 202, body: report } : { status: 200, body: { key, ...report } }
+      }
+    }
+  ]
 }
 
-function readRepair(request: FastifyRequest): { readonly key?: string } {
-  const { key, all } = readProperties(request, 'a repair needs a body: {"key": KEY}, or {"all": true}')
+function readRepair(call: Call): { readonly key?: string } {
+  const { key, all } = readProperties(call, 'a repair needs a body: {"key": KEY}, or {"all": true}')
   if (all === true && key === undefined) return {}
   if (all !== undefined || key === undefined)
     throw new ModelError('REQUEST_INVALID', 'send either {"key": KEY} or {"all": true}')

@@ -1,7 +1,7 @@
 // The routes /v1/ring and /v1/leave: they show the ring as this node knows it, and take a member out of it for good.
 import { ModelError } from '@halley/model'
-import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
+import type { Call, Route } from '../call.ts'
 import { readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
@@ -37,26 +37,36 @@ const LEAVE: RouteDescription = {
   example: `-X POST http://127.0.0.1:7070/v1/leave -H 'content-type: application/json' -d '{}'`
 }
 
-export function serveRing(app: FastifyInstance, node: HalleyNode): void {
-  app.get('/v1/ring', { config: { about: RING } }, async (request) => {
-    readQuery(request)
-    return ringOf(node)
-  })
-
-  app.post('/v1/leave', { config: { about: LEAVE } }, async (request, reply) => {
-    const { member } = readLeave(request)
-    ringOf(node)
-    if (member !== undefined && member !== node.id) {
-      await node.leave(member)
-      return { member }
+export function ringRoutes(node: HalleyNode): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/ring',
+      about: RING,
+      answer: (call) => {
+        readQuery(call)
+        return { status: 200, body: requireRing(node) }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/leave',
+      about: LEAVE,
+      answer: async (call) => {
+        const { member } = readLeave(call)
+        requireRing(node)
+        if (member !== undefined && member !== node.id) {
+          await node.leave(member)
+          return { status: 200, body: { member } }
+        }
+        await started(node.leave())
+        return { status: 202, body: { member: node.id, leaving: requireRing(node).leaving } }
+      }
     }
-    await startOf(node.leave())
-    const { leaving } = ringOf(node)
-    return reply.code(202).send({ member: node.id, leaving })
-  })
+  ]
 }
 
-function ringOf(node: HalleyNode): RingView {
+function requireRing(node: HalleyNode): RingView {
   const ring = node.ring()
   if (ring !== undefined) return ring
   throw new HalleyError(
@@ -66,13 +76,13 @@ function ringOf(node: HalleyNode): RingView {
 }
 
 /** Rejects if the node refuses to leave, which it does at once. Otherwise resolves without waiting until the node has left. */
-function startOf(leaving: Promise<void>): Promise<void> {
+function started(leaving: Promise<void>): Promise<void> {
   return Promise.race([leaving, new Promise<void>((resolve) => setImmediate(resolve))])
 }
 
-function readLeave(request: FastifyRequest): { readonly member?: string } {
+function readLeave(call: Call): { readonly member?: string } {
   const { member } = readProperties(
-    request,
+    call,
     'this request needs a body: {} for this node, or {"member": ID} for another member'
   )
   if (member === undefined) return {}

@@ -5,10 +5,14 @@ import { type AddressInfo, connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { Quota } from '@halley/model'
 import { fastify } from 'fastify'
 import { type GetResult, HalleyError } from 'halley'
-import { servePlainGets } from '../src/adapters/fast-path.ts'
-import type { Connections } from '../src/connections/connections.ts'
+import { serveFastPath } from '../src/adapters/fast-path.ts'
+import { Connections } from '../src/connections/connections.ts'
+import { Incidents } from '../src/connections/incidents.ts'
+import { objectRoutes } from '../src/routes/objects.ts'
+import { RouteTable } from '../src/routes/table.ts'
 import { ABSENT, FakeNode, GOT } from './fake-node.ts'
 import { served } from './served.ts'
 
@@ -39,7 +43,7 @@ function lasting(answer: string): string {
   return answer.replace(/(x-request-id|Date): .*/g, '$1')
 }
 
-test('a plain get has the same answer as the first get of its connection, to the last byte', async (t) => {
+test('the fast path answers exactly as fastify does, byte for byte', async (t) => {
   const { node, gateway } = await served(t)
   const port = Number(new URL(gateway.url).port)
   const siblings = ['one', 'two'].map((value) => ({ value, version: `${value}:1` }))
@@ -48,6 +52,7 @@ test('a plain get has the same answer as the first get of its connection, to the
     300: async () => ({ ...GOT, siblings }),
     404: async () => ABSENT,
     429: () => Promise.reject(new HalleyError('BUSY', 'é', { retryAfterMs: 1_500 })),
+    503: () => Promise.reject(new HalleyError('READ_QUORUM_UNMET', 'too few')),
     500: () => Promise.reject(new TypeError('a fault'))
   }
   for (const [status, getting] of Object.entries(answers)) {
@@ -65,7 +70,7 @@ test('a plain get has the same answer as the first get of its connection, to the
   assert.match(await (await connected(t, port))('/metrics'), counted)
 })
 
-test('hooks are not asked again about a get with the same headers, but about all others', async (t) => {
+test('only a simple get with the same headers bypasses fastify', async (t) => {
   let hooked = 0
   const [app, node] = [fastify(), new FakeNode()]
   t.after(() => app.close())
@@ -75,17 +80,27 @@ test('hooks are not asked again about a get with the same headers, but about all
     done()
   })
   app.get('/v1/objects/:key', async () => 'the usual way')
-  let [tokens, isStopping] = [() => undefined, false]
-  const connections = { of: () => ({ source: '' }), move: () => {}, holdFor: () => {} }
-  const serve = servePlainGets({
-    app,
-    node,
-    connections: connections as unknown as Connections,
-    metrics: { contentType: '', text: async () => '', answered: () => {}, failed: () => {}, show: () => {} },
-    tokens: () => tokens,
+  let isStopping = false
+  const connections = new Connections(app.server, {
+    counts: { connections: 0, allowed: 1, refused: 0 },
+    needsToken: false,
+    isProxy: () => false,
+    memory: new Quota(1_000_000),
+    errors: new Incidents(assert.fail),
+    drops: new Incidents(assert.fail),
+    notice: assert.fail
+  })
+  const serve = serveFastPath(app, {
+    routes: new RouteTable(objectRoutes('/v1/objects/:key', node, node.id)),
+    connections,
+    metrics: { answered: () => {} },
+    tokens: undefined,
+    checkPage: () => undefined,
+    isPublic: false,
     isStopping: () => isStopping,
     nextId: () => 'b',
-    failed: (error) => assert.fail(error as Error)
+    failed: (error) => assert.fail(error as Error),
+    onFault: (error) => assert.fail(error as Error)
   })
   app.server.off('request', app.routing).on('request', serve)
   await app.listen({ port: 0, host: '127.0.0.1' })
@@ -105,8 +120,6 @@ test('hooks are not asked again about a get with the same headers, but about all
   for (const name of ['If-None-Match', 'X-Request-Id'])
     for (const _ of [1, 2]) assert.equal(await isHooked('/v1/objects/k', { [name]: 'x' }), true, name)
   assert.equal(await isHooked('/v1/objects/k'), true)
-  tokens = () => undefined
-  assert.equal(await isHooked('/v1/objects/k'), true, 'there are other tokens')
   assert.equal(await isHooked('/v1/objects/k'), false)
   isStopping = true
   assert.equal(await isHooked('/v1/objects/k'), true, 'the gateway stops')

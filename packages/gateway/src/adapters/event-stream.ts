@@ -1,0 +1,124 @@
+// Sends a watch over HTTP as server-sent events, which browsers read with `EventSource`.
+//
+//   retry: 2345                                  milliseconds before the client reconnects after a broken connection
+//
+//   id: AaqqqqqqqqqqAg.1b2c3d4e                  the client sends this as Last-Event-ID when it reconnects
+//   data: {"found":true,"value":"blue",…}
+//
+//   :                                            every 15 s, so that proxies keep the connection open
+//
+// A slow reader skips states. Its connection buffers at most two, because the next one is only fetched when there is room.
+import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import { Readable } from 'node:stream'
+import { type Change, HalleyError } from 'halley'
+import type { Answer } from '../call.ts'
+import type { Connections } from '../connections/connections.ts'
+import { errorAnswer } from '../errors/error-answers.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import { stateBody, stateTag } from '../routes/watching.ts'
+import type { Endpoint } from './endpoint.ts'
+
+export const EVENT_STREAM = 'text/event-stream'
+
+export async function asEventStream(
+  changes: AsyncGenerator<Change, void, void>,
+  request: IncomingMessage,
+  { connections, onFault }: Endpoint
+): Promise<Answer> {
+  // The headers wait for the first state, so that a refused watch gets an error status.
+  const first = await changes.next()
+  if (first.done) throw new HalleyError('STOPPING', 'this node is shutting down')
+  const heartbeatMs = readHeartbeat(request)
+  const last = request.headers['last-event-id']
+  const texts = formatEvents(first.value, withHeartbeats(changes, heartbeatMs), last, onFault)
+  return {
+    status: 200,
+    headers: {
+      'x-accel-buffering': 'no',
+      connection: 'close',
+      'content-type': EVENT_STREAM,
+      'halley-heartbeat': String(heartbeatMs)
+    },
+    content: Readable.from(metered(texts, connections, request.socket), { objectMode: false })
+  }
+}
+
+function readHeartbeat({ headers }: IncomingMessage): number {
+  const { leastHeartbeatMs, heartbeatMs } = GATEWAY_LIMITS
+  const asked = Number.parseInt(String(headers['halley-heartbeat']), 10)
+  return Number.isNaN(asked) ? heartbeatMs : Math.min(Math.max(asked, leastHeartbeatMs), heartbeatMs)
+}
+
+/** @param last the id of the last event that the client has */
+async function* formatEvents(
+  first: Change,
+  changes: AsyncIterable<Change | undefined>,
+  last: string | string[] | undefined,
+  onFault: (fault: unknown) => void
+): AsyncGenerator<string, void, void> {
+  // The jitter keeps the clients of a stopped node from reconnecting all at once.
+  const retry = `retry: ${Math.round(GATEWAY_LIMITS.retryMs * (1 + Math.random()))}\n\n`
+  yield first.error === undefined && stateTag(first) === last ? retry : retry + formatEvent(first, onFault)
+  for await (const change of changes) yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
+}
+
+/** Yields the changes, and undefined after every `ms` without one. */
+async function* withHeartbeats(
+  changes: AsyncGenerator<Change, void, void>,
+  ms: number
+): AsyncGenerator<Change | undefined, void, void> {
+  for (;;) {
+    // Promise.race would leak a little memory for each timer until the next change.
+    const waiting: { take?: () => IteratorResult<Change, void>; wake(): void } = { wake: () => {} }
+    const arrived = (take: () => IteratorResult<Change, void>): void => {
+      waiting.take = take
+      waiting.wake()
+    }
+    changes.next().then(
+      (result) => arrived(() => result),
+      (error) =>
+        arrived(() => {
+          throw error
+        })
+    )
+    while (waiting.take === undefined) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      waiting.wake = resolve
+      const timer = setTimeout(resolve, ms)
+      await promise
+      clearTimeout(timer)
+      if (waiting.take === undefined) yield undefined
+    }
+    const { done, value } = waiting.take()
+    if (done) return
+    yield value
+  }
+}
+
+/** Charges each text to the connection until it is read, and closes a connection whose client stops reading. */
+async function* metered(
+  texts: AsyncIterable<string>,
+  connections: Connections,
+  socket: Socket
+): AsyncGenerator<string, void, void> {
+  const connection = connections.of(socket)
+  const drop = () => connections.drop(connection, 'it does not read the states that it watches')
+  for await (const text of texts) {
+    const timer = setTimeout(drop, GATEWAY_LIMITS.unreadMs)
+    // While this state waits, the previous one is still in the socket's buffer.
+    connections.hold(connection, 2 * text.length)
+    try {
+      yield text
+    } finally {
+      clearTimeout(timer)
+      connections.hold(connection, -2 * text.length)
+    }
+  }
+}
+
+function formatEvent(change: Change, onFault: (fault: unknown) => void): string {
+  if (change.error !== undefined)
+    return `event: error\ndata: ${JSON.stringify(errorAnswer(change.error, onFault).body)}\n\n`
+  return `id: ${stateTag(change)}\ndata: ${JSON.stringify(stateBody(change))}\n\n`
+}

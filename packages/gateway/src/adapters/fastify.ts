@@ -1,0 +1,137 @@
+// The adapter for HTTP requests. Fastify matches the path and reads the body; this file turns its request into a Call, and the Answer into
+// its reply.
+//
+// The hooks take `done` instead of being `async`, which saves a promise for each hook and request.
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { admit } from '../admission/admit.ts'
+import { clientAddress } from '../admission/proxies.ts'
+import { Credential } from '../admission/tokens.ts'
+import { type Answer, type Body, type Call, JSON_TYPE, splitUrl } from '../call.ts'
+import { deliverEarlyAnswers } from '../connections/early-answers.ts'
+import { chargeMemory } from '../connections/request-limits.ts'
+import { opensSocket } from '../connections/upgrades.ts'
+import { pendingDisconnects } from '../event-loop.ts'
+import { readQuery } from '../parsing/read-request.ts'
+import { chooseRequestId, REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
+import type { RouteDescription } from '../routes/description.ts'
+import { decodeBodies } from './bodies.ts'
+import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
+import { asEventStream, EVENT_STREAM } from './event-stream.ts'
+import type { Sockets } from './sockets.ts'
+
+export function serveHttp(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
+  admitRequests(app, endpoint)
+  decodeBodies(app)
+  dropAbandonedWrites(app)
+  serveRoutes(app, endpoint, sockets)
+  answerErrors(app, endpoint, sockets)
+  finishAnswers(app, endpoint)
+}
+
+function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
+  app.setGenReqId(({ headers }) => chooseRequestId(headers, endpoint.nextId()))
+  app.addHook('onRequest', ({ id, raw, ip, headers, routeOptions }, reply, done) => {
+    // An object can change at any moment, so HTTP caches must not store answers. A client can still revalidate with the ETag.
+    reply.header('cache-control', 'no-store')
+    if (!endpoint.isStopping()) reply.header(REQUEST_ID_HEADER, id)
+    const preflight = admit(endpoint, routeOptions.config.about, Credential.from(headers), {
+      request: raw,
+      response: reply.raw,
+      ip,
+      setHeader: (name, value) => reply.header(name, value)
+    })
+    if (preflight === undefined) done()
+    else send(reply, preflight)
+  })
+}
+
+function dropAbandonedWrites(app: FastifyInstance): void {
+  app.addHook('preHandler', ({ method, raw: { socket } }, reply, done) => {
+    if (method === 'GET' || method === 'HEAD') return done()
+    void pendingDisconnects().then(() => {
+      if (!socket.destroyed && !socket.readableEnded) return done()
+      reply.hijack()
+      socket.destroy()
+    })
+  })
+}
+
+function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
+  for (const { method, path, about, answer, handlesHead, bodyBytes } of endpoint.routes.all)
+    app.route({
+      method: handlesHead ? [method, 'HEAD'] : method,
+      url: path,
+      config: { about },
+      // A HEAD request for an endless answer would never finish.
+      exposeHeadRoute: !about.isEndless,
+      ...(bodyBytes === undefined ? {} : { bodyLimit: bodyBytes }),
+      handler: async (request, reply) => {
+        const call = toCall(request, reply, about)
+        if (opensSocket(request.raw)) {
+          readQuery(call)
+          return sockets.open(reply, call)
+        }
+        const answered = await answer(call)
+        const { changes } = answered
+        return send(reply, changes ? await asEventStream(changes, request.raw, endpoint) : answered)
+      }
+    })
+}
+
+function toCall(request: FastifyRequest, reply: FastifyReply, about: RouteDescription): Call {
+  const [key = ''] = Object.values(request.params as Record<string, string>)
+  return {
+    id: request.id,
+    method: request.method,
+    about,
+    key,
+    query: splitUrl(request.url).query,
+    headers: request.headers,
+    body: request.body as Body | undefined,
+    address: clientAddress(request.ip),
+    signal: () => disconnectSignal(reply.raw)
+  }
+}
+
+function send(reply: FastifyReply, { status, headers = {}, body, content }: Answer): FastifyReply {
+  reply.code(status).headers(headers)
+  return body === undefined ? reply.send(content) : reply.type(JSON_TYPE).send(JSON.stringify(body))
+}
+
+function answerErrors(app: FastifyInstance, { routes, failed }: Endpoint, sockets: Sockets): void {
+  app.setErrorHandler((error, request, reply) =>
+    opensSocket(request.raw) ? sockets.refuse(reply, failed(error)) : send(reply, failed(error))
+  )
+  app.setNotFoundHandler(({ method, url }, reply) => {
+    const error = routes.missing(method, splitUrl(url).path)
+    if (error.details.allowed !== undefined) reply.header('allow', error.details.allowed)
+    throw error
+  })
+}
+
+function finishAnswers(app: FastifyInstance, { connections, metrics, isStopping }: Endpoint): void {
+  app.addHook('onSend', (_, reply, _payload, done) => {
+    // An idle keep-alive connection would delay the shutdown until it times out.
+    if (isStopping()) reply.header('connection', 'close')
+    done()
+  })
+  deliverEarlyAnswers(app, connections)
+  chargeMemory(app, connections)
+  app.addHook('onSend', (_, reply, _payload, done) => {
+    const seconds = defaultRetryAfter(reply.statusCode)
+    if (seconds !== undefined && !reply.hasHeader('retry-after')) reply.header('retry-after', seconds)
+    done()
+  })
+  app.addHook('onResponse', ({ routeOptions, method }, reply, done) => {
+    // A watch lasts as long as its client wants, so its duration means nothing.
+    if (reply.getHeader('content-type') !== EVENT_STREAM)
+      metrics.answered(routeOptions.url ?? 'unknown', method, reply.statusCode, reply.elapsedTime / 1_000)
+    done()
+  })
+}
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    readonly about?: RouteDescription
+  }
+}

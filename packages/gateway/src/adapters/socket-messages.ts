@@ -1,0 +1,69 @@
+// Parses the messages that a client sends on a WebSocket. socket-session.ts shows the protocol.
+import { isPlainObject, ModelError } from '@halley/model'
+import { GatewayError } from '../errors/errors.ts'
+import type { RouteDescription } from '../routes/description.ts'
+
+export interface Message {
+  readonly token?: string
+  readonly cancel?: number
+  readonly id?: number
+  readonly method?: string
+  readonly path?: string
+  readonly headers?: Readonly<Record<string, unknown>>
+  readonly body?: unknown
+}
+
+const IS_VALID: Readonly<Record<keyof Message, (thing: unknown) => boolean>> = {
+  token: (thing) => typeof thing === 'string',
+  cancel: Number.isSafeInteger,
+  id: Number.isSafeInteger,
+  method: (thing) => typeof thing === 'string',
+  path: (thing) => typeof thing === 'string',
+  headers: isPlainObject,
+  body: () => true
+}
+
+/** @throws GatewayError JSON_INVALID, ModelError REQUEST_INVALID */
+export function readMessage(text: string): Message {
+  let json: unknown
+  try {
+    json = JSON.parse(text)
+  } catch (error) {
+    throw new GatewayError('JSON_INVALID', `the message is not JSON: ${(error as Error).message}`)
+  }
+  if (!isPlainObject(json)) throw new ModelError('REQUEST_INVALID', 'a message has to be a JSON object')
+  for (const name of Object.keys(json)) {
+    const isValid = Object.hasOwn(IS_VALID, name) ? IS_VALID[name as keyof Message] : undefined
+    if (isValid?.(json[name]) !== true)
+      throw new ModelError(
+        'REQUEST_INVALID',
+        `the message has a wrong property ${JSON.stringify(name.slice(0, 100))}`
+      )
+  }
+  return json
+}
+
+/** Cache of the header names that each route accepts, in lower case. */
+const HEADER_NAMES = new WeakMap<RouteDescription, ReadonlySet<string>>()
+
+/** Refuses a header that the route does not accept, because it could be a misspelt condition. */
+export function readHeaders(
+  about: RouteDescription,
+  given: Readonly<Record<string, unknown>>
+): Record<string, string> {
+  let names = HEADER_NAMES.get(about)
+  if (names === undefined) {
+    names = new Set([...Object.keys(about.headers ?? {}), 'X-Request-Id'].map((name) => name.toLowerCase()))
+    HEADER_NAMES.set(about, names)
+  }
+  const headers: Record<string, string> = {}
+  for (const name in given) {
+    const [lower, value] = [name.toLowerCase(), given[name]]
+    if (!names.has(lower) || typeof value !== 'string') {
+      const message = `unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`
+      throw new ModelError('REQUEST_INVALID', message)
+    }
+    headers[lower] = value
+  }
+  return headers
+}

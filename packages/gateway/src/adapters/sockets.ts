@@ -1,0 +1,86 @@
+// Opens and closes the WebSockets of one address. The opening request is admitted like any other HTTP request; socket-session.ts then
+// serves the messages.
+import { type IncomingMessage, type RequestListener, type Server, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { steadyMs } from '@halley/clock'
+import type { FastifyReply } from 'fastify'
+import { type ServerOptions, type WebSocket, WebSocketServer } from 'ws'
+import type { Call } from '../call.ts'
+import type { ErrorAnswer } from '../errors/error-answers.ts'
+import { GATEWAY_LIMITS } from '../limits.ts'
+import type { Endpoint } from './endpoint.ts'
+import { closeWithError } from './socket-frames.ts'
+import { Session } from './socket-session.ts'
+
+// The types of `ws` lack `closeTimeout`.
+const OPTIONS: ServerOptions & { readonly closeTimeout: number } = {
+  noServer: true,
+  clientTracking: false,
+  maxPayload: GATEWAY_LIMITS.bodyBytes + GATEWAY_LIMITS.headerBytes,
+  closeTimeout: GATEWAY_LIMITS.socketCloseMs
+}
+
+export class Sockets {
+  readonly #endpoint: Endpoint
+  readonly #sessions = new Set<Session>()
+  readonly #checking: NodeJS.Timeout
+  /** The bytes that arrived after the headers of each opening request. */
+  readonly #heads = new WeakMap<IncomingMessage, Buffer>()
+  readonly #server = new WebSocketServer(OPTIONS)
+
+  /** @param serveHttp admits an opening request, and then calls `open` or `refuse` */
+  constructor(server: Server, serveHttp: RequestListener, endpoint: Endpoint) {
+    const { connections } = endpoint
+    this.#endpoint = endpoint
+    server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+      const connection = connections.of(socket)
+      try {
+        this.#heads.set(request, head)
+        const response = new ServerResponse(request)
+        // This throws if an earlier request on the connection is still being answered.
+        response.assignSocket(socket)
+        // Node.js no longer reads from the socket, so it is useless after an HTTP answer.
+        response.once('finish', () => socket.destroySoon())
+        serveHttp(request, response)
+      } catch (error) {
+        connections.fail(connection, error)
+      }
+    })
+    this.#checking = setInterval(() => {
+      for (const session of this.#sessions) session.check(steadyMs())
+    }, GATEWAY_LIMITS.socketCheckMs).unref()
+  }
+
+  open(reply: FastifyReply, { id, address }: Call): FastifyReply {
+    return this.#upgrade(reply, (socket, transport) => {
+      const session = new Session(socket, transport, { id, address }, this.#endpoint)
+      this.#sessions.add(session)
+      socket.once('close', () => this.#sessions.delete(session))
+    })
+  }
+
+  /** Browsers hide an HTTP refusal from the page, so the WebSocket is opened, and then closed with the error. */
+  refuse(reply: FastifyReply, error: ErrorAnswer): FastifyReply {
+    return this.#upgrade(reply, (socket, transport) => closeWithError(socket, transport, error))
+  }
+
+  /** Closes each WebSocket as soon as its requests are answered. */
+  finish(): void {
+    clearInterval(this.#checking)
+    for (const session of this.#sessions) session.closeIfDue()
+  }
+
+  #upgrade(reply: FastifyReply, use: (socket: WebSocket, transport: Socket) => void): FastifyReply {
+    const { raw } = reply.request
+    reply.hijack()
+    reply.raw.detachSocket(raw.socket)
+    const { connections } = this.#endpoint
+    const connection = connections.of(raw.socket)
+    this.#server.handleUpgrade(raw, raw.socket, this.#heads.get(raw) ?? Buffer.alloc(0), (socket) => {
+      // After an error, such as an oversized message, `ws` tells the client and closes the connection.
+      socket.on('error', (error) => connections.report(connection, error))
+      use(socket, raw.socket)
+    })
+    return reply
+  }
+}

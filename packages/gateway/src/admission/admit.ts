@@ -1,0 +1,121 @@
+// Decides whether a request may run. All three adapters call `admit` for every request.
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { HalleyError } from 'halley'
+import type { Answer } from '../call.ts'
+import { type Connection, type Connections, sourceAt } from '../connections/connections.ts'
+import { opensSocket } from '../connections/upgrades.ts'
+import { GatewayError } from '../errors/errors.ts'
+import type { RouteDescription } from '../routes/description.ts'
+import type { CheckPage, SetHeader } from './foreign-pages.ts'
+import type { Credential, Right, Tokens } from './tokens.ts'
+
+/** The rules of one listening address. */
+export interface Gate {
+  readonly isStopping: () => boolean
+  readonly checkPage: CheckPage
+  /** The current tokens. Undefined if clients need none. */
+  readonly tokens: (() => Tokens) | undefined
+  /** True if operators have to use another address (`--http-admin`). */
+  readonly isPublic: boolean
+  readonly connections: Connections
+}
+
+/** An HTTP request whose headers have not been checked yet. */
+interface Unchecked {
+  readonly request: IncomingMessage
+  readonly response: ServerResponse
+  /** The client's address. Behind a proxy it comes from X-Forwarded-For. */
+  readonly ip: string | undefined
+  /** Adds a header to the answer, even if the request is refused. */
+  readonly setHeader: SetHeader
+}
+
+/**
+ * @param about undefined if no route matches. There is then nothing to protect, and the adapter answers with an error.
+ * @param http absent for a WebSocket message and on the fast path: an earlier request on the same connection has passed these checks
+ * @returns the answer to a CORS preflight request, which runs no route
+ * @throws the reason for a refusal
+ */
+export function admit(
+  gate: Gate,
+  about: RouteDescription | undefined,
+  credential: Credential,
+  http?: Unchecked
+): Answer | undefined {
+  const { tokens, connections } = gate
+  const needed = about?.right ?? 'none'
+  // `retryAfterMs` tells the client of a WebSocket that the request was not started.
+  if (gate.isStopping())
+    throw new HalleyError('STOPPING', 'this node is shutting down', http ? {} : { retryAfterMs: 0 })
+  const preflight = http && gate.checkPage(http.request, about, http.setHeader)
+  if (preflight !== undefined) return preflight
+  if (tokens !== undefined) {
+    if (http) bindToToken(connections, http, needed, credential, tokens)
+    const refusal = credential.refusal(needed, tokens())
+    if (refusal !== undefined) throw refusal
+  }
+  // This comes after the token, so that a client without one cannot take another client's seat.
+  if (http) takeSeat(connections, http, needed)
+  checkPublic(gate, needed)
+  return undefined
+}
+
+/** @throws GatewayError ADMIN_ONLY */
+export function checkPublic({ isPublic }: Gate, needed: Right | 'none'): void {
+  if (isPublic && (needed === 'monitor' || needed === 'operate'))
+    throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
+}
+
+/** Keeps an HTTP connection open only while its token is valid, and ends a request that loses its right before it is answered. */
+function bindToToken(
+  connections: Connections,
+  { request, response, setHeader }: Unchecked,
+  needed: Right | 'none',
+  credential: Credential,
+  tokens: () => Tokens
+): void {
+  const before = tokens()
+  const connection = connections.of(request.socket)
+  if (credential.right(before) === undefined) setHeader('connection', 'close')
+  else connections.trust(connection)
+  connection.recheck = () => {
+    // A write that has started cannot be undone, so its client is told the outcome.
+    const isWriting = request.method !== 'GET' && request.method !== 'HEAD' && request.complete
+    if (!isWriting && credential.refusal(needed, tokens()) !== undefined) connections.close(connection)
+  }
+  response.once('finish', () => {
+    connection.recheck = idleRecheck(connections, connection, credential, tokens)
+    if (tokens() !== before) connection.recheck()
+  })
+}
+
+// A separate function, so that the closure does not keep the last request of an idle connection in memory.
+function idleRecheck(
+  connections: Connections,
+  connection: Connection,
+  credential: Credential,
+  tokens: () => Tokens
+): () => void {
+  return () => {
+    if (credential.right(tokens()) === undefined) connections.distrust(connection)
+  }
+}
+
+/**
+ * Requests for objects need a seat (connections.ts). Other requests are served without one, and their connection is then closed.
+ * @throws GatewayError CONNECTIONS_FULL
+ */
+function takeSeat(
+  connections: Connections,
+  { request, ip, setHeader }: Unchecked,
+  needed: Right | 'none'
+): void {
+  const connection = connections.of(request.socket)
+  if (connection.isProxied) connections.move(connection, sourceAt(ip))
+  if (connection.isSeated || !connections.isTrusted(connection) || connections.seatIfFree(connection)) return
+  try {
+    if (needed === 'read' || needed === 'write' || opensSocket(request)) connections.seat(connection)
+  } finally {
+    if (!connection.isSeated) setHeader('connection', 'close')
+  }
+}

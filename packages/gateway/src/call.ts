@@ -1,0 +1,77 @@
+// The way of a request through the gateway. A route is a function from a Call to an Answer, and knows nothing about the transport.
+//
+//   connections/    accept sockets, and enforce the limits on connections and memory
+//   adapters/       turn a request into a Call:    fastify.ts        any HTTP request
+//                                                  fast-path.ts      a repeated simple get, at half the cost
+//                                                  socket-session.ts a message on a WebSocket
+//   admission/      admit.ts decides whether the request may run: stopping, Host and Origin, token, right
+//   routes/         check the Call (parsing/), ask the node, and return an Answer or throw (errors/)
+//   adapters/       write the Answer
+import type { IncomingHttpHeaders } from 'node:http'
+import type { Readable } from 'node:stream'
+import type { Change } from 'halley'
+import type { RouteDescription } from './routes/description.ts'
+
+export interface Route {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
+  /** A pattern with at most one parameter: `/v1/objects/:key`. */
+  readonly path: string
+  readonly about: RouteDescription
+  readonly answer: (call: Call) => Answer | Promise<Answer>
+  /** The route handles HEAD itself. Otherwise HEAD runs the GET and discards the body. */
+  readonly handlesHead?: true
+  /** Simple gets may take the fast path. The path must end with the key, and the answer must be JSON. */
+  readonly isFast?: true
+  /** A WebSocket carries this route whatever right it needs. Without this, it only carries routes that need `read` or no right. */
+  readonly isOnSockets?: true
+  /** Replaces GATEWAY_LIMITS.bodyBytes. */
+  readonly bodyBytes?: number
+}
+
+export interface Call {
+  /** Identifies the request in the logs. */
+  readonly id: string
+  readonly method: string
+  /** The description of the route, which lists the query parameters and body properties that are allowed. */
+  readonly about: RouteDescription
+  /** The parameter in the path, percent-decoded but not yet validated. Empty if the route has none. */
+  readonly key: string
+  /** The URL after the `?`, still encoded. */
+  readonly query: string
+  /** Names are in lower case. */
+  readonly headers: Readonly<IncomingHttpHeaders>
+  /** Undefined if the body is empty. */
+  readonly body: Body | undefined
+  /** The client's IP address, if it is known. */
+  readonly address: string | undefined
+  /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
+  readonly signal: () => AbortSignal
+}
+
+export type Body =
+  | { readonly type: 'code' | 'json'; readonly text: string }
+  /** The body of a WebSocket message, which was parsed with the message. */
+  | { readonly type: 'parsed'; readonly json: unknown }
+
+/** Has at most one of `body`, `content` and `changes`. */
+export interface Answer {
+  readonly status: number
+  /** Names are in lower case. */
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  /** Sent as JSON. */
+  readonly body?: unknown
+  /** Sent unchanged, with the `content-type` in `headers`. Only HTTP can carry it. */
+  readonly content?: string | Buffer | Readable
+  /** The states of a watched object. Each adapter streams them in its own format. */
+  readonly changes?: AsyncGenerator<Change, void, void>
+}
+
+export const JSON_TYPE = 'application/json; charset=utf-8'
+
+export const CONTEXT_HEADER = 'halley-context'
+
+/** Splits a URL at its `?`. */
+export function splitUrl(url: string): { readonly path: string; readonly query: string } {
+  const at = url.indexOf('?')
+  return at < 0 ? { path: url, query: '' } : { path: url.slice(0, at), query: url.slice(at + 1) }
+}

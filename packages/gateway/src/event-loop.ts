@@ -1,0 +1,26 @@
+// Two short waits that requests make before they reach the node.
+import { setImmediate } from 'node:timers/promises'
+
+let ending: Promise<void> | undefined
+
+/**
+ * Resolves when the event loop has read from all connections. Gets wait for this so that they start as a batch: they then share messages
+ * to other nodes, and the CPU does not switch between the HTTP parser and the node, with cold caches, for every get.
+ */
+export function endOfRound(): Promise<void> {
+  ending ??= setImmediate().then(() => {
+    ending = undefined
+  })
+  return ending
+}
+
+/**
+ * Resolves once a disconnect that arrived together with the current request is visible. Node.js reads it one round after the request.
+ *
+ * Writes wait for this, and are dropped if their client is gone. A node that was paused finds such writes when it resumes. The client may
+ * have written through another node since, and the old write would become a sibling of the newer one.
+ */
+export async function pendingDisconnects(): Promise<void> {
+  await endOfRound()
+  await endOfRound()
+}

@@ -1,0 +1,73 @@
+// Finds the route for a method and a path. Fastify has its own router, and only asks this table why a request matched nothing.
+import type { Route } from '../call.ts'
+import { GatewayError } from '../errors/errors.ts'
+
+export interface Match {
+  readonly route: Route
+  /** The parameter in the path, still percent-encoded. */
+  readonly encodedKey: string
+}
+
+interface Entry {
+  readonly method: string
+  /** The route's path, split at its slashes. */
+  readonly parts: readonly string[]
+  /** Index of the parameter in `parts`, or -1. */
+  readonly keyAt: number
+  readonly route: Route
+}
+
+export class RouteTable {
+  readonly all: readonly Route[]
+  readonly #entries: readonly Entry[]
+
+  constructor(routes: readonly Route[]) {
+    this.all = routes
+    this.#entries = routes.flatMap((route) => {
+      const parts = route.path.split('/')
+      const keyAt = parts.findIndex((part) => part.startsWith(':'))
+      const methods = route.method === 'GET' && !route.about.isEndless ? ['GET', 'HEAD'] : [route.method]
+      return methods.map((method) => ({ method, parts, keyAt, route }))
+    })
+  }
+
+  /** @param path without a query */
+  find(method: string, path: string): Match | undefined {
+    const parts = path.split('/')
+    const entry = this.#entries.find((entry) => entry.method === method && matches(entry, parts))
+    return entry && { route: entry.route, encodedKey: parts[entry.keyAt] ?? '' }
+  }
+
+  /** Explains why there is no route: the path is unknown, or it takes other methods, which `details.allowed` lists. */
+  missing(method: string, path: string): GatewayError {
+    const parts = path.split('/')
+    const allowed = this.#entries
+      .filter((entry) => matches(entry, parts))
+      .map((entry) => entry.method)
+      .join(', ')
+    if (allowed !== '') {
+      const message = `this path does not take ${method}, only ${allowed}`
+      return new GatewayError('METHOD_NOT_ALLOWED', message, { allowed })
+    }
+    return new GatewayError(
+      'ROUTE_UNKNOWN',
+      'there is no such path; an object is at /v1/objects/{key}, with the key percent-encoded'
+    )
+  }
+}
+
+function matches({ parts, keyAt }: Entry, path: readonly string[]): boolean {
+  return (
+    parts.length === path.length &&
+    parts.every((part, at) => (at === keyAt ? path[at] !== '' : part === path[at]))
+  )
+}
+
+/** @throws GatewayError URL_INVALID */
+export function decodeKey({ encodedKey }: Match): string {
+  try {
+    return decodeURIComponent(encodedKey)
+  } catch {
+    throw new GatewayError('URL_INVALID', 'the path has a malformed percent-encoding')
+  }
+}
