@@ -60,7 +60,9 @@ async function run(name: string, input: string | undefined): Promise<void> {
   const suite = await load()
   const busyBefore = isShort ? 0 : await busy()
   if (busyBefore > BUSY)
-    process.stderr.write(`Other programs use ${percent(busyBefore)} of the cores: figures will be too bad.\n`)
+    process.stderr.write(
+      `Other programs use ${percent(busyBefore)} of the cores: results will be unreliable.\n`
+    )
   let result: unknown
   try {
     result = await suite.bench(input, isShort)
@@ -102,10 +104,10 @@ function help(): string {
     input === undefined ? [] : [`  ${`${name}=…`.padEnd(14)}  ${input}`]
   )
   return `npm run bench                                compares Halley with other systems: the suite ${USUAL}
-npm run bench -- SUITE[=INPUT]… [--short]    runs these suites, one after the other
-npm run bench -- page                        only renews docs/performance.md
+npm run bench -- SUITE[=INPUT]… [--short]    runs these suites in order
+npm run bench -- page                        only regenerates docs/performance.md
 
-Each result is kept in benchmarks/results, and docs/performance.md is renewed from it. --short runs a suite for seconds only, to see that it
+Each result is kept in benchmarks/results, and docs/performance.md is regenerated from it. --short runs a suite for seconds only, to see that it
 works, and keeps no result. Measure on a machine that does nothing else.
 
 ${suites.join('\n')}

@@ -54,7 +54,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/handlers.ts')
   },
   scale: {
-    what: 'whether ten times as much costs ten times as much: nodes, clients, objects, versions, copies, larger values',
+    what: 'how the cost of a request scales with nodes, clients, objects, versions, copies, larger values',
     takes: '10 min',
     input: 'what to vary, by default nodes,clients,keys,versions,copies,valueBytes; a choice is not kept',
     isPart: (input) => input !== undefined,
@@ -62,7 +62,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/scale.ts')
   },
   footprint: {
-    what: 'what a node takes at rest, with many objects, and to start',
+    what: 'what a node uses when idle, with many objects, and to start',
     takes: '10 min',
     input: 'a number of objects, by default 1000000',
     heading: 'At rest',
@@ -87,7 +87,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     load: () => import('./suites/where.ts')
   },
   bittorrent: {
-    what: 'announcements and questions that a BitTorrent gateway answers',
+    what: 'announcements and queries that a BitTorrent gateway answers',
     takes: '2 min',
     heading: 'BitTorrent gateway',
     load: () => import('./suites/bittorrent.ts')

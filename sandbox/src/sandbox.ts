@@ -217,7 +217,7 @@ function checkedResults(
   for (const id of ids) {
     if (!outstanding.has(id)) throw new RangeError(`the chain does not wait for a call with the id ${id}`)
   }
-  if (results.length === 0) throw new RangeError('there are no results to go on with')
+  if (results.length === 0) throw new RangeError('there are no results to resume with')
   try {
     return encodeResults(results, limits)
   } catch (error) {

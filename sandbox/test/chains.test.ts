@@ -1,4 +1,4 @@
-// Handlers that wait for their host: what they ask for, how they go on, what it costs, and that nothing of them remains.
+// Handlers that wait for their host: what they ask for, how they continue, what it costs, and that nothing of them remains.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import fc from 'fast-check'

@@ -19,7 +19,7 @@ export async function runUnmetered(code: string, caller: unknown = { id: 'alice'
   return run(context, code, JSON.stringify(caller))
 }
 
-// A context is not taken apart after its program: the whole interpreter is dropped after so many.
+// A context is not taken apart after its program: the whole interpreter is dropped after this many.
 const CONTEXTS = 50
 
 // Bytes of stack at which the shipped build throws its own error. Without it, recursion ends at the host's stack, and the

@@ -50,7 +50,7 @@ describe('reference pages', async () => {
   for (const { path, text } of makePages(await made, await surveyed))
     it(`${basename(path)} is as the code has it`, () => {
       const isCurrent = existsSync(path) && readFileSync(path, 'utf8') === text
-      assert.ok(isCurrent, `${path} is out of date: \`npm run interfaces\` makes it anew`)
+      assert.ok(isCurrent, `${path} is out of date: \`npm run interfaces\` regenerates it`)
     })
 })
 

@@ -157,7 +157,7 @@ export function show({ title, rows }: QuickResult): string {
   const slower = rows.filter(isSlower).map(({ step }) => step)
   const chance = median(rows.find(({ step }) => step === EMPTY)?.times ?? [1]) - 1
   return [
-    `Beside ${title}. CPU time and rate are with ${IN_FLIGHT} requests in flight, and the time of all processes counts, that of the client too. The empty server has nothing of Halley, so its change is chance.`,
+    `Beside ${title}. CPU time and rate are with ${IN_FLIGHT} requests in flight, and the time of all processes counts, that of the client too. The empty server contains no Halley code, so its change is noise.`,
     table(
       ['', 'CPU µs', 'before', 'change', 'a second', 'before', 'ms alone', 'before'],
       rows.map(({ step, before, now, times }) => [

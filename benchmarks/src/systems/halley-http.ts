@@ -28,7 +28,7 @@ export async function startHalley(
       const said = JSON.parse(line) as { event?: string } & Omit<HalleyProgram, keyof Program>
       if (said.event === 'started') return said
     }
-    throw new Error('halley start ended without a word')
+    throw new Error('halley start ended without any output')
   })
   return { ...started, ...program }
 }

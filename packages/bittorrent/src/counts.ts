@@ -7,7 +7,7 @@ const BITTORRENT_COUNTS = {
   packetsIn: 'packets that the Mainline node received',
   packetsOut: 'packets that the Mainline node sent',
   packetsDropped:
-    'packets to the Mainline node that were dropped, because they were no messages of the DHT or had no transaction',
+    'packets to the Mainline node that were dropped, because they were not DHT messages or had no transaction id',
   answersUnasked: 'answers that matched no query of the Mainline node',
   answersCut: 'answers that were shortened, because the client had not proven its address',
   pings: 'pings answered',
@@ -29,7 +29,7 @@ const BITTORRENT_COUNTS = {
   // Trackers (tracker/core.ts, tracker/udp-tracker.ts).
   trackerAnnouncements: 'announcements to the trackers that were made durable',
   trackerScrapes: 'swarms that the trackers were asked to count',
-  trackerDropped: 'packets to the UDP tracker that were no requests',
+  trackerDropped: 'packets to the UDP tracker that were not valid requests',
   trackerStrangers: 'requests to the UDP tracker without a valid connection id',
   trackerRefused:
     'requests to the trackers refused, because they were invalid or their address had reached its rate limit. If it grows fast, an address floods the trackers',

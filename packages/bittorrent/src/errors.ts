@@ -21,8 +21,8 @@ export const BITTORRENT_ERRORS = {
   },
   SWARM_BUSY: {
     means:
-      'too many announcements or lookups of swarms are under way, or the swarm is over its budget; details: allowed, or key and cause',
-    advice: 'BitTorrent clients retry by themselves.',
+      'too many announcements or lookups of swarms are in progress, or the swarm is over its budget; details: allowed, or key and cause',
+    advice: 'BitTorrent clients retry automatically.',
     retry: true
   },
   SWARM_REFUSED: {

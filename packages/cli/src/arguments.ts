@@ -151,7 +151,7 @@ export function originsArgument(text: string, before: readonly string[] | undefi
     // With a path, or with `*` inside the name, it could never match a page's origin.
     if (/^https?:\/\/[^/?#*]+\/?$/i.test(typed) && url !== null) return url.origin
     throw new InvalidArgumentError(
-      'Write the beginning of the address of the pages, such as https://app.example or http://localhost:5173.'
+      'Write the origin of the pages, such as https://app.example or http://localhost:5173.'
     )
   })
 }

@@ -13,7 +13,7 @@ const TYPES: ReadonlyMap<number, string> = new Map([
   [0xff534d42, 'SMB'],
   [0xfe534d42, 'SMB'],
   [0x01021997, '9p'],
-  [0x65735546, 'FUSE, which sshfs and others are'],
+  [0x65735546, 'FUSE, such as sshfs'],
   [0x00c36400, 'Ceph'],
   [0x5346414f, 'AFS'],
   [0x6b414653, 'AFS'],

@@ -31,9 +31,7 @@ export function withStoring(command: Command): Command {
     'resume: skip the objects up to this key, which the error has named'
   )
   return withNode(
-    command
-      .option('--if-absent', 'leave objects as they are that exist')
-      .addOption(after.argParser(keyArgument))
+    command.option('--if-absent', 'skip objects that already exist').addOption(after.argParser(keyArgument))
   )
 }
 

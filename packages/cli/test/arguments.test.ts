@@ -16,7 +16,7 @@ import {
 
 const WRONG = { code: 'commander.invalidArgument' }
 
-/** What copying, telephones and spreadsheets put around a text. */
+/** What copying, phones and spreadsheets put around a text. */
 const around = fc
   .tuple(
     fc.constantFrom('', ' ', '\u00a0', '\ufeff', '“', '"', "'", '\t„'),

@@ -42,7 +42,7 @@ test('without a name, the user is asked whether the node shall leave', async (t)
       return answer
     }
     await leave(undefined, { node: url }, { out: () => {}, err: () => {}, colour: false, confirm })
-    assert.deepEqual(questions, [`nodeA at ${url} will leave the ring for good. Go on?`])
+    assert.deepEqual(questions, [`nodeA at ${url} will leave the ring for good. Continue?`])
     assert.deepEqual(node.last, answer ? { op: 'leave', member: undefined } : undefined)
   }
 })

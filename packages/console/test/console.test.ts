@@ -135,7 +135,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByLabel('Start from').selectOption('greeting')
     await page.getByText('It loads.').waitFor()
     await button('Run onGet').click()
-    await button('Start anew').waitFor()
+    await button('Start over').waitFor()
     await button('Run onGet').click()
     await page.getByText('"gets": 2').first().waitFor()
     await page.getByText(/^\d+ of 100,000$/).waitFor()

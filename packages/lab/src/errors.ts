@@ -32,7 +32,7 @@ export const LAB_ERRORS = {
   },
   RUN_FAILED: {
     means: 'a run of an experiment failed; details: variant, seed',
-    advice: 'The message says why. The runs before it are kept: the same command goes on from there.',
+    advice: 'The message says why. The runs before it are kept: the same command resumes from there.',
     retry: false
   }
 } as const

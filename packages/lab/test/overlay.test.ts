@@ -173,7 +173,7 @@ describe('the overlay', () => {
       const all = wanted.filter((row) => row.lookup === lookup)
       assert.equal(all.length, many)
       assert.equal(all.filter((row) => row.found).length, found)
-      // Requests that were under way at the end have no step.
+      // Requests that were in progress at the end have no step.
       assert.ok(steps.filter((row) => row.lookup === lookup).length <= requests)
     }
   })
@@ -516,7 +516,7 @@ describe('files', () => {
       nodes.map(({ node }) => node),
       [2, 0, 1, 2, 3]
     )
-    await assert.rejects(run(`churn.trace: ${write(t, 'a,5,1\n')}`), /data:1: 'a 5 1' is no session/)
+    await assert.rejects(run(`churn.trace: ${write(t, 'a,5,1\n')}`), /data:1: 'a 5 1' is not a session/)
   })
 })
 

@@ -183,12 +183,12 @@ describe('errors of an experiment file', () => {
     [
       'a field that stands there twice',
       'nodes: 5\nseeds: 1\nnodes: 6',
-      "3: 'nodes' stands here again, after line 1"
+      "3: 'nodes' is repeated, after line 1"
     ],
     [
       'the same in two ways of writing',
       'overlay.k: 5\noverlay: { k: 6 }',
-      "2: 'overlay.k' stands here again, after line 1"
+      "2: 'overlay.k' is repeated, after line 1"
     ],
     ['a tab', 'overlay:\n\tk: 20', '2: the line begins with a tab: YAML allows only blanks there'],
     [
@@ -239,7 +239,7 @@ describe('errors of an experiment file', () => {
     [
       'a value without bounds',
       'expect: { hops.mean: 2 }',
-      "1: hops.mean is '2'; allowed: 1.9 within 3 %, above 95 %, below 2 s, between 1 s and 2 s (how near has it to be?)"
+      "1: hops.mean is '2'; allowed: 1.9 within 3 %, above 95 %, below 2 s, between 1 s and 2 s (how close does it have to be?)"
     ],
     [
       'several values',

@@ -24,7 +24,7 @@ export function pending(handler: string): InvocationError {
 
 /** The handler accessed `local`, which this invocation withholds. */
 export function localWithheld(): InvocationError {
-  return { code: 'LOCAL_WITHHELD', message: 'the handler uses `local`, which this run has to do without' }
+  return { code: 'LOCAL_WITHHELD', message: 'the handler uses `local`, which is withheld in this run' }
 }
 
 export function chainLost(): InvocationError {

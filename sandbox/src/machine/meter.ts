@@ -254,7 +254,7 @@ export class InvocationMeter {
   }
 
   #tooIntricate(handler: string): InvocationError {
-    const message = `reading the input of ${handler} took more than ${figure(this.#inputSteps)} native steps, more than any honest value of its size; its names collide`
+    const message = `reading the input of ${handler} took more than ${figure(this.#inputSteps)} native steps, more than any ordinary value of its size; its names collide`
     return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
   }
 

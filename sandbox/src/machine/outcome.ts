@@ -17,7 +17,7 @@ export const SANDBOX_ERRORS = {
   INSTRUCTIONS_EXCEEDED: {
     means: 'a handler executed more bytecode instructions than it may; details: limit, used, allowed',
     advice:
-      'Do less in one event: the message has the handler and the figures. An operator can raise `--max-instructions`.',
+      'Do less in one event: the message names the handler and the counts. An operator can raise `--max-instructions`.',
     retry: false
   },
   STEPS_EXCEEDED: {
@@ -49,7 +49,7 @@ export const SANDBOX_ERRORS = {
   },
   CODE_INVALID: {
     means:
-      'the code does not load: it is no module whose default export is a plain object, or it is too large, or it cannot take over a value that is no object; details: line, column',
+      'the code does not load: it is not a module whose default export is a plain object, or it is too large, or it cannot take over a value that is not an object; details: line, column',
     advice: 'Correct the object. `halley try FILE` shows the same error.',
     retry: false
   },
@@ -61,7 +61,7 @@ export const SANDBOX_ERRORS = {
   },
   WALL_CLOCK_EXCEEDED: {
     means: 'a worker thread did not answer in time and was replaced',
-    advice: 'The machine is overloaded, or stood still.',
+    advice: 'The machine is overloaded, or was paused.',
     retry: true
   },
   PROMISE_PENDING: {

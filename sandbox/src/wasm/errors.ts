@@ -9,7 +9,7 @@ export const REWRITE_ERRORS = {
     retry: false
   },
   UNRECOGNISED: {
-    means: 'the interpreter’s binary is another one than the sandbox knows how to meter',
+    means: 'the interpreter’s binary is not the one that the sandbox knows how to meter',
     advice: 'Install the locked versions of the dependencies: `npm ci`.',
     retry: false
   },

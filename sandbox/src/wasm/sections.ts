@@ -102,7 +102,7 @@ function readImports(reader: Reader): string[] {
     } else {
       throw new RewriteError(
         'UNRECOGNISED',
-        `${module}.${field} imports something else than a function or memory`
+        `${module}.${field} imports something other than a function or memory`
       )
     }
   })

@@ -7,7 +7,7 @@ export interface Attack {
   readonly tries: string
   /** What may stop each of its cases; 'ok' where one may also end in peace, having harmed nobody but itself. */
   readonly stoppedBy: readonly (ErrorCode | 'ok')[]
-  /** Variants, by name: the source of a module whose onGet is called once, or invocations one after the other. */
+  /** Variants, by name: the source of a module whose onGet is called once, or invocations one at a time. */
   readonly cases: Readonly<Record<string, string | readonly Step[]>>
 }
 

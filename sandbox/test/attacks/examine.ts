@@ -1,5 +1,5 @@
 // How an attack is judged. Every case runs three times: in a worker of the sandbox that has not seen it, there again, and
-// in a machine of this thread that loads it anew. Then
+// in a machine of this thread that loads it again. Then
 //
 // - what stopped it is one of the typed errors that the attack names, and what it answered is what the attack expects;
 // - what it used is within the limits, and each run used the same and answered the same;

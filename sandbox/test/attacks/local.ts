@@ -10,7 +10,7 @@ export interface LocalSandbox extends Sandbox {
   readonly memory: Uint8Array
 }
 
-/** @param imageBytes how many bytes of heap images to keep; with 0 each code is loaded anew when another ran before it */
+/** @param imageBytes how many bytes of heap images to keep; with 0 each code is loaded again when another ran before it */
 export async function localSandbox(imageBytes: number): Promise<LocalSandbox> {
   const { machine, memory } = openMachine(await meteredInterpreter(), imageBytes)
   const start = Pool.start

@@ -1,5 +1,5 @@
 // What must hold of every invocation, whatever the object is. A module is run in two machines: one that keeps the images
-// of code and state, and one that loads everything anew. `check` answers what does not hold; nothing, as a rule.
+// of code and state, and one that loads everything again. `check` answers what does not hold; nothing, as a rule.
 import {
   DEFAULT_LIMITS,
   type Invocation,

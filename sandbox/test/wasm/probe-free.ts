@@ -30,7 +30,7 @@ export function longestProbeFree(binary: Uint8Array): { instructions: number; fu
 
 interface Graph {
   readonly body: FunctionCode
-  /** By instruction, counted from the function's first: where it may go on. The last is the function's exit. */
+  /** By instruction, counted from the function's first: where it may continue. The last is the function's exit. */
   readonly next: readonly (readonly number[])[]
   readonly probes: ReadonlySet<number>
   /** Direct calls, and -1 for what may call anything. */

@@ -133,7 +133,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
 }
 
 function busy(): BittorrentError {
-  return new BittorrentError('SWARM_BUSY', `${PENDING_MOST} announcements are under way; try again later`, {
+  return new BittorrentError('SWARM_BUSY', `${PENDING_MOST} announcements are pending; try again later`, {
     allowed: PENDING_MOST
   })
 }

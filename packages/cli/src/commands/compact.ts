@@ -12,7 +12,7 @@ const TIMEOUT_MS = 24 * 3_600_000
 export function addCompact(program: Command, terminal: Terminal): void {
   const command = program
     .command('compact')
-    .description('Give the disk space of deleted objects back, while the node goes on serving.')
+    .description('Release the disk space of deleted objects, while the node keeps serving.')
     .action(async ({ json, ...target }: NodeOptions) => {
       const question = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
       const { body } = await ask(target, question)

@@ -20,7 +20,7 @@ interface DeployCommand extends NodeOptions {
 export function addDeploy(program: Command, terminal: Terminal): void {
   const command = program
     .command('deploy')
-    .description('Give an object new code, and keep its state. If there is no object, it is made.')
+    .description('Give an object new code, and keep its state. If there is no object, it is created.')
     .argument('<key>', 'name of the object', keyArgument)
     .argument('<file>', 'JavaScript or TypeScript module whose default export is the object')
     .option('--dry-run', 'change nothing, and show the state that the object would have')

@@ -12,7 +12,7 @@ import type { Terminal } from '../terminal.ts'
 export function addImport(program: Command, terminal: Terminal): void {
   const command = program
     .command('import')
-    .description('Bring back the objects of an export, or some of them. They replace what is there.')
+    .description('Restore all or some objects of an export, replacing existing ones.')
     .argument('<file>', 'file that halley export has written; - is the standard input')
     .argument('[keys...]', 'only these objects', keysArgument)
     .action(async (file: string, keys: readonly string[] = [], options: StoreOptions) => {

@@ -19,8 +19,10 @@ const NAME = /^[a-z][a-z0-9-]{0,40}$/
 export function addInit(program: Command, terminal: Terminal): void {
   const command = program
     .command('init')
-    .description('Make a project with an object, its types, and a test that runs it in a simulated network.')
-    .argument('<name>', 'folder to make; its last part is also the name of the object', folderArgument)
+    .description(
+      'Create a project with an object, its types, and a test that runs it in a simulated network.'
+    )
+    .argument('<name>', 'folder to create; its last part is also the name of the object', folderArgument)
     .action(async (path: string, { json = false }: { json?: boolean }) => {
       const made = await scaffold(path)
       const say = json ? () => {} : terminal.out

@@ -21,9 +21,9 @@ const PAGE = 1_000
 export function addKeys(program: Command, terminal: Terminal): void {
   const command = program
     .command('keys')
-    .description('List the objects that a node has copies of. Other nodes may have further ones.')
+    .description('List the objects that a node has copies of. Other nodes may have more.')
     .argument('[prefix]', 'list only keys that begin with this text')
-    .option('--after <key>', 'list only keys behind this one, in the order of their bytes', keyArgument)
+    .option('--after <key>', 'list only keys after this one, in byte order', keyArgument)
     .option('--all', `list all keys, not only the first ${FIRST}`)
     .action(
       async (

@@ -30,11 +30,11 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('crawl')
     .description(
-      'Walk through a running kad-dht or Mainline network: its nodes, their programs, round trips and routing tables.'
+      'Crawl a running kad-dht or Mainline network: its nodes, their software, round trips and routing tables.'
     )
     .option('--bootstrap <multiaddr...>', 'nodes of a libp2p kad-dht where the crawl begins')
     .option('--mainline <host:port>', 'a node of the BitTorrent DHT where the crawl begins')
-    .addOption(wholeOption('--rate <nodes>', 'nodes visited in a second, at most', [1, 1_000], RATE))
+    .addOption(wholeOption('--rate <nodes>', 'most nodes visited per second', [1, 1_000], RATE))
     .addOption(wholeOption('--limit <nodes>', 'nodes visited altogether, at most', [1, 1_000_000], LIMIT))
     .option('--protocol <name>', 'the protocol of the kad-dht (default: that of the first node)')
     .option(

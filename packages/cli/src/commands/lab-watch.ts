@@ -40,7 +40,12 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
       'Let objects in a running Halley network record how long its nodes stay. The same command collects what they saw.'
     )
     .argument('<keys...>', 'names of the objects. Each sees up to 20 nodes around its key')
-    .option('--every <duration>', 'how often new objects look around', durationArgument, '600000ms')
+    .option(
+      '--every <duration>',
+      'how often new objects record their neighbours',
+      durationArgument,
+      '600000ms'
+    )
     .option('--out <file>', 'write the sessions there, as churn.trace of an experiment reads them')
     .action(async (typed: string[], options: WatchCommand) => {
       const keys = [...new Set(typed.map((key) => keyArgument(key)))]

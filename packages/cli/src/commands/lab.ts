@@ -28,7 +28,7 @@ interface RunCommand extends JsonOption {
 export function addLab(program: Command, terminal: Terminal): void {
   const lab = program
     .command('lab')
-    .description('Measure distributed hash tables: experiments with results as papers need them.')
+    .description('Measure distributed hash tables: experiments with tables and plots for papers.')
   addRun(lab, terminal)
   addList(lab, terminal)
   addCompare(lab, terminal)
@@ -40,8 +40,8 @@ export function addLab(program: Command, terminal: Terminal): void {
 function addRun(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('run')
-    .description('Run an experiment, and write a folder of results. After Ctrl-C, the same command goes on.')
-    .argument('[experiment]', 'YAML file, or the name of an experiment that comes along')
+    .description('Run an experiment, and write a folder of results. After Ctrl-C, the same command resumes.')
+    .argument('[experiment]', 'YAML file, or the name of a bundled experiment')
     .addOption(
       new Option(
         '--on <place>',
@@ -71,7 +71,7 @@ function addRun(lab: Command, terminal: Terminal): void {
 function addList(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('list')
-    .description('List the experiments that come along, or print the file of one, to begin your own with.')
+    .description('List the bundled experiments, or print one as a template for your own.')
     .argument('[name]', 'the experiment whose file is printed')
     .action(async (name: string | undefined, { json }: JsonOption) => {
       const all = await (await import('@halley/lab')).listExperiments()
@@ -119,7 +119,7 @@ function addCompare(lab: Command, terminal: Terminal): void {
 function addWhy(lab: Command, terminal: Terminal): void {
   const command = lab
     .command('why')
-    .description('Repeat a simulated lookup, and tell what it did and what it should have found.')
+    .description('Repeat a simulated lookup, and explain what it did and what it should have found.')
     .argument('<folder>', 'folder of results')
     .argument(
       '[number]',
@@ -210,7 +210,7 @@ async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Prom
   const controller = new AbortController()
   void stop.requested.then(() =>
     controller.abort(
-      new CliError('INTERRUPTED', 'stopped; finished runs are kept, and the same command goes on from there')
+      new CliError('INTERRUPTED', 'stopped; finished runs are kept, and the same command resumes from there')
     )
   )
   try {

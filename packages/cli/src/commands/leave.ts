@@ -66,13 +66,13 @@ async function isMeant(target: Target, terminal: Terminal, warningMs: number): P
   if (leaving !== undefined) return true
   const name = `${members.find((member) => member.self)?.id} at ${target.node}`
   if (terminal.confirm !== undefined) {
-    const isMeant = await terminal.confirm(`${name} will leave the ring for good. Go on?`)
+    const isMeant = await terminal.confirm(`${name} will leave the ring for good. Continue?`)
     if (!isMeant) terminal.err('halley: nothing was changed')
     return isMeant
   }
   const seconds = warningMs / 1_000
   terminal.err(
-    `halley: no member is named, so ${name} will leave the ring for good in ${seconds} s; Ctrl-C stops this, and --self does without the wait`
+    `halley: no member is named, so ${name} will leave the ring for good in ${seconds} s; Ctrl-C stops this, and --self skips the wait`
   )
   await setTimeout(warningMs)
   return true

@@ -13,7 +13,7 @@ import { hasDatabase, isUnfinished, markerOf } from './backup.ts'
 export function addRestore(program: Command, terminal: Terminal): void {
   const command = program
     .command('restore')
-    .description('Bring back the objects of a backup, or some of them. They replace what is there.')
+    .description('Restore all or some objects of a backup, replacing existing ones.')
     .argument('<folder>', 'folder that halley backup has written, or a data folder that no node uses')
     .argument('[keys...]', 'only these objects', keysArgument)
     .action(async (folder: string, keys: readonly string[] = [], options: StoreOptions) => {

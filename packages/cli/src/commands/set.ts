@@ -32,7 +32,7 @@ export function addSet(program: Command, terminal: Terminal): void {
     .description('Set a value, whatever value was there before. An object with code decides by its onUpdate.')
     .argument('<key>', 'name of the value', keyArgument)
     .argument('<value>', 'JSON, or else text')
-    .option('--text', 'store the value as text, also if it is JSON, such as 42')
+    .option('--text', 'store the value as text, even if it is JSON, such as 42')
     .addOption(new Option('--json-value', 'refuse a value that is not JSON').conflicts('text'))
     .option(
       '--ttl <duration>',

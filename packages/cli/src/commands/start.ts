@@ -73,7 +73,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     .addOption(
       new Option(
         '--tokens <file>',
-        'file of the tokens that HTTP clients need: in each line a right (monitor, read, write or operate) and a token (default: none, and clients need no token)'
+        'file of the tokens that HTTP clients need: each line has a right (monitor, read, write or operate) and a token (default: none, and clients need no token)'
       ).env('HALLEY_TOKENS')
     )
     .option(
@@ -83,7 +83,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     .option('--tls-key <file>', 'private key of the certificate, in PEM (default: the file of --tls-cert)')
     .option(
       '--http-admin <host:port>',
-      'address of its own for operators; --http then serves only objects and the health of the node (default: none)',
+      'separate address for operators; --http then serves only objects and the health of the node (default: none)',
       hostPortArgument
     )
     .option(
@@ -107,12 +107,12 @@ export function addStart(program: Command, terminal: Terminal): void {
     .addOption(
       new Option(
         '--log <form>',
-        'form of the log on standard error, one line for each event (default: text, or json with --json)'
+        'format of the log on standard error, one line for each event (default: text, or json with --json)'
       ).choices(LOG_FORMS)
     )
     .option(
       '--drain <duration>',
-      'when asked to stop, answer for so long while /readyz says no, so that load balancers turn away (0s to 3650d; default: 10s if /readyz was asked in the last minute, otherwise 0s)',
+      'when asked to stop, keep serving this long while /readyz fails, so that load balancers stop sending requests (0s to 3650d; default: 10s if /readyz was asked in the last minute, otherwise 0s)',
       (text) => (/^\s*0+\s*[a-z]*\s*$/i.test(text) ? 0 : millisArgument(text))
     )
     .addOption(new Option('--lifeline', 'stop when standard input ends').hideHelp())

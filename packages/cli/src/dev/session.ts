@@ -15,7 +15,7 @@ const HELP = [
   ['get [PAYLOAD]', 'get the object'],
   ['put VALUE', 'put a value over it, such as {add: 2}, 5 or some text'],
   ['delete [PAYLOAD]', 'delete it'],
-  ['watch', 'show each new state from now on; once more: no longer'],
+  ['watch', 'show each new state from now on; repeat to stop'],
   ['log', 'show again what the handlers logged, and why they failed'],
   ['replicas', 'show what each node holds of the object'],
   ['advance 1h', 'let an hour pass at once'],
@@ -23,7 +23,7 @@ const HELP = [
   ['crash [NODE]', 'end a node as kill -9 does: this one, or the one that decides about the object'],
   ['heal', 'end the split, and start the nodes that are down'],
   ['n1 [COMMAND]', 'ask node n1 from now on, or only this command'],
-  ['reset', 'begin anew with the saved code'],
+  ['reset', 'start over with the saved code'],
   ['help', 'show this list'],
   ['exit', 'end the network, as Ctrl-C and Ctrl-D do']
 ] as const
@@ -195,7 +195,7 @@ export class Session {
     const made = this.#versions().filter(({ version }) => result.versions.includes(version))
     if (made.length === 0) this.#options.tell('the object stays as it was')
     if (made.some(({ codeHash }) => codeHash === undefined))
-      this.#options.tell('no onUpdate took the value in, so it stands there without code; reset begins anew')
+      this.#options.tell('no onUpdate handled the value, so it was stored without code; reset starts over')
     return this.#show(made)
   }
 

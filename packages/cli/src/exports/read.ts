@@ -80,7 +80,7 @@ function parseLine(text: string): Record<string, unknown> {
       "it begins a list, and each line has to be one object; jq -c '.[]' converts it"
     )
   const line = parseJsonText(text, 'it')
-  if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is no JSON object')
+  if (!isPlainObject(line)) throw new ModelError('VALUE_INVALID', 'it is not a JSON object')
   if ('key' in line) parseKey(line.key)
   else if (line.halley !== 'export' && line.end !== true)
     throw new ModelError('VALUE_INVALID', 'it has no "key", and is not the first or last line of an export')

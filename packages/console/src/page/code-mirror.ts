@@ -107,7 +107,7 @@ const CALLER: readonly Completion[] = Object.entries({
   id: 'The node that took the request',
   address: 'The IP address of the client, if it is known',
   user: 'The public key of the user who signed the request',
-  capability: 'By which comet.reply can answer later'
+  capability: 'Lets comet.reply answer later'
 }).map(([label, info]) => ({ label, info, type: 'property' }))
 
 const HANDLERS: readonly Completion[] = Object.entries({
@@ -116,7 +116,7 @@ const HANDLERS: readonly Completion[] = Object.entries({
   'onUpdate(incoming, caller)': 'Runs on a put over the object. null refuses',
   'onDelete(caller)': 'Runs on a delete. false refuses',
   'onTimer(timer)': 'Runs when a timer is due',
-  'onMerge(siblings)': 'Makes one state of concurrent versions',
+  'onMerge(siblings)': 'Merges concurrent versions into one state',
   'onUpgrade(previous, caller)': 'Runs when the object gets new code',
   'selectReplicas(neighbors)': 'Chooses nodes for further copies'
 }).map(([head, info]) => ({

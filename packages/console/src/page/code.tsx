@@ -225,7 +225,7 @@ function Trials(props: {
         aside={
           last !== undefined && (
             <button type="button" onClick={startAnew}>
-              Start anew
+              Start over
             </button>
           )
         }
@@ -392,7 +392,7 @@ function Deploy(props: {
   const [isDone, setDone] = useState(false)
   const [error, setError] = useState<ApiError>()
   if (!may(access, 'operate'))
-    return <span class="quiet">To deploy takes a token with the right “operate”.</span>
+    return <span class="quiet">Deploying needs a token with the right “operate”.</span>
   const send = (query: string) =>
     ask('POST', objectPath(key, `/code${query}`), { json: JSON.stringify({ code }) })
   const plan = async () => {

@@ -107,7 +107,7 @@ function TokenForm({ reload }: { readonly reload: () => Promise<void> }) {
           Continue
         </button>
         <p class="quiet">
-          Who runs the node has it in the file of <code>--tokens</code>. With the right “operate”, the console
+          The node’s operator has it in the <code>--tokens</code> file. With the right “operate”, the console
           shows everything. The token is forgotten when this tab is closed.
         </p>
       </form>

@@ -234,7 +234,7 @@ function Health({ health, isRing, error, members, quorum }: HealthProps) {
       {!isWhole && (
         <p>
           {copies.unknown > 0 || down > 0
-            ? `Start the nodes again that are down. ${isRing ? FOR_GOOD_IN_RING : FOR_GOOD}`
+            ? `Restart the nodes that are down. ${isRing ? FOR_GOOD_IN_RING : FOR_GOOD}`
             : 'The nodes are making new copies by themselves. There is nothing to do.'}
         </p>
       )}

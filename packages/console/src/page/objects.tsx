@@ -48,7 +48,7 @@ export function Objects({ access, chosen }: { readonly access: Access; readonly 
             <p class="quiet">
               {access.isPublic
                 ? 'This address lists no keys. The one for operators does.'
-                : 'A list of the keys takes a token with the right “operate”.'}
+                : 'Listing keys needs a token with the right “operate”.'}
             </p>
           </>
         )}

@@ -169,7 +169,7 @@ export function Play() {
           title="The object"
           aside={
             <button type="button" disabled={busy} onClick={() => void act({ do: 'begin', code })}>
-              Begin anew with this code
+              Start over with this code
             </button>
           }
         >

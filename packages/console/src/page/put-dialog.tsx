@@ -113,6 +113,6 @@ function jsonOf(text: string): string {
     return text
   } catch (error) {
     if (!/^\s*["[{]/.test(text)) return JSON.stringify(text)
-    throw new ApiError({ code: 'JSON_INVALID', message: `this is no JSON: ${(error as Error).message}` })
+    throw new ApiError({ code: 'JSON_INVALID', message: `this is not JSON: ${(error as Error).message}` })
   }
 }

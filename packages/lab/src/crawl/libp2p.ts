@@ -109,7 +109,7 @@ function idIn(address: string): string {
   }
   throw new HalleyError(
     'BAD_MULTIADDR',
-    `"${address.slice(0, 200)}" is no address of a node: it needs a protocol, a port and an id, such as /ip4/192.0.2.1/tcp/4001/p2p/12D3Koo…`,
+    `"${address.slice(0, 200)}" is not the address of a node: it needs a protocol, a port and an id, such as /ip4/192.0.2.1/tcp/4001/p2p/12D3Koo…`,
     { address: address.slice(0, 200) }
   )
 }

@@ -249,7 +249,7 @@ class Reader {
         .join('.')
       const at = this.#lineOf(key)
       const first = entries.find((one) => one.name === name)
-      if (first !== undefined) this.#fault(at, `'${written}' stands here again, after line ${first.line}`)
+      if (first !== undefined) this.#fault(at, `'${written}' is repeated, after line ${first.line}`)
       else entries.push({ name, line: at, value: this.#resolved(value) })
     }
     return entries
@@ -267,8 +267,7 @@ class Reader {
       const field = fields.get(path)
       if (field !== undefined) {
         const before = layer.get(path)
-        if (before !== undefined)
-          this.#fault(entry.line, `'${path}' stands here again, after line ${before.line}`)
+        if (before !== undefined) this.#fault(entry.line, `'${path}' is repeated, after line ${before.line}`)
         const given = this.#given(path, field, entry)
         if (given !== undefined) layer.set(path, given)
         return
@@ -667,7 +666,7 @@ function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'hi
     .replace(/^(?:<=?|≤)/, 'below ')
   const [, value = '', word = '', rest = ''] =
     /^(.*?)\s*\b(within|above|below|between)\b\s*(.*)$/.exec(words) ?? []
-  if (word === '') return { wrong: 'how near has it to be?' }
+  if (word === '') return { wrong: 'how close does it have to be?' }
   const parts = word === 'between' ? rest.split(/\s+(?:and|to)\s+/) : [rest]
   const read = [...(word === 'within' ? [value] : []), ...parts].map(readAny)
   const wrong = read.find((one) => 'wrong' in one)

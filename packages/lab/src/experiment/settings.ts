@@ -247,7 +247,7 @@ export const FIELDS = {
       [0, 0.95, 'up to 95 %'],
       'Share of the nodes behind NAT: they ask others, and cannot be asked.'
     ),
-    listed: yesNo(false, 'Whether other nodes take them into their routing tables all the same.')
+    listed: yesNo(false, 'Whether other nodes add them to their routing tables anyway.')
   },
   adversaries: {
     share: share(0, [0, 0.95, 'up to 95 %'], 'Share of the nodes that mislead lookups.'),
@@ -308,7 +308,7 @@ export const FIELDS = {
       20,
       1,
       1_000,
-      'Nodes that answer for a key: those nearest to it. Hops are counted to the first of them.',
+      'Nodes responsible for a key: those nearest to it. Hops are counted to the first of them.',
       {
         like: 'overlay.k',
         per: { chord: 1, pastry: 1, ring: 1 }
@@ -352,7 +352,7 @@ export const FIELDS = {
     end: choice(
       ['reached', 'settled', 'together'],
       'settled',
-      '`settled`: a path of the lookup ends when the nearest nodes that it has heard of have answered. `together`: all paths do when the nearest nodes that any of them has heard of have. `reached`: the lookup ends when a node that answers for the key has answered.',
+      '`settled`: a path of the lookup ends when the nearest nodes that it has heard of have answered. `together`: all paths do when the nearest nodes that any of them has heard of have. `reached`: the lookup ends when a node responsible for the key has answered.',
       { per: { chord: 'reached', pastry: 'reached', ring: 'reached' }, only: XOR }
     ),
     answers: count(
@@ -379,7 +379,7 @@ export const FIELDS = {
       0,
       0,
       10,
-      'Round trips that a request takes longer if its receiver is no contact, because a connection has to be made: 3 for TCP with encryption.'
+      'Round trips that a request takes longer if its receiver is not a contact, because a connection has to be made: 3 for TCP with encryption.'
     ),
     attempts: count(1, 1, 100, 'Unanswered requests after which a contact leaves the table.'),
     replacement: choice(
@@ -416,7 +416,7 @@ export const FIELDS = {
     ),
     static: yesNo(
       false,
-      'Tables stay as they are at the start: nobody enters or leaves them, whoever fails. Papers measure static resilience so.',
+      'Tables stay as they are at the start: nobody enters or leaves them, whoever fails. This is how papers measure static resilience.',
       { only: TABLES }
     ),
     coordinates: yesNo(
@@ -469,17 +469,12 @@ export const FIELDS = {
   workload: {
     every: time(60_000, [1, 365 * DAYS], 'Mean time between two requests of a node (exponential).'),
     rate: rate(undefined, [1e-6, 1e6], 'Requests of all nodes together, in place of `every`.'),
-    lookups: count(
-      undefined,
-      1,
-      100_000_000,
-      'Requests in each phase, at equal distances, in place of `every`.'
-    ),
+    lookups: count(undefined, 1, 100_000_000, 'Requests in each phase, evenly spaced, in place of `every`.'),
     targets: choice(['keys', 'nodes'], 'keys', 'Look up random keys, or the ids of nodes that are online.'),
     success: choice(
       ['any', 'nearest', 'all'],
       'any',
-      'A lookup succeeds if it finds any of the nodes that answer for the key, the nearest one, or all.'
+      'A lookup succeeds if it finds any of the nodes responsible for the key, the nearest one, or all.'
     ),
     until: choice(
       ['answer', 'arrival', 'reply'],
@@ -490,7 +485,7 @@ export const FIELDS = {
     failed: time(
       undefined,
       [1, 1 * DAYS],
-      'The time that a failed lookup counts with. Without it: how long it took.'
+      'The latency recorded for a failed lookup. Without it: how long it took.'
     ),
     objects: count(
       0,

@@ -143,7 +143,7 @@ export function readTrace(path: string): Session[][] {
     if (at === 0 && Number.isNaN(from) && Number.isNaN(to)) continue
     if (name === '' || !(to > from && from >= 0))
       throw new RangeError(
-        `${path}:${number}: '${cells.join(' ')}' is no session; allowed: a node, and the seconds at which it comes and leaves`
+        `${path}:${number}: '${cells.join(' ')}' is not a session; allowed: a node, and the seconds at which it comes and leaves`
       )
     const sessions = nodes.get(name) ?? []
     nodes.set(name, sessions)

@@ -185,7 +185,7 @@ function readMatrix(path: string): Matrix {
   const read = (cell: string, number: number): number => {
     const ms = UNMEASURED.test(cell) ? 0 : Number(cell)
     if (!(ms >= 0))
-      throw new RangeError(`${path}:${number}: '${cell}' is no time in milliseconds, such as 40.5`)
+      throw new RangeError(`${path}:${number}: '${cell}' is not a time in milliseconds, such as 40.5`)
     return ms
   }
   // The King and Meridian data sets are published as lists of pairs.

@@ -219,7 +219,7 @@ function load(variants: readonly Variant[]): Figure[] {
   if (series.every(({ points }) => points.every(({ x }) => x <= 1))) return []
   const x: Axis = { label: 'requests that a node answered', scale: scaleOf(series), isWhole: true }
   const y: Axis = { label: 'share of nodes', isShare: true, from: 0, to: 1 }
-  const note = 'How many of the nodes answered at most so many requests. The busiest 1 % are left out.'
+  const note = 'How many of the nodes answered at most this many requests. The busiest 1 % are left out.'
   return [{ name: 'load', title: 'Load of the nodes', note, kind: 'lines', x, y, series }]
 }
 

@@ -164,7 +164,7 @@ function filesOf(settings: Settings): string[] {
 
 /** A marker file in `runs`. A folder without it may not be ours, so nothing in it is replaced. */
 const MARK = 'README.txt'
-const MARK_TEXT = `The runs of an experiment. With them, "halley lab run" goes on after an interruption, and extends the results.\n`
+const MARK_TEXT = `The runs of an experiment. With them, "halley lab run" resumes after an interruption, and extends the results.\n`
 
 /** Creates the folder. Refuses one whose contents would be lost. */
 async function prepare({ folder, replace }: RunOptions, tasks: readonly Task[]): Promise<void> {

@@ -37,7 +37,7 @@ export async function readManifest(folder: string): Promise<Manifest> {
   const why = !existsSync(folder)
     ? `there is no folder ${folder}`
     : existsSync(join(folder, RUNS))
-      ? `the experiment in ${folder} has not finished; run the same command again, and it goes on`
+      ? `the experiment in ${folder} has not finished; run the same command again to resume it`
       : `${folder} has no results of halley lab run: there is no ${MANIFEST} in it`
   throw new LabError('RESULTS_INVALID', why, { folder })
 }

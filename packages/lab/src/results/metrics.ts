@@ -24,12 +24,12 @@ const OF_LOOKUPS: Readonly<Record<string, Quantity<LookupRow, readonly number[]>
   wait: { unit: 'ms', text: 'Time until the end, of all lookups.', of: ({ ms }) => ms },
   stretch: {
     unit: '',
-    text: 'How many times as long as the straight way to the node that answered, of successful lookups.',
+    text: 'Latency relative to the direct path to the node that answered, of successful lookups.',
     of: ({ ok, stretch }) => (ok ? stretch : undefined)
   },
   hops: {
     unit: '',
-    text: 'How many nodes the answer lies away, of successful lookups.',
+    text: 'Hops to the answer, of successful lookups.',
     of: ({ ok, hops }) => (ok ? hops : undefined)
   },
   requests: { unit: '', text: 'Requests that a lookup sent.', of: ({ requests }) => requests },
@@ -81,7 +81,7 @@ const OF_NODES: Readonly<Record<string, Quantity<NodeRow, readonly number[]>>> =
   },
   near: {
     unit: '',
-    text: 'How many of the k nodes nearest to a node are in its routing table. For Pastry: of those that belong into its leaf set.',
+    text: 'How many of the k nodes nearest to a node are in its routing table. For Pastry: of those that belong in its leaf set.',
     of: ({ near }) => near
   },
   stored: { unit: '', text: 'Objects that a node holds.', of: ({ stored }) => stored },
@@ -92,7 +92,7 @@ const OF_NODES: Readonly<Record<string, Quantity<NodeRow, readonly number[]>>> =
   },
   keys: {
     unit: '',
-    text: 'Keys that a node answers for at the end, as a multiple of the mean: 1 is a fair share.',
+    text: 'Keys that a node is responsible for at the end, as a multiple of the mean: 1 is a fair share.',
     of: ({ keys }) => keys
   },
   prediction: {

@@ -114,7 +114,7 @@ export function tell({ number, row, steps, wanted, isOneEnough }: Story): string
     `Lookup ${number} (${row.variant}, seed ${row.seed}): ${time(at)} after the start, node ${from} ${aim[kind]} ${short(key)}.`,
     end,
     '',
-    ...(told.length > 0 ? ['The answers to its requests, from its beginning on:', ...told] : []),
+    ...(told.length > 0 ? ['The answers to its requests, timed from its start:', ...told] : []),
     ...(untold > 0 ? [`  ${plural(untold, 'more request')}.`] : []),
     ...(told.length > 0 ? [''] : []),
     ...truth(wanted, steps, isOneEnough && ok)
