@@ -28,7 +28,7 @@ test('what is said at once at all nodes is heard once, in one order', async () =
   for (const node of nodes) assert.deepEqual(await heard(node), all)
 })
 
-test('both sides of a split go on talking, and then know everything', async () => {
+test('both sides of a partition keep talking, and have all messages afterwards', async () => {
   await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]
@@ -71,7 +71,7 @@ test('a full room forgets the oldest, and still merges', async () => {
   assert.ok(characters > 5_000 && characters < 6_000, `${characters}`)
 })
 
-test('what is no message is refused, and so is a deletion', async () => {
+test('invalid messages and deletes are refused', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   const [node] = network.nodes
   await node!.put('room', { code })

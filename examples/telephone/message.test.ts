@@ -21,7 +21,7 @@ abc`
 
 const read = (text: string, isDatagram = true) => readMessage(Buffer.from(text, 'latin1'), isDatagram)
 
-test('short names, continued lines and lists are read as what they stand for', () => {
+test('compact header names, folded lines and lists are parsed', () => {
   const { message } = read(INVITE)!
   assert.equal(message.fault, undefined)
   assert.deepEqual(message.all('via'), [
@@ -33,7 +33,7 @@ test('short names, continued lines and lists are read as what they stand for', (
   assert.equal(Buffer.from(message.body).toString(), 'abc')
 })
 
-test('what is written is read again', () => {
+test('a serialised message parses back unchanged', () => {
   const token = fc.stringMatching(/^[-.!%*_+`'~A-Za-z0-9]{1,20}$/)
   const value = fc.stringMatching(/^[!#-+\--;=?-~\u00a0-\u00ff]{1,40}$/)
   fc.assert(
@@ -67,7 +67,7 @@ test('what is written is read again', () => {
   )
 })
 
-test('any other bytes are a fault or an error, and are so quickly', () => {
+test('malformed input is refused quickly, without a crash', () => {
   const pieces = fc.constantFrom(
     ...INVITE.split(/(\W)/),
     '"',
@@ -113,7 +113,7 @@ test('any other bytes are a fault or an error, and are so quickly', () => {
   assert.ok(performance.now() - began < 10_000)
 })
 
-test('faults have the status that SIP has for them', () => {
+test('malformed requests get the status that SIP specifies', () => {
   for (const [from, to, status, reason] of [
     ['SIP/2.0\n', 'SIP/3.0\n', 505, 'Version Not Supported'],
     ['To: ', 'Two: ', 400, 'Missing To'],

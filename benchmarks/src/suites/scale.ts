@@ -27,15 +27,15 @@ interface Cost {
 }
 
 interface Row {
-  /** The value of what is varied. */
+  /** The value of the varied parameter, such as the number of nodes. */
   readonly at: number
   readonly costs: readonly Cost[]
 }
 
-/** Rows by what is varied. */
+/** The rows for each varied parameter. */
 export type ScaleResult = Readonly<Partial<Record<Varied, readonly Row[]>>>
 
-/** What a row varies, in the order of the page. */
+/** The parameters that can be varied, with their labels, in the order of the page. */
 const VARIED = {
   nodes: 'nodes',
   clients: 'requests in flight',
@@ -94,13 +94,13 @@ const MEASURES: Readonly<Partial<Record<Varied, (plan: Plan) => Promise<Row[]>>>
   },
   async copies(plan) {
     const rows = []
-    for (const [n, most] of plan.some([
+    for (const [n, majority] of plan.some([
       [1, 1],
       [3, 2],
       [5, 3],
       [7, 4]
     ] as const)) {
-      await using network = await start(NODES_FOR_COPIES, plan, { n, r: most, w: most })
+      await using network = await start(NODES_FOR_COPIES, plan, { n, r: majority, w: majority })
       rows.push({ at: n, costs: await costsOf(network, PLAIN, plan) })
     }
     return rows

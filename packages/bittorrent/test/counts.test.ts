@@ -12,7 +12,7 @@ import { Proxies } from '../src/tracker/proxies.ts'
 import { MemorySwarms } from './mainline/memory.ts'
 import { HASH, OTHER, Wired } from './mainline/wired.ts'
 
-// Private addresses that are taken in, and a clock that is paused.
+// Private addresses that are taken in, and a clock that does not advance.
 const NONE = () => false
 const STILL = () => 0
 

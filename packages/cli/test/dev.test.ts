@@ -96,7 +96,7 @@ test('timers run as time passes, and their log is told', async (t) => {
 test('a value that nothing takes in says that the code is gone', async (t) => {
   const { out, err } = await scripted(t, 'export default { n: 1 }', 'get', 'put plain', 'get', 'reset', 'get')
   assert.equal(out, '{"n":1}\n"plain"\n"plain"\n{"n":1}')
-  assert.match(err, /no onUpdate took the value in/)
+  assert.match(err, /no onUpdate handled the value/)
 })
 
 test('the object outlives its coordinator, and begins anew with reset', async (t) => {

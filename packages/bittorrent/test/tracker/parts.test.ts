@@ -9,7 +9,7 @@ import { Proxies } from '../../src/tracker/proxies.ts'
 import { UdpTracker } from '../../src/tracker/udp-tracker.ts'
 import { recorded } from './recorded.ts'
 
-// Private addresses that are taken in, and a clock that is paused.
+// Private addresses that are taken in, and a clock that does not advance.
 const ALL = () => true
 const NONE = () => false
 const STILL = () => 0

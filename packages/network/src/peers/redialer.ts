@@ -1,7 +1,7 @@
 // Redials bootstrap addresses and lost peers until they answer.
 //
 // Bootstrap addresses are dialled for ever. A lost peer is dialled for `abandonAfterMs`, and longer while no peer is connected, because any
-// of them may be the way back into the network. This time is longer than the time after which the roster forgets the peer. So two halves of
+// of them may be the way back into the network. Redialling continues after the roster has forgotten the peer. So two halves of
 // a network that were separated for an hour find each other again, even without a bootstrap node.
 //
 // Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies by a quarter at random, so that a node
@@ -69,7 +69,7 @@ export class Redialer {
     this.#schedule()
   }
 
-  /** The target is connected, no matter which side has dialled. */
+  /** Stops redialling a target, because it is connected (by either side) or has been abandoned. */
   found(target: string): void {
     this.#targets.get(target)?.release()
     this.#targets.delete(target)
