@@ -1,4 +1,4 @@
-// Makes `dist`, which is what the package `halley-dht` has besides this page's neighbours `package.json` and `README.md`:
+// Builds `dist`, the contents of the package `halley-dht` besides `package.json` and `README.md`:
 //
 //   halley.js                 the command
 //   index.js, object.js,      what programs import: `halley-dht`, `halley-dht/object` …
@@ -7,12 +7,12 @@
 //   packages, sandbox         their modules, in the folders of their sources
 //   program                   all that the command runs, its dependencies included, in few files (packages/cli/bin/cached-bundle.js says why)
 //
-// In a checkout the first six lead to the sources, so that whoever imports `halley-dht` there runs the code as it is now. npm calls this
-// (`prepare`) when it has installed a checkout, and when it makes a package: by `npm pack`, or of a clone that it installs from a git URL.
-// A checkout also gets a Node that can run it (packages/cli/bin/recent-node.js). `npm test` calls this as well, for checkouts that were
-// installed with `--ignore-scripts`.
+// In a checkout the first six re-export the sources, so that importing `halley-dht` there runs the current code. npm calls this script
+// (`prepare`) after installing a checkout, and when it builds a package, by `npm pack` or from a git URL. A checkout also gets a Node that
+// can run it (packages/cli/bin/recent-node.js). `npm test` calls this script too, for checkouts that were installed with
+// `--ignore-scripts`.
 //
-// Plain JavaScript, for any Node.
+// Plain JavaScript, so that any Node can run it.
 import { spawnSync } from 'node:child_process'
 import {
   cpSync,

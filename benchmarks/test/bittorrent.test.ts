@@ -1,4 +1,4 @@
-// The questions of the BitTorrent benchmark, and how it reads answers.
+// Tests the BitTorrent benchmark's requests, and its parsing of responses.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { announcements, connections, peerQuestions } from '../src/suites/bittorrent-client.ts'

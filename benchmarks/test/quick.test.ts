@@ -1,4 +1,4 @@
-// The comparison for developers.
+// Tests the `quick` suite, which compares two commits.
 import assert from 'node:assert/strict'
 import { existsSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// Handlers that wait for their host: what they ask for, how they continue, what it costs, and that nothing of them remains.
+// Tests suspended handlers: their host calls, resumption, cost and cleanup.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import fc from 'fast-check'

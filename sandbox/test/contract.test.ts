@@ -1,4 +1,4 @@
-// What each event runs, what handlers may answer, and what comes of it.
+// Tests which handler each event runs, what it may return, and the outcome.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox, type Invocation, type Outcome } from '../src/index.ts'

@@ -1,5 +1,5 @@
-// Where the sandbox answers otherwise than the interpreter as it was shipped, on purpose. Each departure stands here with its
-// reason, and is tested for what the sandbox promises instead. Everything else is in faithfulness.test.ts.
+// The deliberate differences between the sandbox and the unmodified interpreter. Each is listed with its reason, and tested for what the
+// sandbox promises instead. Everything else is in faithfulness.test.ts.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox, type SandboxEvent } from '../src/index.ts'

@@ -1,4 +1,4 @@
-// comet.hash and comet.verify: what they answer, what they turn away, and that they are paid for.
+// Tests comet.hash and comet.verify: their results, their refusals and their cost in steps.
 import assert from 'node:assert/strict'
 import { createHash, generateKeyPairSync, sign } from 'node:crypto'
 import { after, test } from 'node:test'

@@ -1,4 +1,4 @@
-// An object whose state lies in the heap already behaves like one whose state is built: same outcome, same usage.
+// An object whose state comes from a cached image has the same outcome and usage as one whose state is decoded.
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import fc from 'fast-check'

@@ -1,4 +1,4 @@
-// What a handler does through a name of its module, or with a locale, is kept or refused.
+// Changes that a handler makes through a module variable are stored or refused, never lost silently. Locales are honoured or refused.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox, type Value } from '../src/index.ts'

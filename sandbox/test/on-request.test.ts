@@ -1,4 +1,4 @@
-// What handlers get only when they ask for it: coordinates, and `local` where a run may have to do without it.
+// Tests what handlers get only on demand: coordinates, and `local`, which an invocation may withhold.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { createSandbox } from '../src/index.ts'

@@ -1,4 +1,4 @@
-// A sandbox in the caller's own thread. That it answers and counts as one in a worker is held by determinism.test.ts.
+// A sandbox in the caller's own thread. determinism.test.ts checks that its outcomes and counts equal a worker's.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { createSandbox } from '../src/index.ts'

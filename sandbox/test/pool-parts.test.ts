@@ -1,4 +1,4 @@
-// The parts of the pool, each by itself: the queue, the ring, what a worker is told once, and the watch.
+// Unit tests of the pool's parts: the queue, the ring buffer, the job encoding and the watchdog.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { MessageChannel, Worker } from 'node:worker_threads'

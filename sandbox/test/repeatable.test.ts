@@ -1,4 +1,4 @@
-// Which outcomes would come to the same again, whatever time and seed are: told by what the host saw, never by what the handler says.
+// Tests which outcomes are repeatable, meaning independent of time and seed. The host's observations decide that, never the handler.
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { createSandbox, type Invocation, type Sandbox } from '../src/index.ts'

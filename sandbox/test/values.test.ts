@@ -1,4 +1,4 @@
-// What may cross the border, both ways, and what may not.
+// Tests which values may enter and leave the sandbox.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import fc from 'fast-check'

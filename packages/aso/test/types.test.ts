@@ -1,4 +1,4 @@
-// What the types refuse, each with the complaint that an author reads, and where.
+// Tests what the types refuse, with the text and position of each compiler error.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'

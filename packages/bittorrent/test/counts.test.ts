@@ -1,4 +1,4 @@
-// What a gateway counts: each thing as what it is.
+// Tests that a gateway counts each event under the right metric.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect } from 'node:net'

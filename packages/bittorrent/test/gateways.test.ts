@@ -1,4 +1,4 @@
-// Three real nodes, of which two are gateways: the DHT and the trackers of both are one, and go on when the third node is gone.
+// Three real nodes, two of them gateways. Their DHT nodes and trackers share all swarms, and keep working when the third node is gone.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'

@@ -1,4 +1,4 @@
-// One address cannot take all of anything, and an error in serving one client ends neither the process nor the service.
+// One address cannot exhaust any resource, and an error in serving one client does not stop the process or the service.
 import assert from 'node:assert/strict'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-// What tests on real sockets need of this machine's loopback, as options that skip those it cannot run.
+// Test options that skip tests whose loopback addresses this machine lacks.
 import { networkInterfaces } from 'node:os'
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>

@@ -1,5 +1,5 @@
-// Finds out whether this process should go on when its terminal closes, which sends SIGHUP. `nohup` asks for that by ignoring the signal,
-// but Node resets all signals when it starts. So one of these signs decides:
+// Finds out whether this process should keep running when its terminal closes, which sends SIGHUP. `nohup` asks for that by ignoring the
+// signal, but Node resets all signals when it starts. So one of these signs decides:
 //
 //   - The environment variable `_`, which bash, zsh and ksh set to the program that they started, ends with `nohup`.
 //   - Standard input is /dev/null, open for writing only. GNU's nohup replaces a terminal by that.

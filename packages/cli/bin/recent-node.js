@@ -1,7 +1,7 @@
 // Gives a checkout a recent Node, from conda-forge, where the machine's own is too old:
 //
-//   node_modules/.node        an environment of conda. It is made in a folder beside this one and then renamed, so it is always complete.
-//   node_modules/.bin/node    leads there. npm's scripts and the launcher (halley.js) find it.
+//   node_modules/.node        a conda environment. It is made in a folder beside this one and then renamed, so it is always complete.
+//   node_modules/.bin/node    links there. npm's scripts and the launcher (halley.js) find it.
 //
 // Plain JavaScript, because old versions of Node run it.
 import { spawnSync } from 'node:child_process'

@@ -1,6 +1,6 @@
-// Keeps out of the bundle what a node loads and does not use. That is a quarter of its memory: it stays for as long as the node runs.
+// Keeps code out of the bundle that a node would load but never use. That saves a quarter of a node's memory.
 //
-// Plain JavaScript, for any Node, as bundle.js.
+// Plain JavaScript, so that any Node can run it, like bundle.js.
 import { fileURLToPath } from 'node:url'
 
 /** What replaces modules, by name. */

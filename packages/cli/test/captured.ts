@@ -1,4 +1,4 @@
-// Commands run inside the test's process, and what they wrote; and real processes, waited for by what they say.
+// Test helpers: run a command in the test's process and capture its output, or start a real process and wait for its output.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'

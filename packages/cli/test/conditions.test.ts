@@ -1,4 +1,4 @@
-// Puts and deletes that are carried out only on an object as it is expected, from the command line to the node.
+// Tests conditional puts and deletes, from the command line to the node.
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { startGateway } from '@halley/gateway'

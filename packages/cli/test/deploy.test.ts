@@ -1,4 +1,4 @@
-// halley deploy and halley set, and what halley put says where it did not do what people expect.
+// Tests halley deploy and halley set, and the notices of halley put when its result may be unexpected.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// `halley dev`: what comes of the lines that are typed, and of saves of the file.
+// Tests `halley dev`: typed commands, and saves of the file.
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// Exports and imports as files: whole ones, cut ones, and those of people.
+// Tests export and import files: complete, truncated and hand-written ones.
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -233,7 +233,7 @@ test('with tokens, the console shows what the token allows', {
   await enter('guessed')
   await page.getByText('does not know this token').waitFor()
   await enter('reader')
-  await page.getByText('A list of the keys takes').waitFor()
+  await page.getByText('Listing keys needs').waitFor()
   assert.equal(await page.getByRole('button', { name: 'Put' }).count(), 0)
   await page.getByRole('button', { name: 'Forget the token' }).click()
   await enter('operator')

@@ -1,4 +1,4 @@
-// Each mistake is warned of, at its line. Code that only looks like it is not, nor is any example.
+// Each mistake gets a warning at its line. Similar but correct code gets none, and neither does any example.
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'

@@ -1,5 +1,5 @@
-// Holds the model of the overlay against real nodes of kad-dht on loopback: the same ids, the same tables, the same keys. For each lookup,
-// the model gets the tables that the real nodes have at that moment.
+// Validates the overlay model against real nodes of kad-dht on loopback: the same ids, the same tables, the same keys. For each lookup, the
+// model gets the tables that the real nodes have at that moment.
 import assert from 'node:assert/strict'
 import { after, before, it } from 'node:test'
 import { readExperiment } from '../src/experiment/read.ts'

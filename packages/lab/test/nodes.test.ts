@@ -1,4 +1,4 @@
-// Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and what they cannot follow.
+// Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and unsupported settings.
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,4 @@
-// Nodes that are far apart, and know it: what handlers and clients are told of where they are.
+// Tests network coordinates, as handlers and clients see them, with nodes that are far apart.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Value } from '@halley/model'

@@ -1,4 +1,4 @@
-// New code for an object that lives on: who may put it there, and what becomes of the state.
+// Tests deploying new code to an existing object: who may do it, and what happens to the state.
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'

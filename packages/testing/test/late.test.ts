@@ -1,4 +1,4 @@
-// Coordinators that are late: who is busy is waited for, who is gone is not waited for long.
+// Tests slow coordinators: a busy one is waited for, and a dead one is given up quickly.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork } from '../src/index.ts'

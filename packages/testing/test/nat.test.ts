@@ -1,4 +1,4 @@
-// Nodes behind NAT: whom they have dialled reaches them, strangers do not.
+// Tests nodes behind NAT: peers that they have dialled can reach them, and others cannot.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork } from '../src/index.ts'

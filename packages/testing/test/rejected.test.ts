@@ -1,4 +1,4 @@
-// What handlers do that is not to be shows in the log of their object, like what they throw.
+// A handler's rejected actions appear in its object's log, like its exceptions.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork } from '../src/index.ts'

@@ -1,4 +1,4 @@
-// Puts that change what is there, and make nothing.
+// Tests update-only puts, which change an existing object and never create one.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createTestNetwork } from '../src/index.ts'

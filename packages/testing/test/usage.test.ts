@@ -1,4 +1,4 @@
-// What an answer tells of the handlers that ran.
+// Tests the handler usage that an answer reports.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { createTestNetwork } from '../src/index.ts'

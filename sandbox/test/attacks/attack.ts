@@ -1,4 +1,4 @@
-// What an attack is, and the short ways to write one: `module` for a whole module, `get` for the body of an onGet.
+// The type of an attack, and helpers to write one: `module` for a whole module, `get` for the body of an onGet.
 import type { ErrorCode, Invocation } from '../../src/index.ts'
 import { event } from '../support.ts'
 

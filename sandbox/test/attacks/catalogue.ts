@@ -1,4 +1,4 @@
-// All attacks: one file each, in a folder for each group. A new file is found by itself.
+// All attacks: one file each, in a folder for each group. A new file is discovered automatically.
 import { globSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'

@@ -1,7 +1,7 @@
 // The process gets its memory back: after every attack has run again and again, nothing has grown.
 //
-// In a process of its own, because the garbage collector has to be called. The machine runs in that process's only thread,
-// where its memory can be seen, and keeps few images, so that what it may keep is not mistaken for what it forgot.
+// In a process of its own, because the garbage collector has to be called. The machine runs in that process's only thread, where its memory
+// can be seen, and keeps few images, so that its cache is not mistaken for a leak.
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'

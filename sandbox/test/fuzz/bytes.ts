@@ -1,4 +1,4 @@
-// What reads bytes must refuse what is damaged with its own error: it never hangs, and never reads beyond the end.
+// Fuzzes the byte parsers. Each must refuse damaged input with its own error, never hang, and never read past the end.
 import fc from 'fast-check'
 import type { Value } from '../../src/index.ts'
 import { openMessage, ValueReader } from '../../src/values/decode.ts'

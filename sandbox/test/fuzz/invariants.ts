@@ -1,5 +1,5 @@
-// What must hold of every invocation, whatever the object is. A module is run in two machines: one that keeps the images
-// of code and state, and one that loads everything again. `check` answers what does not hold; nothing, as a rule.
+// The invariants of every invocation, whatever the object. A module runs in two machines: one that caches images of code and state, and one
+// that loads everything each time. `check` returns the violations.
 import {
   DEFAULT_LIMITS,
   type Invocation,

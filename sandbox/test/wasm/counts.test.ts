@@ -1,6 +1,5 @@
-// Known counts of known programs, held for good: an instruction is one fetch of a bytecode by the interpreter, and neither
-// where steps are spent nor how the machine reads and writes values may change how many a program takes. What a number
-// stands for can be read off the bytecode; what matters here is that it stays.
+// Pins the instruction counts of known programs. An instruction is one bytecode fetch by the interpreter, so neither probe placement nor
+// the machine's encoding of values may change a count. The numbers follow from the bytecode; what matters is that they never change.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from '../../src/index.ts'

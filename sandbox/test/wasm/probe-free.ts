@@ -1,9 +1,9 @@
-// An independent check of a rewritten binary. It knows nothing of the rewriter's rules: a probe is any write to the meter of
-// steps or instructions, and the check follows every way through every function.
+// An independent check of a rewritten binary. It knows nothing of the rewriter's rules: a probe is any write to the step or instruction
+// meter, and the check follows every path through every function.
 //
-//   - no way through a function goes round without a probe
-//   - no chain of calls goes round without a probe
-//   - the longest way between two probes, with whatever is called on it, has so many instructions
+//   - every loop contains a probe
+//   - every recursive cycle of calls contains a probe
+//   - the longest path between two probes, including its calls, is measured in instructions
 import { branchTargets, type Code, decode, type FunctionCode } from '../../src/wasm/code.ts'
 import { METERS } from '../../src/wasm/globals.ts'
 import { OP } from '../../src/wasm/instructions.ts'

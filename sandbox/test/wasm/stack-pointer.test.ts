@@ -1,4 +1,4 @@
-// Which writes to the stack pointer keep their probe: all but those that give back exactly what was taken.
+// Tests which writes to the stack pointer get a guard: all except those that restore its value at entry.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decode } from '../../src/wasm/code.ts'

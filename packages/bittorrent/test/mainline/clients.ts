@@ -1,5 +1,5 @@
-// Clients for tests on real sockets: a raw one, and a node of another implementation, which is told whom to ask first, so that it asks
-// nobody else: without that it would call at public routers.
+// Clients for tests on real sockets: a raw one, and a node of another implementation. The latter gets an explicit bootstrap node, because
+// it would otherwise contact public routers.
 import { createPublicKey, verify } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import type { EventEmitter } from 'node:events'

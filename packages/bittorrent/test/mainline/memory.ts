@@ -1,4 +1,4 @@
-// Swarms and items in memory, as what a gateway has behind it behaves.
+// In-memory stores of swarms and items, which behave like the real ones behind a gateway.
 import type { Item, Items, Kept } from '../../src/items/item.ts'
 import type { PeerAddress, SwarmPeer, Swarms } from '../../src/swarms.ts'
 

@@ -1,4 +1,4 @@
-// The keeper in front of a node that is told what to answer: how often it asks, what it does when the node has no room, what it forgets.
+// Tests the swarm cache against a stub node: how often it reads, how it handles a busy node, and what it evicts.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError, type PutOptions, type Value } from 'halley'

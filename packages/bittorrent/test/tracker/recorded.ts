@@ -1,4 +1,4 @@
-// Swarms that remember what they were told and asked.
+// A fake store of swarms that records its calls.
 import type { Announcement, PeerAddress, Wanted } from '../../src/swarms.ts'
 import type { CountedSwarms } from '../../src/tracker/core.ts'
 
