@@ -19,7 +19,7 @@ import {
   TransitMap
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
-import { type Effect, type Input, type Seen, undeliverable } from '@halley/node'
+import { type Effect, type Input, InputQueue, type Seen, undeliverable } from '@halley/node'
 import type { Storage } from '@halley/storage'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { owe } from './adapters/debts.ts'
@@ -47,7 +47,7 @@ export interface DriverInit extends Running {
 export class Driver {
   readonly #init: DriverInit
   #network: Network | undefined
-  readonly #inputs: Input[] = []
+  readonly #inputs = new InputQueue()
   readonly #clients = new TransitMap<number, (response: ClientResponse) => void>()
   readonly #watchers = new TransitMap<number, (seen?: Seen) => void>()
   #nextClient = 1
@@ -101,7 +101,7 @@ export class Driver {
   /** @param first inputs that the node gets before all others */
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
-    this.#inputs.unshift(...first, ...known(this.#init))
+    this.#inputs.prepend([...first, ...known(this.#init)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
   }
@@ -119,7 +119,7 @@ export class Driver {
     const isFollowed = name !== undefined && this.#followed.begins(name)
     return new Promise((resolve) => {
       const id = this.#nextClient++
-      const gone = (): void => this.#urge({ type: 'client.gone', id })
+      const gone = (): void => this.feed({ type: 'client.gone', id })
       signal?.addEventListener('abort', gone)
       this.#clients.set(id, (response) => {
         signal?.removeEventListener('abort', gone)
@@ -200,7 +200,7 @@ export class Driver {
   }
 
   #changed(input: Input): void {
-    this.#inputs.push({ type: 'placement.changed', lost: input.type === 'peer.lost' })
+    this.#inputs.add({ type: 'placement.changed', lost: input.type === 'peer.lost' })
     this.feed(input)
   }
 
@@ -211,24 +211,15 @@ export class Driver {
    */
   feed(input: Input, request?: string): void {
     if (!this.#stepping) this.#pauseDetector.look()
-    this.#inputs.push(input)
+    this.#inputs.add(input)
     if (request !== undefined) this.#followed.add(input, request)
     this.#run()
   }
 
-  /** Gives the node an input ahead of the queued ones. */
-  #urge(input: Input): void {
-    this.#inputs.unshift(input)
-    this.#run()
-  }
-
-  /**
-   * The process has resumed after a pause. Node.js first gets time to notice which clients have disconnected; then the node gets its
-   * backlog.
-   */
+  /** After a pause, Node.js needs a moment to read all that has arrived meanwhile. The queue then orders it, as in the simulator. */
   #resume(): void {
     this.#isHeld = true
-    this.#inputs.unshift({ type: 'time.resumed' })
+    this.#inputs.add({ type: 'time.resumed' })
     setTimeout(() => {
       this.#isHeld = false
       this.#run()
@@ -239,7 +230,7 @@ export class Driver {
     if (this.#isHeld || this.#stepping || this.#stopped || this.#network === undefined) return
     this.#stepping = true
     try {
-      for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {
+      for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
         const cause = this.#followed.take(next)
         for (const effect of this.#init.node.step(next, steadyNow(), wallMs()))
           this.#carryOut(effect, this.#network, cause)

@@ -2,7 +2,7 @@
 // within a few seeds. The full check is `node packages/simulator/test/mutations/main.ts`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SIMULATED_WAYS } from '../src/cli/report.ts'
+import { WAYS } from '../src/cli/report.ts'
 import { judge, occurrences } from './mutations/judge.ts'
 import { MUTATIONS } from './mutations/table.ts'
 
@@ -29,11 +29,10 @@ test('each fault finds its text exactly once in the source', () => {
   )
 })
 
-test('each simulated way of a request has a fault', () => {
-  for (const [way, isSimulated] of Object.entries(SIMULATED_WAYS))
-    assert.equal(
+test('each way of a request has a fault', () => {
+  for (const way of WAYS)
+    assert.ok(
       MUTATIONS.some((one) => one.way === way),
-      isSimulated,
       way
     )
 })

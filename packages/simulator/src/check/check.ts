@@ -22,7 +22,7 @@ import { proofs } from './proofs.ts'
 import { residue } from './residue.ts'
 import { ring } from './ring.ts'
 import { room } from './room.ts'
-import { checked, withCopy } from './shortcuts.ts'
+import { checked, oldHedge, withCopy } from './shortcuts.ts'
 import { type Checker, readStory, type Violation } from './story.ts'
 import { strict } from './strict.ts'
 import { timers } from './timers.ts'
@@ -47,6 +47,7 @@ const CHECKERS: readonly Checker[] = [
   proofs,
   checked,
   withCopy,
+  oldHedge,
   budgets,
   room,
   permission,

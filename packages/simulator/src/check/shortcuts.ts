@@ -1,10 +1,10 @@
 // Checks the two ways of a get that save a round trip, `checked` and `with-copy` (packages/node/src/request/plan.ts). They must still read
 // as many copies as a forwarded get does.
-import type { Reply, VersionVector } from '@halley/model'
+import type { Key, Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
-import { knowsAll } from './versions.ts'
+import { knowsAll, nameOf } from './versions.ts'
 
 /** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
 export const checked: Checker = ({ events }) => {
@@ -48,4 +48,34 @@ export const withCopy: Checker = ({ events }, plan) => {
       { check: 'with-copy', message: `${node} sends less of ${request.key} along than its disk has`, at }
     ]
   })
+}
+
+/** The hedge of an old node is not answered from a version with `onGet`, because the first coordinator runs that handler too. */
+export const oldHedge: Checker = ({ events, stores }, plan) => {
+  if (plan.world.presence.forms === undefined) return []
+  const active = new Set(
+    stores.flatMap(({ key, record }) =>
+      record.siblings
+        .filter(({ code }) => code?.handlers.includes('onGet'))
+        .map(({ dot }) => nameOf(key, dot))
+    )
+  )
+  /** The keys of hedges, by `origin id`. */
+  const hedges = new Map<string, Key>()
+  const violations: Violation[] = []
+  for (const event of events) {
+    if (event.type !== 'sent') continue
+    const { node, to, message, at } = event
+    if (message.type === 'request' && message.via === 'old-hedge')
+      hedges.set(`${node} ${message.id}`, message.request.key)
+    if (message.type !== 'response' || !('replies' in message.response)) continue
+    const key = hedges.get(`${to} ${message.id}`)
+    if (key !== undefined && message.response.replies.some(({ dot }) => active.has(nameOf(key, dot))))
+      violations.push({
+        check: 'old-hedge',
+        message: `${node} runs onGet of ${key} for a hedge of ${to}`,
+        at
+      })
+  }
+  return violations
 }

@@ -85,16 +85,16 @@ export function failure({ seed, failed, first }: Report, fair: boolean): string 
   return `seed ${seed} failed: ${failed.join(', ')}\n  ${first}\n  ${again}`
 }
 
-/** Whether simulated nodes take each way. Only nodes of version 0.1 send the old hedge; packages/node/test/old-hedge.test.ts covers it. */
-export const SIMULATED_WAYS: Readonly<Record<Way, boolean>> = {
+/** All ways of a request. The type keeps the list complete. */
+export const WAYS = Object.keys({
   direct: true,
   local: true,
   checked: true,
   'with-copy': true,
   forwarded: true,
   'one-replica': true,
-  'old-hedge': false
-}
+  'old-hedge': true
+} satisfies Record<Way, true>)
 
 /**
  * A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way.
@@ -140,11 +140,9 @@ export class Tally {
     console.log(
       `${this.#runs} ${this.#runs === 1 ? 'seed' : 'seeds'}, ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
     )
-    const missed = Object.entries(SIMULATED_WAYS).filter(
-      ([way, isSimulated]) => isSimulated && !this.#ways.has(way)
-    )
+    const missed = WAYS.filter((way) => !this.#ways.has(way))
     if (this.#runs < COVERING_RUNS || missed.length === 0) return failed.length === 0 ? 0 : 1
-    console.log(`no request took these ways: ${missed.map(([way]) => way).join(', ')}`)
+    console.log(`no request took these ways: ${missed.join(', ')}`)
     return 1
   }
 }

@@ -12,7 +12,15 @@ import {
   type Millis,
   type NodeId
 } from '@halley/model'
-import type { Effect, Input, NodeInit, NodeOptions, RingStart, Way } from '@halley/node'
+import {
+  type Effect,
+  type Input,
+  InputQueue,
+  type NodeInit,
+  type NodeOptions,
+  type RingStart,
+  type Way
+} from '@halley/node'
 import type { Agenda } from './agenda.ts'
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
@@ -62,7 +70,7 @@ export class Host {
   #node: NodeLike | undefined
   #earlierWays: readonly Way[] = []
   #stalledUntil: Millis = 0
-  readonly #inbox: Input[] = []
+  #inbox = new InputQueue()
   /** The node's deadline after its latest step. */
   #deadline: Deadline | undefined
   /** The world's time of the next wake-up. */
@@ -158,7 +166,7 @@ export class Host {
     this.#earlierWays = this.ways
     this.#node = undefined
     this.#deadline = undefined
-    this.#inbox.length = 0
+    this.#inbox = new InputQueue()
     this.#stalledUntil = 0
     this.#wakesAt = Number.POSITIVE_INFINITY
     trace.add(id, { type: 'crashed', lostStores: this.disk.crash() })
@@ -204,7 +212,7 @@ export class Host {
   /** Gives the node an input. */
   take(input: Input): void {
     if (!this.isUp) return
-    if (this.isStalled) this.#inbox.push(input)
+    if (this.isStalled) this.#inbox.add(input)
     else this.#step(input)
   }
 
@@ -219,8 +227,8 @@ export class Host {
 
   #resume(): void {
     if (this.isStalled) return
-    this.#step({ type: 'time.resumed' })
-    for (const input of this.#inbox.splice(0)) this.#step(input)
+    this.#inbox.add({ type: 'time.resumed' })
+    for (let input = this.#inbox.take(); input !== undefined; input = this.#inbox.take()) this.#step(input)
     this.#wake()
   }
 

@@ -51,6 +51,13 @@ const REQUESTS: readonly Mutation[] = [
     replace: 'this.#forward(route, delivery.to, { context: {}, siblings: [] })'
   },
   {
+    way: 'old-hedge',
+    what: 'runs handlers for the hedge of an old node',
+    file: 'node/src/request/coordinator.ts',
+    find: "{ ...request, restriction: 'no-handlers' }",
+    replace: 'request'
+  },
+  {
     what: 'accepts a proof without verifying its signature',
     file: 'node/src/request/proofs.ts',
     find: 'this.#verifier?.isSigned(',
@@ -382,8 +389,8 @@ const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'prefers itself when it assigns partitions',
     file: 'membership/src/ring/ring.ts',
-    find: 'insert(best[zone] as Bid[], id, tokens.bid(partition))',
-    replace: 'insert(best[zone] as Bid[], id, tokens.bid(partition) + (id === this.#self ? 1 : 0))'
+    find: 'bid: tokens.bid(partition)',
+    replace: 'bid: tokens.bid(partition) + (id === this.#self ? 1 : 0)'
   }
 ]
 

@@ -1,0 +1,34 @@
+// Inputs that wait for the node, and the order in which it gets them. The driver and the simulator share this queue.
+//
+// Inputs keep their order, with two exceptions. Both keep a node that was paused from writing for clients that have given up meanwhile:
+//
+//   time.resumed   comes first, so that the backlog needs permission to write (request/permission.ts).
+//   client.gone    overtakes everything but its own request and `time.resumed`, so that this permission is refused.
+import type { Input } from './inputs.ts'
+
+export class InputQueue {
+  readonly #inputs: Input[] = []
+
+  add(input: Input): void {
+    if (input.type === 'time.resumed') this.#inputs.unshift(input)
+    else if (input.type !== 'client.gone') this.#inputs.push(input)
+    else {
+      const after = this.#inputs.findLastIndex(
+        (other) =>
+          other.type === 'time.resumed' ||
+          ((other.type === 'client.request' || other.type === 'client.watch') && other.id === input.id)
+      )
+      this.#inputs.splice(after + 1, 0, input)
+    }
+  }
+
+  /** Adds what a node has to know before anything else when it starts. */
+  prepend(inputs: readonly Input[]): void {
+    this.#inputs.unshift(...inputs)
+  }
+
+  /** Removes the next input. */
+  take(): Input | undefined {
+    return this.#inputs.shift()
+  }
+}
