@@ -43,7 +43,7 @@ interface Request extends Terms, Carried {
   /** When the last attempt was sent. Once an attempt may have been executed, this stays at that attempt's time. */
   sentMs: number
   /** An earlier attempt may have been executed. */
-  isPerhapsMade: boolean
+  mayHaveRun: boolean
   /** Why the last attempt failed. */
   error: HalleyError | undefined
 }
@@ -51,14 +51,14 @@ interface Request extends Terms, Carried {
 /** The request was refused before anything was done. */
 const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL'])
 /** Transient errors that occur before any handler has changed anything. */
-const UNREAD = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
+const BEFORE_ANY_EFFECT = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
 /** Transient errors: a retry, at another node if there is one, may succeed. */
-const TRANSIENT = new Set([...UNREAD, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
+const TRANSIENT = new Set([...BEFORE_ANY_EFFECT, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
 /** Refusals of a retry that say nothing about earlier attempts. */
-const UNHEARD = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
+const INCONCLUSIVE = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
 
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
-const AT_ONCE = 256
+const MAX_IN_FLIGHT = 256
 
 export class Connection {
   readonly #nodes: readonly string[]
@@ -112,7 +112,7 @@ export class Connection {
         attempts: 0,
         nextMs: 0,
         sentMs: 0,
-        isPerhapsMade: false,
+        mayHaveRun: false,
         error: undefined,
         done: (outcome) => {
           signal?.removeEventListener('abort', abort)
@@ -122,7 +122,7 @@ export class Connection {
       }
       signal?.addEventListener('abort', abort, { once: true })
       this.#timer ??= setInterval(() => this.#tick(steadyMs()), this.#times.tick)
-      if (this.#waiting.size === 0 && this.#link?.isOpen && this.#link.load < AT_ONCE)
+      if (this.#waiting.size === 0 && this.#link?.isOpen && this.#link.load < MAX_IN_FLIGHT)
         this.#send(this.#link, request)
       else {
         this.#waiting.add(request)
@@ -152,7 +152,7 @@ export class Connection {
     }
     if (!this.#link.isOpen) return
     for (const request of this.#waiting) {
-      if (this.#link.load >= AT_ONCE) return
+      if (this.#link.load >= MAX_IN_FLIGHT) return
       if (request.nextMs > nowMs) continue
       this.#waiting.delete(request)
       this.#send(this.#link, request)
@@ -161,10 +161,10 @@ export class Connection {
 
   #send(link: Link<Request>, request: Request): void {
     if (!link.takesIds) request.idempotencyKey = undefined
-    const { id, http, text, idempotencyKey, isPerhapsMade } = request
-    if (isPerhapsMade && !isSafeToRetry(request)) return request.done(unknownFate(http))
-    if (!isPerhapsMade) request.sentMs = steadyMs()
-    const elapsed = isPerhapsMade ? String(Math.floor(steadyMs() - request.sentMs) + 1) : '0'
+    const { id, http, text, idempotencyKey, mayHaveRun } = request
+    if (mayHaveRun && !isSafeToRetry(request)) return request.done(unknownOutcome(http))
+    if (!mayHaveRun) request.sentMs = steadyMs()
+    const elapsed = mayHaveRun ? String(Math.floor(steadyMs() - request.sentMs) + 1) : '0'
     const headers =
       idempotencyKey === undefined
         ? http.headers
@@ -203,25 +203,25 @@ export class Connection {
     // With an id, every retry would get the same answer in these two cases.
     const isRemembered = hasId && (code === 'WRITE_QUORUM_UNMET' || details.outcome !== undefined)
     const isTransient = TRANSIENT.has(code) && !isRemembered
-    if (isTransient && this.#nodes.length > 1) this.#leave(link)
+    if (isTransient && this.#nodes.length > 1) this.#failOver(link)
     if (isRefused || (isTransient && isSafeToRetry(request))) {
-      if (!isRefused && !(hasId && UNREAD.has(code))) request.isPerhapsMade = true
-      this.#repeat(request, error, Number(details.retryAfterMs ?? 0))
-    } else if (UNHEARD.test(code) || (code === 'PRECONDITION_FAILED' && !hasId)) {
+      if (!isRefused && !(hasId && BEFORE_ANY_EFFECT.has(code))) request.mayHaveRun = true
+      this.#retry(request, error, Number(details.retryAfterMs ?? 0))
+    } else if (INCONCLUSIVE.test(code) || (code === 'PRECONDITION_FAILED' && !hasId)) {
       // Without the id, the condition may have been broken by an earlier attempt.
-      request.done(request.isPerhapsMade ? lastError(request, error) : reply)
+      request.done(request.mayHaveRun ? lastError(request, error) : reply)
     } else request.done(reply)
   }
 
-  #repeat(request: Request, error: HalleyError, leastMs: number): void {
+  #retry(request: Request, error: HalleyError, leastMs: number): void {
     request.error = error
-    request.nextMs = steadyMs() + Math.max(leastMs, pauseOf(request.attempts++))
+    request.nextMs = steadyMs() + Math.max(leastMs, backoffMs(request.attempts++))
     if (request.nextMs > request.endMs) request.done(lastError(request, error))
     else this.#waiting.add(request)
   }
 
   /** New requests go to the next node. */
-  #leave(link: Link<Request>): void {
+  #failOver(link: Link<Request>): void {
     if (this.#link !== link) return
     this.#link = undefined
     this.#at = (this.#at + 1) % this.#nodes.length
@@ -232,21 +232,21 @@ export class Connection {
   #closed(link: Link<Request>, error: HalleyError, isFinal: boolean): void {
     this.#links.delete(link)
     this.#lastError = error
-    this.#leave(link)
+    this.#failOver(link)
     const nowMs = steadyMs()
     // All nodes are tried without delay, and then again with exponential backoff.
     this.#failures++
     const rounds = Math.floor(this.#failures / this.#nodes.length)
     if (this.#failures % this.#nodes.length === 0)
       this.#connectMs =
-        nowMs + Math.max(pauseOf(rounds - 1), Number(error.details.retryAfterMs ?? 0) * Math.random())
+        nowMs + Math.max(backoffMs(rounds - 1), Number(error.details.retryAfterMs ?? 0) * Math.random())
     for (const request of link.sent.values()) {
       if (isFinal) request.done(lastError(request, error))
       else if (isSafeToRetry(request)) {
-        request.isPerhapsMade = true
-        request.error = unknownFate(request.http)
+        request.mayHaveRun = true
+        request.error = unknownOutcome(request.http)
         this.#waiting.add(request)
-      } else request.done(unknownFate(request.http))
+      } else request.done(unknownOutcome(request.http))
     }
     link.sent.clear()
     if (isFinal) {
@@ -266,7 +266,7 @@ export class Connection {
       for (const request of link.sent.values()) {
         if (request.endMs > nowMs) continue
         link.cancel(request)
-        request.done(unknownFate(request.http))
+        request.done(unknownOutcome(request.http))
       }
       link.check(nowMs, this.#times)
     }
@@ -298,11 +298,11 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
 }
 
 /** The error that a request ends with. A write that may have been made must not look like one that was refused. */
-function lastError({ http, isPerhapsMade }: Request, error: HalleyError): HalleyError {
-  return isPerhapsMade && http.method !== 'GET' ? unknownFate(http) : error
+function lastError({ http, mayHaveRun }: Request, error: HalleyError): HalleyError {
+  return mayHaveRun && http.method !== 'GET' ? unknownOutcome(http) : error
 }
 
-function unknownFate({ method, path }: HttpRequest): HalleyError {
+function unknownOutcome({ method, path }: HttpRequest): HalleyError {
   const message =
     method === 'GET'
       ? `no node answered ${path.slice(0, 200)} in time`
@@ -311,10 +311,10 @@ function unknownFate({ method, path }: HttpRequest): HalleyError {
 }
 
 /** Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all retry at the same moment. */
-function pauseOf(attempts: number): number {
+function backoffMs(attempts: number): number {
   return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
 }
 
 export function pause(attempts: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, pauseOf(attempts)))
+  return new Promise((resolve) => setTimeout(resolve, backoffMs(attempts)))
 }

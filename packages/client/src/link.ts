@@ -46,7 +46,7 @@ const PROTOCOL = 'halley.pieces'
 const CHARACTERS_PER_MS = 16
 
 /** While a long answer arrives, the node's pings wait behind it. So the client sends a keep-alive at this interval. */
-const STILL_HERE_MS = 10_000
+const KEEP_ALIVE_MS = 10_000
 
 const PING = JSON.stringify({ id: 0, path: '/healthz' })
 
@@ -63,9 +63,9 @@ export class Link<Request extends Carried> {
   readonly #events: Events<Request>
   #isFinishing = false
   #isClosed = false
-  #heardMs = steadyMs()
+  #lastReceivedMs = steadyMs()
   #pingedMs: number | undefined
-  #stillHereMs = steadyMs()
+  #keepAliveMs = steadyMs()
   /** Consecutive checks at which the node was overdue. */
   #overdue = 0
   /** The pieces of an answer so far. Undefined until the node has shown that it sends pieces. */
@@ -82,11 +82,11 @@ export class Link<Request extends Carried> {
     this.#socket = socket
     socket.onopen = () => {
       this.isOpen = true
-      this.#heardMs = steadyMs()
+      this.#lastReceivedMs = steadyMs()
       if (token !== undefined) socket.send(JSON.stringify({ token }))
       events.opened()
     }
-    socket.onmessage = ({ data }) => this.#hear(String(data))
+    socket.onmessage = ({ data }) => this.#receive(String(data))
     socket.onclose = () => this.#end()
     // Not every runtime reports the end of a connection that never opened, such as one that a proxy answers with 502.
     socket.onerror = () => {
@@ -120,23 +120,25 @@ export class Link<Request extends Carried> {
   /** Abandons a node that is silent: it may be paused, or the network may be cut. */
   check(nowMs: number, { connect, silent, sign }: typeof TIMES): void {
     const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
-    const dueMs = this.isOpen ? (this.#pingedMs ?? Infinity) + sign + uploadMs : this.#heardMs + connect
+    const dueMs = this.isOpen
+      ? (this.#pingedMs ?? Infinity) + sign + uploadMs
+      : this.#lastReceivedMs + connect
     this.#overdue = nowMs > dueMs ? this.#overdue + 1 : 0
     // If this program itself was paused, its timers run before it reads what has arrived. So one check is not enough.
     if (this.#overdue > 1) this.#giveUp()
     else if (!this.isOpen || this.sent.size === 0) return
-    else if (this.#pingedMs === undefined && nowMs - this.#heardMs > silent) {
+    else if (this.#pingedMs === undefined && nowMs - this.#lastReceivedMs > silent) {
       this.#pingedMs = nowMs
       this.#socket.send(PING)
-    } else if (this.#pieces && nowMs - this.#stillHereMs > STILL_HERE_MS) {
-      this.#stillHereMs = nowMs
+    } else if (this.#pieces && nowMs - this.#keepAliveMs > KEEP_ALIVE_MS) {
+      this.#keepAliveMs = nowMs
       this.#socket.send('{}')
     }
   }
 
-  #hear(text: string): void {
+  #receive(text: string): void {
     if (this.#isClosed) return
-    this.#heardMs = steadyMs()
+    this.#lastReceivedMs = steadyMs()
     this.#pingedMs = undefined
     if (text[0] === '+') this.#pieces = (this.#pieces ?? '') + text.slice(1)
     else if (text[0] !== '=') this.#take(text)
@@ -148,7 +150,7 @@ export class Link<Request extends Carried> {
   }
 
   #take(text: string): void {
-    const reply = replyOf(text)
+    const reply = parseReply(text)
     if (reply === undefined) return this.#giveUp()
     if (reply.id === undefined) this.#reason = reply
     // The answer to a ping proves that everything sent before the ping has arrived.
@@ -187,7 +189,7 @@ export class Link<Request extends Carried> {
 }
 
 /** Undefined if the text is not from a node: a proxy may have routed the connection elsewhere. */
-function replyOf(text: string): (Reply & { readonly id?: number }) | undefined {
+function parseReply(text: string): (Reply & { readonly id?: number }) | undefined {
   try {
     const reply = JSON.parse(text)
     return typeof reply.status === 'number' ? reply : undefined

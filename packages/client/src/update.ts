@@ -38,7 +38,7 @@ export async function update<T>(
     const { found, value: before, context, siblings = [] } = await object.get()
     // Serialized first, because `change` may mutate its argument.
     const text = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
-    const value = await changed(change, before, siblings)
+    const value = await applyChange(change, before, siblings)
     if (textOf(value) === text) return { value, context }
     try {
       const terms = found ? { ...(await quorumFor(object, options)), ifMatch: context } : { ifAbsent: true }
@@ -57,7 +57,7 @@ export async function update<T>(
  * Runs `change`. Its result replaces all versions, so it must have read the siblings. Getters detect that; the number of its parameters
  * cannot, because a default value hides the parameters after it.
  */
-async function changed<T>(
+async function applyChange<T>(
   change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
   before: T | undefined,
   versions: readonly { readonly value: T }[]

@@ -21,14 +21,14 @@ export type Value =
  */
 export function toJson(value: unknown, place: string, limit: 'value' | 'payload' = 'value'): unknown {
   let used = 0
-  return written(value, place, 0, (bytes) => {
+  return convert(value, place, 0, (bytes) => {
     used += bytes
     checkBytes(used, limit, 'VALUE_TOO_LARGE')
   })
 }
 
 /** @param take called before each part is converted, with a lower bound of its encoded size */
-function written(value: unknown, place: string, depth: number, take: (bytes: number) => void): unknown {
+function convert(value: unknown, place: string, depth: number, take: (bytes: number) => void): unknown {
   take(1 + (typeof value === 'string' || value instanceof Uint8Array ? value.length : 0))
   if (value === null || typeof value === 'boolean') return value
   if (typeof value === 'string') {
@@ -44,12 +44,12 @@ function written(value: unknown, place: string, depth: number, take: (bytes: num
   if (value instanceof Uint8Array) return { $bytes: toBase64(value) }
   if (depth > DEPTH) throw invalid(place, 'is nested too deeply, or contains itself')
   if (Array.isArray(value))
-    return Array.from(value, (part, at) => written(part, `${place}[${at}]`, depth + 1, take))
+    return Array.from(value, (part, at) => convert(part, `${place}[${at}]`, depth + 1, take))
   if (!isPlainObject(value)) throw invalid(place, `is an instance of ${value.constructor?.name || 'a class'}`)
   const entries = Object.entries(value).filter(([, part]) => part !== undefined)
   for (const [name] of entries) take(1 + name.length)
   const json = Object.fromEntries(
-    entries.map(([name, part]) => [name, written(part, `${place}.${name}`, depth + 1, take)])
+    entries.map(([name, part]) => [name, convert(part, `${place}.${name}`, depth + 1, take)])
   )
   return entries.length === 1 && SPECIAL.test(entries[0]?.[0] ?? '') ? { $object: json } : json
 }

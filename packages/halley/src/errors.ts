@@ -62,10 +62,10 @@ export function errorOf({ code, message, details }: Failure): HalleyError {
 /**
  * The errors of the lower packages, by name. Importing their classes would load the network and storage code wherever errors are handled.
  */
-const OURS: ReadonlySet<string> = new Set(['ModelError', 'NetworkError', 'StorageError'])
+const OWN_ERROR_NAMES: ReadonlySet<string> = new Set(['ModelError', 'NetworkError', 'StorageError'])
 
 /** Converts one of our errors to a HalleyError. Anything else is a bug, and is returned unchanged. */
 export function publicError(error: unknown): unknown {
-  if (!(error instanceof CodedError) || !OURS.has(error.name)) return error
+  if (!(error instanceof CodedError) || !OWN_ERROR_NAMES.has(error.name)) return error
   return new HalleyError(error.code, error.message, error.details, error)
 }

@@ -26,7 +26,7 @@ const LINE_OVERHEAD = 512
 
 type Rejected = Extract<Effect, { type: 'sandbox.rejected' }>
 
-interface Kept {
+interface ObjectLog {
   readonly lines: LogLine[]
   characters: number
   /** The number of the last dropped line. */
@@ -36,7 +36,7 @@ interface Kept {
 export class Logs {
   readonly #now: () => number
   /** The object that logged least recently comes first. */
-  readonly #kept = new Map<string, Kept>()
+  readonly #byKey = new Map<string, ObjectLog>()
   #characters = 0
   #last = 0
 
@@ -60,7 +60,7 @@ export class Logs {
 
   /** The lines of an object after the one with this number. */
   read(key: string, after = 0): Logged {
-    const kept = this.#kept.get(key)
+    const kept = this.#byKey.get(key)
     if (kept === undefined) return { lines: [], lost: false }
     return { lines: kept.lines.filter(({ seq }) => seq > after), lost: kept.lostUpTo > after }
   }
@@ -69,9 +69,9 @@ export class Logs {
     const at = this.#now()
     // Numbers follow the clock, so that a reader can continue after a restart of the node.
     this.#last = Math.max(this.#last + 1, at * 1_000)
-    const kept = this.#kept.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
-    this.#kept.delete(key)
-    this.#kept.set(key, kept)
+    const kept = this.#byKey.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
+    this.#byKey.delete(key)
+    this.#byKey.set(key, kept)
     kept.lines.push({ seq: this.#last, at, ...said })
     this.#count(kept, sizeOf(said))
     while (kept.lines.length > LINES || kept.characters > CHARACTERS) this.#forget(kept)
@@ -80,22 +80,22 @@ export class Logs {
 
   #makeRoom(): void {
     while (this.#characters > ALL_CHARACTERS) {
-      const [silent] = this.#kept
+      const [silent] = this.#byKey
       if (silent === undefined) return
       const [key, kept] = silent
       this.#forget(kept)
-      if (kept.lines.length === 0) this.#kept.delete(key)
+      if (kept.lines.length === 0) this.#byKey.delete(key)
     }
   }
 
-  #forget(kept: Kept): void {
+  #forget(kept: ObjectLog): void {
     const gone = kept.lines.shift()
     if (gone === undefined) return
     kept.lostUpTo = gone.seq
     this.#count(kept, -sizeOf(gone))
   }
 
-  #count(kept: Kept, characters: number): void {
+  #count(kept: ObjectLog, characters: number): void {
     kept.characters += characters
     this.#characters += characters
   }

@@ -59,11 +59,11 @@ export function signText(text: string, privateKey: string): string {
 }
 
 /** Size of the cache of verified signatures. Every run of signed code needs its signature checked. */
-const REMEMBERED = 1_024
+const CACHE_SIZE = 1_024
 
 export class Operators {
   readonly #keys = new Map<string, KeyObject>()
-  readonly #verdicts = new LruMap<string, boolean>(REMEMBERED)
+  readonly #verdicts = new LruMap<string, boolean>(CACHE_SIZE)
 
   /**
    * @param keys public keys of operators

@@ -104,7 +104,7 @@ export class Calls {
     const heard = (answer: NodeAnswer): void => {
       answers.set(answer.node, answer)
       if (answers.size < nodes.length) return
-      this.#done(effect, { answers: fitting(nodes.map((node) => answers.get(node) as NodeAnswer)) })
+      this.#done(effect, { answers: limitTotalSize(nodes.map((node) => answers.get(node) as NodeAnswer)) })
     }
     if (nodes.length === 0) this.#done(effect, { answers: [] })
     const request: ClientRequest = {
@@ -160,7 +160,7 @@ function answerOf(node: NodeId, response: ClientResponse): NodeAnswer {
 }
 
 /** The handler gets all answers as one value, so together they must not exceed the size limit of a value. */
-function fitting(answers: readonly NodeAnswer[]): NodeAnswer[] {
+function limitTotalSize(answers: readonly NodeAnswer[]): NodeAnswer[] {
   let room = VALUE_BYTES
   return answers.map((answer) => {
     if (!('value' in answer)) return answer

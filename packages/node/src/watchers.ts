@@ -77,7 +77,7 @@ interface Watched {
   failingSince: Millis | undefined
   /** The time of the last round (a check of the resting watchers), and how many rounds in a row found nothing new. */
   roundAt: Millis
-  vain: number
+  emptyRounds: number
   /** The time of the next round. */
   nextRound: Millis
   cancelRound: Cancel
@@ -182,7 +182,7 @@ export class Watchers {
     this.#now = now
     const watched = this.#keys.get(key)
     if (watched === undefined) return
-    watched.vain = 0
+    watched.emptyRounds = 0
     let looked: Seen | undefined
     for (const { seen } of watched.resting) {
       // Most watchers of an object have seen the same state.
@@ -213,7 +213,7 @@ export class Watchers {
       other.since < order && (isOutage || other.request.pin === watcher.request.pin)
     const others = ranNothing || isOutage ? [...watched.behind].filter(isFor) : []
     const isInTime = !isOutage && this.#newsFor(watched, seen) === 'none'
-    watched.vain = isInTime ? 0 : watched.vain + 1
+    watched.emptyRounds = isInTime ? 0 : watched.emptyRounds + 1
     for (const one of [watcher, ...others]) {
       watched.behind.delete(one)
       if (!one.isGone) this.#serve(watched, one, seen)
@@ -229,7 +229,7 @@ export class Watchers {
 
   tick(now: Millis): void {
     this.#now = now
-    for (const watched of this.#rounds.due(now)) this.#look(watched)
+    for (const watched of this.#rounds.due(now)) this.#runRound(watched)
   }
 
   /** Clients that wait for a change. */
@@ -252,7 +252,7 @@ export class Watchers {
       isActive: false,
       failingSince: undefined,
       roundAt: Number.NEGATIVE_INFINITY,
-      vain: 0,
+      emptyRounds: 0,
       nextRound: Number.POSITIVE_INFINITY,
       cancelRound: () => {}
     }
@@ -285,7 +285,7 @@ export class Watchers {
   #schedule(watched: Watched, seen: Seen | undefined): void {
     const news = this.#newsFor(watched, seen)
     if (news === 'none') return
-    const pace = Math.min(LONGEST_MS, PACE_MS * 2 ** Math.min(watched.vain, 10))
+    const pace = Math.min(LONGEST_MS, PACE_MS * 2 ** Math.min(watched.emptyRounds, 10))
     const settled = this.#now + (news === 'settled' ? 0 : SETTLE_MS)
     this.#roundBy(watched, Math.max(settled, watched.roundAt + pace))
   }
@@ -302,7 +302,7 @@ export class Watchers {
     watched.cancelRound = this.#rounds.set(at, 'watchers are looked through', watched)
   }
 
-  #look(watched: Watched): void {
+  #runRound(watched: Watched): void {
     watched.nextRound = Number.POSITIVE_INFINITY
     watched.roundAt = this.#now
     let looked: Seen | undefined

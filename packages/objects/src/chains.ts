@@ -105,13 +105,13 @@ export class Chains {
     if (chain?.pending === undefined) return false
     const { pending, isLate } = chain
     delete chain.pending
-    const goesOn = turn.permitted === true && !isLate
-    if (goesOn) this.#call(chain, pending, now)
+    const resumes = turn.permitted === true && !isLate
+    if (resumes) this.#call(chain, pending, now)
     else {
       this.ended(turn.id)
       this.#init.emit({ type: 'sandbox.drop', turn: turn.id, key: turn.request.key, chain: chain.name })
     }
-    return goesOn
+    return resumes
   }
 
   /** The result of a call. It is ignored if no handler waits for it any more. */

@@ -68,14 +68,14 @@ export interface Room {
 
 const NO_ROOM: Room = { ownerBytes: 0, allowed: 0 }
 
-interface Books {
+interface Accounts {
   readonly spending: Spending
   readonly chains: Chains
   readonly room?: ((owner: NodeId) => Room) | undefined
 }
 
 export function spentOf(
-  { spending, chains, room = () => NO_ROOM }: Books,
+  { spending, chains, room = () => NO_ROOM }: Accounts,
   { record, local }: Pick<ReadObject, 'record' | 'local'>,
   turn: Pick<Turn, 'caller' | 'request'>,
   now: Millis

@@ -368,7 +368,7 @@ export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Fail
   const isReplaced = ({ dot }: Sibling): boolean =>
     edit?.supersedes.some((gone) => sameDot(gone, dot)) === true
   if (edits.length === 1 && before.every(isReplaced)) return undefined
-  const after = amend(record, NOBODY, edits).siblings
+  const after = amend(record, TRIAL_ACTOR, edits).siblings
   if (after.length > SIBLINGS && after.length >= before.length) {
     const message = `the object would have ${after.length} concurrent versions, ${SIBLINGS} are allowed; ${adviceFor(before)}`
     return { code: 'SIBLINGS_FULL', message, details: { used: after.length, allowed: SIBLINGS } }
@@ -390,7 +390,7 @@ function adviceFor(versions: readonly Sibling[]): string {
 }
 
 /** The actor for a trial edit, whose dots do not matter. */
-const NOBODY = '0000000000000000'
+const TRIAL_ACTOR = '0000000000000000'
 
 function bytesOf(siblings: readonly Sibling[]): number {
   return siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)

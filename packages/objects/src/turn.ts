@@ -167,12 +167,12 @@ export function responseOf(
     dots,
     ...(signed === undefined ? {} : { signed }),
     ...(value === undefined ? {} : { value }),
-    ...(request.op === 'put' ? standing(record, request, ctx?.now ?? 0) : {})
+    ...(request.op === 'put' ? describeVersions(record, request, ctx?.now ?? 0) : {})
   }
 }
 
 /** The object's code and concurrent versions after a put, for the response. */
-function standing(
+function describeVersions(
   record: ObjectRecord,
   { code, over }: PutRequest,
   now: Millis

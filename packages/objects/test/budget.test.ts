@@ -130,7 +130,7 @@ describe('a tally', () => {
     const tally = new Tally()
     tally.add(60, 10_000)
     tally.add(40, 59_000)
-    const read = [59_999, MINUTE, MINUTE + 30_000, 2 * MINUTE, 10 * MINUTE].map((at) => tally.lately(at))
+    const read = [59_999, MINUTE, MINUTE + 30_000, 2 * MINUTE, 10 * MINUTE].map((at) => tally.lastMinute(at))
     assert.deepEqual(read, [100, 100, 50, 0, 0])
   })
 })

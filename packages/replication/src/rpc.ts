@@ -39,7 +39,7 @@ interface PendingRpc {
 
 export class Rpcs {
   readonly #send: (to: NodeId, message: Message) => void
-  readonly #open = new TransitMap<MessageId, PendingRpc>()
+  readonly #pending = new TransitMap<MessageId, PendingRpc>()
   readonly #byNode = new Map<NodeId, Set<MessageId>>()
   readonly #deadlines = new Deadlines<MessageId>()
   #next: number
@@ -59,7 +59,7 @@ export class Rpcs {
     const id = this.#next++
     const rpc = message(id)
     const cancel = this.#deadlines.set(until, `${rpc.type} times out`, id)
-    this.#open.set(id, {
+    this.#pending.set(id, {
       id,
       to,
       caller,
@@ -76,7 +76,7 @@ export class Rpcs {
 
   /** An answer arrived. It is ignored if no such RPC is pending, or if another node was asked. */
   answer(from: NodeId, answer: Message): void {
-    const rpc = this.#open.get(answer.id)
+    const rpc = this.#pending.get(answer.id)
     if (rpc?.to !== from) return
     this.#close(rpc)
     rpc.caller.answered(answer)
@@ -84,7 +84,7 @@ export class Rpcs {
 
   /** The node that was asked wants permission to write. Returns whether the RPC is pending and its caller grants it. */
   confirm(from: NodeId, id: MessageId): boolean {
-    const rpc = this.#open.get(id)
+    const rpc = this.#pending.get(id)
     const until = rpc?.to === from ? rpc.caller.confirm?.() : undefined
     if (rpc === undefined || until === undefined) return false
     rpc.isSole = true
@@ -97,7 +97,7 @@ export class Rpcs {
   /** Extends the deadlines of the node's pending RPCs to at least `until`. */
   postpone(node: NodeId, until: Millis): void {
     for (const id of this.#byNode.get(node) ?? []) {
-      const rpc = this.#open.get(id)
+      const rpc = this.#pending.get(id)
       if (rpc === undefined || rpc.until >= until) continue
       rpc.cancel()
       rpc.until = until
@@ -107,18 +107,18 @@ export class Rpcs {
 
   /** The channel to the node broke: all RPCs to it fail. */
   lost(node: NodeId): void {
-    for (const id of [...(this.#byNode.get(node) ?? [])]) this.#giveUp(id)
+    for (const id of [...(this.#byNode.get(node) ?? [])]) this.#fail(id)
   }
 
   /** The node is silent: it may be down, or slow. RPCs that only it can answer stay pending; the others fail. */
   silent(node: NodeId): void {
     for (const id of [...(this.#byNode.get(node) ?? [])])
-      if (this.#open.get(id)?.isSole === false) this.#giveUp(id)
+      if (this.#pending.get(id)?.isSole === false) this.#fail(id)
   }
 
   /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
   expire(now: Millis): NodeId[] {
-    return this.#deadlines.due(now).flatMap((id) => this.#giveUp(id))
+    return this.#deadlines.due(now).flatMap((id) => this.#fail(id))
   }
 
   deadline(): Deadline | undefined {
@@ -127,7 +127,7 @@ export class Rpcs {
 
   /** Pending RPCs that requests wait for. */
   get size(): number {
-    return this.#open.size - this.#background
+    return this.#pending.size - this.#background
   }
 
   /** Pending background RPCs. */
@@ -135,8 +135,8 @@ export class Rpcs {
     return this.#background
   }
 
-  #giveUp(id: MessageId): NodeId[] {
-    const rpc = this.#open.get(id)
+  #fail(id: MessageId): NodeId[] {
+    const rpc = this.#pending.get(id)
     if (rpc === undefined) return []
     this.#close(rpc)
     rpc.caller.unanswered()
@@ -146,7 +146,7 @@ export class Rpcs {
   #close(rpc: PendingRpc): void {
     rpc.cancel()
     if (rpc.caller.background) this.#background--
-    this.#open.delete(rpc.id)
+    this.#pending.delete(rpc.id)
     const ids = this.#byNode.get(rpc.to)
     ids?.delete(rpc.id)
     if (ids?.size === 0) this.#byNode.delete(rpc.to)
@@ -200,7 +200,7 @@ export class RemoteCopies {
   }
 
   write(to: NodeId, copy: SentCopy, until: Millis, writer: RemoteWriter): void {
-    const rpcDeadline = this.#rpcDeadline(until) + longerFor(copy.record)
+    const rpcDeadline = this.#rpcDeadline(until) + extraTimeFor(copy.record)
     this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#mark }), {
       ...this.#mark,
       answered: (answer) => (answer.type === 'stored' ? writer.stored() : writer.failed()),
@@ -213,7 +213,7 @@ export class RemoteCopies {
 const BYTES_PER_MS = 512
 
 /** How much longer a node may take to store the copy than one of usual size. */
-function longerFor({ siblings }: ObjectRecord): Millis {
+function extraTimeFor({ siblings }: ObjectRecord): Millis {
   const bytes = siblings.reduce((sum, { state }) => sum + state.length, 0)
   return bytes > VALUE_BYTES ? Math.ceil(bytes / BYTES_PER_MS) : 0
 }

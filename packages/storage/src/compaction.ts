@@ -26,7 +26,7 @@ import { type Change, SPACES } from './port.ts'
 import { toText } from './sorted-map.ts'
 
 /** At most this many changed keys are left for step 3, in which commits wait. */
-const FEW = 1_000
+const FINAL_KEYS = 1_000
 /** If the copy does not catch up in this many rounds, it never will. */
 const ROUNDS = 20
 
@@ -120,7 +120,7 @@ export class Compaction {
       throw new StorageError('COMPACTION_REFUSED', message, {}, error)
     }
     this.#copy = await openLmdbEngine(draft, MAP_BYTES, { name: this.#file })
-    for (let round = 0; this.#changed.size > FEW; round++) {
+    for (let round = 0; this.#changed.size > FINAL_KEYS; round++) {
       if (round === ROUNDS) throw refused(BUSY)
       await this.#catchUp(this.#copy)
     }

@@ -36,12 +36,12 @@ export interface GroupCommit {
 }
 
 /** A commit gathers writes for this many iterations of the event loop, but starts no new one after GATHER_MS. */
-const GATHER_TURNS = 4
+const GATHER_ITERATIONS = 4
 const GATHER_MS = 2
 
 async function gather(): Promise<void> {
   const since = steadyMs()
-  for (let turns = 0; turns < GATHER_TURNS && steadyMs() - since < GATHER_MS; turns++)
+  for (let iterations = 0; iterations < GATHER_ITERATIONS && steadyMs() - since < GATHER_MS; iterations++)
     await new Promise((resolve) => setImmediate(resolve))
 }
 

@@ -21,13 +21,13 @@ interface Timed {
 export class Alarm {
   readonly #timed: Timed
   readonly #ring: () => void
-  #looking: NodeJS.Immediate | undefined
+  #lookup: NodeJS.Immediate | undefined
   /** When the lookup was scheduled, which was in this iteration of the event loop. */
-  #lookingSince = 0
+  #lookupSince = 0
   #at: Millis | undefined
   #handle: NodeJS.Timeout | undefined
   /** When the running timer fires. */
-  #over = 0
+  #firesAt = 0
 
   constructor(timed: Timed, ring: () => void) {
     this.#timed = timed
@@ -36,36 +36,36 @@ export class Alarm {
 
   /** The next deadline may have changed. */
   look(): void {
-    if (this.#looking !== undefined) return
-    this.#lookingSince = steadyNow()
-    this.#looking = setImmediate(() => {
-      this.#looking = undefined
+    if (this.#lookup !== undefined) return
+    this.#lookupSince = steadyNow()
+    this.#lookup = setImmediate(() => {
+      this.#lookup = undefined
       this.#set(this.#timed.deadline()?.at)
     })
   }
 
   /** This iteration of the event loop has lasted so long that timers and sockets are starved. */
   get isLate(): boolean {
-    return this.#looking !== undefined && steadyNow() - this.#lookingSince > LATE_MS
+    return this.#lookup !== undefined && steadyNow() - this.#lookupSince > LATE_MS
   }
 
   stop(): void {
-    clearImmediate(this.#looking)
-    this.#looking = undefined
+    clearImmediate(this.#lookup)
+    this.#lookup = undefined
     this.#set(undefined)
   }
 
   #set(at: Millis | undefined): void {
     this.#at = at
     if (at === undefined) return this.#halt()
-    if (this.#handle !== undefined && this.#over <= at) return
+    if (this.#handle !== undefined && this.#firesAt <= at) return
     this.#halt()
     this.#start(at)
   }
 
   #start(at: Millis): void {
     const wait = Math.min(Math.max(0, at - steadyNow()), LONGEST_WAIT)
-    this.#over = steadyNow() + wait
+    this.#firesAt = steadyNow() + wait
     this.#handle = setTimeout(() => this.#elapsed(), wait)
   }
 
@@ -100,7 +100,7 @@ export class PauseDetector {
   /** @param resumed called when the process resumes */
   constructor(resumed: () => void) {
     this.#resumed = resumed
-    this.stop = every(BEAT_MS, () => this.look())
+    this.stop = every(HEARTBEAT_MS, () => this.look())
   }
 
   look(): void {
@@ -114,7 +114,7 @@ export class PauseDetector {
 }
 
 /** Half of PAUSE_MS, so that a late heartbeat does not count as a pause. More frequent ones would only wake an idle node. */
-const BEAT_MS = 500
+const HEARTBEAT_MS = 500
 
 /** Other nodes give up on a silent one after a second (`replicaTimeoutMs`). */
 const PAUSE_MS = 1_000
@@ -129,16 +129,16 @@ const LONGEST_WAIT = 2 ** 31 - 1
  */
 export function watchWallClock(moved: () => void): () => void {
   let ahead = wallMs() - steadyMs()
-  return every(LOOK_MS, () => {
+  return every(CHECK_MS, () => {
     const now = wallMs() - steadyMs()
-    if (Math.abs(now - ahead) < MOVED_MS) return
+    if (Math.abs(now - ahead) < JUMP_MS) return
     ahead = now
     moved()
   })
 }
 
 /** Milliseconds between two checks of the wall clock. */
-const LOOK_MS = 2_000
+const CHECK_MS = 2_000
 
 /** A larger jump means that the clock was set. Time synchronisation moves it by less between two checks. */
-const MOVED_MS = 100
+const JUMP_MS = 100

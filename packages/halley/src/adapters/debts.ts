@@ -13,8 +13,8 @@ const FIELDS = ['left', 'at', 'penalty', 'easeAt', 'steppedAt'] as const
 
 // Neither node ids nor keys have control characters.
 const SEPARATOR = '\u0000'
-const BEFORE = `debt${SEPARATOR}`
-const BEHIND = 'debt\u0001'
+const KEY_PREFIX = `debt${SEPARATOR}`
+const KEYS_END = 'debt\u0001'
 
 /** Executes `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
 export function owe(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
@@ -28,8 +28,8 @@ export function owe(storage: Storage, debts: readonly Debt[], onUnwritten: () =>
 export function owed(storage: Storage, onCorrupt: () => void): Input {
   const debts: Debt[] = []
   for (const { key, value } of storage.scan('meta', {
-    after: bytesOf(BEFORE),
-    before: bytesOf(BEHIND),
+    after: bytesOf(KEY_PREFIX),
+    before: bytesOf(KEYS_END),
     onCorrupt
   })) {
     const debt = read(Buffer.from(key).toString('utf8'), value)
@@ -40,7 +40,7 @@ export function owed(storage: Storage, onCorrupt: () => void): Input {
 }
 
 function changeOf({ kind, name, state }: Debt): Change {
-  const key = bytesOf([BEFORE + kind, name].join(SEPARATOR))
+  const key = bytesOf([KEY_PREFIX + kind, name].join(SEPARATOR))
   return { space: 'meta', key, value: state === undefined ? null : write(state) }
 }
 
@@ -54,7 +54,7 @@ function write(state: State): Uint8Array {
 }
 
 function read(key: string, value: Uint8Array): Debt | undefined {
-  const [word, ...rest] = key.slice(BEFORE.length).split(SEPARATOR)
+  const [word, ...rest] = key.slice(KEY_PREFIX.length).split(SEPARATOR)
   const kind = DEBT_KINDS.find((known) => known === word)
   if (kind === undefined || rest.length !== 1 || value.length !== 8 * FIELDS.length) return undefined
   const view = new DataView(value.buffer, value.byteOffset, value.byteLength)

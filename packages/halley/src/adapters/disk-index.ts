@@ -1,4 +1,5 @@
-// Reads the storage's index of copies. The node reads all of it at the start, in pieces, and later asks for pages.
+// Reads the storage's index of copies (model/src/stored/index-entry.ts). The node reads all of it at the start, in batches, and later asks
+// for pages.
 import {
   type IndexEntry,
   type IndexMark,
@@ -16,11 +17,11 @@ import type { Counters } from '../counters.ts'
 type List = Extract<Effect, { type: 'storage.list' }>
 type Page = Extract<Input, { type: 'storage.listed' }>['page']
 
-/** Entries in a piece. One takes a few milliseconds, and requests are served between two pieces. */
-const PIECE = 1_000
+/** Entries in a batch. One takes a few milliseconds, and requests are served between two batches. */
+const BATCH = 1_000
 
 /** Entries that are read for one page, at most. */
-const LOOKED_AT = 4_096
+const MAX_SCANNED = 4_096
 
 /** Feeds the node the whole index. Corrupt entries are counted and skipped. */
 export function feedIndex(
@@ -33,14 +34,14 @@ export function feedIndex(
   const where = after === undefined ? {} : { after }
   const onCorrupt = (): void => counters.add('corruptIndexEntries')
   try {
-    for (const entry of storage.scan('index', { limit: PIECE, onCorrupt, ...where })) found.push(entry)
+    for (const entry of storage.scan('index', { limit: BATCH, onCorrupt, ...where })) found.push(entry)
   } catch (error) {
     // The node was stopped while it read its index.
     if (error instanceof StorageError && error.code === 'CLOSED') return
     throw error
   }
-  const last = found.length < PIECE
-  if (last) allNs.add(storage)
+  const last = found.length < BATCH
+  if (last) fullyIndexed.add(storage)
   const entries = found
     .map(({ key, value }) => readIndexEntry(key, value))
     .filter((entry) => entry !== undefined)
@@ -51,16 +52,16 @@ export function feedIndex(
 
 /** Answers `storage.list`. Corrupt entries are skipped. */
 export function list(storage: Storage, { id, listing }: List): Input {
-  return { type: 'storage.listed', id, page: pageOf(storage, listing) }
+  return { type: 'storage.listed', id, page: scanPage(storage, listing) }
 }
 
-function pageOf(storage: Storage, { n, regions, after, most, goneBy }: List['listing']): Page {
-  const behind = after === undefined ? undefined : indexKey(n, after)
+function scanPage(storage: Storage, { n, regions, after, most, goneBy }: List['listing']): Page {
+  const resumeAfter = after === undefined ? undefined : indexKey(n, after)
   const keys: IndexEntry[] = []
-  let left = LOOKED_AT
+  let left = MAX_SCANNED
   for (const region of regions) {
     let start = indexStart(n, region)
-    if (behind !== undefined && Buffer.compare(behind, start) > 0) start = behind
+    if (resumeAfter !== undefined && Buffer.compare(resumeAfter, start) > 0) start = resumeAfter
     const span = { after: start, before: indexEnd(n, region), limit: left, onCorrupt: () => {} }
     for (const { key, value } of storage.scan('index', span)) {
       const entry = readIndexEntry(key, value)
@@ -73,11 +74,11 @@ function pageOf(storage: Storage, { n, regions, after, most, goneBy }: List['lis
 }
 
 /**
- * The index entry of a copy whose record cannot be read. The entry's place depends on the N of the record. So all N in use are tried, or all
- * possible ones while the index is still being read.
+ * The index entry of a copy whose record cannot be read. The entry's key begins with the object's N (its number of replicas), which is
+ * unknown without the record. So every N in use is tried, or every possible one while the index is still being read.
  */
 export function markOf(storage: Storage, key: Key): IndexMark | undefined {
-  for (const n of allNs.has(storage) ? (nsInUse.get(storage) ?? []) : ALL_NS) {
+  for (const n of fullyIndexed.has(storage) ? (nsInUse.get(storage) ?? []) : EVERY_N) {
     const name = indexKey(n, key)
     const value = storage.read('index', name)
     const entry = value === undefined ? undefined : readIndexEntry(name, value)
@@ -92,9 +93,9 @@ export function noteN(storage: Storage, n: number): void {
   nsInUse.set(storage, ns.add(n))
 }
 
-const ALL_NS = Array.from({ length: REPLICAS }, (_, at) => at + 1)
+const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
 const nsInUse = new WeakMap<Storage, Set<number>>()
 
 /** Storages whose index was read completely. */
-const allNs = new WeakSet<Storage>()
+const fullyIndexed = new WeakSet<Storage>()

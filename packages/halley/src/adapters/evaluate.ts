@@ -99,7 +99,7 @@ export function evaluate(
   asked: Invocation | Resumption,
   node: NodeFacts
 ): Outcome | Waiting | Promise<Outcome | Waiting> {
-  return 'chain' in asked ? goOn(sandbox, asked, node) : begin(sandbox, asked, node)
+  return 'chain' in asked ? resume(sandbox, asked, node) : begin(sandbox, asked, node)
 }
 
 function begin(
@@ -113,9 +113,10 @@ function begin(
   try {
     asked = invocationOf(invocation, node)
   } catch (error) {
-    return logged(invocation, node, refused(error, NO_USAGE))
+    return logRefusal(invocation, node, refused(error, NO_USAGE))
   }
-  const convert = (outcome: SandboxOutcome): Outcome | Waiting => found(sandbox, invocation, node, outcome)
+  const convert = (outcome: SandboxOutcome): Outcome | Waiting =>
+    translateOutcome(sandbox, invocation, node, outcome)
   const attempted = sandbox.attempt(asked)
   return attempted === undefined ? sandbox.invoke(asked).then(convert) : convert(attempted)
 }
@@ -136,24 +137,24 @@ function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocatio
   }
 }
 
-async function goOn(
+async function resume(
   sandbox: Sandbox,
   { chain, results, invocation }: Resumption,
   node: NodeFacts
 ): Promise<Outcome | Waiting> {
   const brought = (): readonly CallResult[] => results.map((result) => resultOf(result, node.whereabouts))
   try {
-    return found(sandbox, invocation, node, await sandbox.resume(chain, brought()))
+    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, brought()))
   } catch (error) {
-    if (!(error instanceof RangeError)) return logged(invocation, node, refused(error, NO_USAGE))
+    if (!(error instanceof RangeError)) return logRefusal(invocation, node, refused(error, NO_USAGE))
     // A result is larger than a handler may receive.
     const tooLarge = { code: 'VALUE_TOO_LARGE', message: error.message }
     const none = results.map(({ id }) => ({ id, ok: false, error: tooLarge }) as const)
-    return found(sandbox, invocation, node, await sandbox.resume(chain, none))
+    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, none))
   }
 }
 
-function found(
+function translateOutcome(
   sandbox: Sandbox,
   invocation: Invocation,
   node: NodeFacts,
@@ -166,12 +167,12 @@ function found(
     // logged.
     if (withholdLocal !== true) node.logs?.heard(key, event, outcome)
     const waits = waiting(sandbox, outcome, privileged)
-    return 'chain' in waits ? waits : logged(invocation, node, waits)
+    return 'chain' in waits ? waits : logRefusal(invocation, node, waits)
   }
   const translated = outcomeOf(outcome, invocation)
   if (runsAgain(invocation, translated)) return translated
   node.logs?.heard(key, event, outcome)
-  if (!translated.ok) return outcome.ok ? logged(invocation, node, translated) : translated
+  if (!translated.ok) return outcome.ok ? logRefusal(invocation, node, translated) : translated
   const yielded = privileged ? { ...translated, privileged } : translated
   if (outcome.ok && outcome.repeatable && outcome.actions.length === 0)
     node.recollections?.note(invocation, node, yielded)
@@ -179,7 +180,7 @@ function found(
 }
 
 /** Logs why the outcome of a handler that ended without an error was refused. */
-function logged({ key, event }: Invocation, { logs }: NodeFacts, outcome: Outcome): Outcome {
+function logRefusal({ key, event }: Invocation, { logs }: NodeFacts, outcome: Outcome): Outcome {
   if (!outcome.ok) logs?.rejected({ key, event, failure: outcome.failure })
   return outcome
 }

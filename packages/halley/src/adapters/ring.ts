@@ -66,13 +66,13 @@ export function portsInRing(self: string, known: Membership | undefined): number
 }
 
 const ACQUAINTED_MS = 3_000
-const LOOK_MS = 10
+const POLL_MS = 10
 
 /** Waits a moment until a new node knows another member. Before that it is alone in its ring, and its clients would find nothing. */
 export async function acquainted({ membership }: Node): Promise<void> {
   const end = steadyMs() + ACQUAINTED_MS
   while (membership?.members.length === 1 && steadyMs() < end)
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS))
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS))
 }
 
 /** The ring as this node sees it, for objects with `n` copies. Undefined: the node has no ring. */

@@ -11,21 +11,21 @@ import type { CallResult, Failed, Invocation, Outcome, Sandbox } from '@halley/s
 /** A sandbox is closed after it has been idle for between one and two times this many milliseconds. */
 export const SANDBOX_IDLE_MS = 300_000
 
-interface Begun {
+interface Instance {
   readonly sandbox: Sandbox
   readonly number: number
 }
 
 export class SandboxOnDemand implements Sandbox {
   readonly #create: () => Promise<Sandbox>
-  #begun: Begun | undefined
-  #beginning: Promise<Begun> | undefined
+  #instance: Instance | undefined
+  #starting: Promise<Instance> | undefined
   #number = 0
   /** Invocations and resumptions in progress. */
   #open = 0
   /** Whether the sandbox was used since the last check. */
-  #asked = false
-  #looking: NodeJS.Timeout | undefined
+  #wasUsed = false
+  #idleTimer: NodeJS.Timeout | undefined
   #closed = false
 
   /** @param create is called when a sandbox is needed and there is none */
@@ -35,91 +35,91 @@ export class SandboxOnDemand implements Sandbox {
 
   async invoke(invocation: Invocation): Promise<Outcome> {
     if (this.#closed) return failed('CLOSED', 'the sandbox is closed')
-    this.#asked = true
+    this.#wasUsed = true
     this.#open++
     try {
-      const isThere = this.#begun !== undefined
-      const begun = this.#begun ?? (await this.#begin())
-      if ('ok' in begun) return begun
+      const wasRunning = this.#instance !== undefined
+      const instance = this.#instance ?? (await this.#start())
+      if ('ok' in instance) return instance
       // If the sandbox already existed, the caller has attempted the invocation already.
-      const attempted = isThere ? undefined : begun.sandbox.attempt(invocation)
-      return attempted ?? named(await begun.sandbox.invoke(invocation), begun)
+      const attempted = wasRunning ? undefined : instance.sandbox.attempt(invocation)
+      return attempted ?? withChainPrefix(await instance.sandbox.invoke(invocation), instance)
     } finally {
       this.#open--
     }
   }
 
   attempt(invocation: Invocation): Outcome | undefined {
-    this.#asked = true
-    return this.#begun?.sandbox.attempt(invocation)
+    this.#wasUsed = true
+    return this.#instance?.sandbox.attempt(invocation)
   }
 
   async resume(chain: string, results: readonly CallResult[]): Promise<Outcome> {
-    const begun = this.#holderOf(chain)
-    if (begun === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
-    this.#asked = true
+    const instance = this.#holderOf(chain)
+    if (instance === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
+    this.#wasUsed = true
     this.#open++
     try {
-      return named(await begun.sandbox.resume(nameThere(chain), results), begun)
+      return withChainPrefix(await instance.sandbox.resume(chainInSandbox(chain), results), instance)
     } finally {
       this.#open--
     }
   }
 
   drop(chain: string): void {
-    this.#holderOf(chain)?.sandbox.drop(nameThere(chain))
+    this.#holderOf(chain)?.sandbox.drop(chainInSandbox(chain))
   }
 
   async close(): Promise<void> {
     this.#closed = true
-    await this.#beginning?.catch(() => undefined)
+    await this.#starting?.catch(() => undefined)
     await this.#end()
   }
 
   /** The sandbox, once it is created, or a failure. */
-  async #begin(): Promise<Begun | Failed> {
-    this.#beginning ??= this.#created().finally(() => {
-      this.#beginning = undefined
+  async #start(): Promise<Instance | Failed> {
+    this.#starting ??= this.#createInstance().finally(() => {
+      this.#starting = undefined
     })
     try {
-      return await this.#beginning
+      return await this.#starting
     } catch (error) {
       return failed('SANDBOX_FAULT', `the sandbox could not begin: ${String(error)}`)
     }
   }
 
-  async #created(): Promise<Begun> {
+  async #createInstance(): Promise<Instance> {
     const sandbox = await this.#create()
-    this.#begun = { sandbox, number: ++this.#number }
-    this.#looking = setInterval(() => this.#look(), SANDBOX_IDLE_MS).unref()
-    return this.#begun
+    this.#instance = { sandbox, number: ++this.#number }
+    this.#idleTimer = setInterval(() => this.#closeIfIdle(), SANDBOX_IDLE_MS).unref()
+    return this.#instance
   }
 
-  #look(): void {
-    if (!this.#asked && this.#open === 0) void this.#end()
-    this.#asked = false
+  #closeIfIdle(): void {
+    if (!this.#wasUsed && this.#open === 0) void this.#end()
+    this.#wasUsed = false
   }
 
   async #end(): Promise<void> {
-    clearInterval(this.#looking)
-    const ended = this.#begun
-    this.#begun = undefined
+    clearInterval(this.#idleTimer)
+    const ended = this.#instance
+    this.#instance = undefined
     await ended?.sandbox.close()
   }
 
-  #holderOf(chain: string): Begun | undefined {
-    return this.#begun?.number === Number(chain.split(':', 1)[0]) ? this.#begun : undefined
+  #holderOf(chain: string): Instance | undefined {
+    return this.#instance?.number === Number(chain.split(':', 1)[0]) ? this.#instance : undefined
   }
 }
 
 /** `3:17`: chain 17 of the third sandbox. */
-function named(outcome: Outcome, { number }: Begun): Outcome {
+function withChainPrefix(outcome: Outcome, { number }: Instance): Outcome {
   return outcome.ok && outcome.chain !== undefined
     ? { ...outcome, chain: `${number}:${outcome.chain}` }
     : outcome
 }
 
-function nameThere(chain: string): string {
+function chainInSandbox(chain: string): string {
   return chain.slice(chain.indexOf(':') + 1)
 }
 

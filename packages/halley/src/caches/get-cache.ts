@@ -23,13 +23,13 @@ const OVERHEAD_BYTES = 1_024
 type NodeAddress = Readonly<Record<'id' | 'address', string>>
 
 /** What a repeatable result depends on, besides the key. */
-type Given = Pick<
+type Inputs = Pick<
   Invocation,
   'source' | 'hash' | 'signature' | 'caller' | 'state' | 'local' | 'withholdLocal' | 'payload'
 >
 
 interface CachedGet {
-  readonly given: Given
+  readonly given: Inputs
   readonly node: NodeAddress
   readonly outcome: Yielded
   readonly bytes: number
@@ -84,7 +84,7 @@ export class GetCache {
   note(invocation: Invocation, node: NodeAddress, outcome: Yielded): void {
     if (!isCacheable(invocation, outcome)) return
     const { key } = invocation
-    const given = givenOf(invocation)
+    const given = inputsOf(invocation)
     const { micros: _, ...left } = outcome
     const kept = {
       given,
@@ -155,7 +155,7 @@ function isSameValue(a: EncodedValue | undefined, b: EncodedValue | undefined): 
   return a !== undefined && b !== undefined && a.length === b.length && Buffer.compare(a, b) === 0
 }
 
-function givenOf({
+function inputsOf({
   source,
   hash,
   signature,
@@ -164,7 +164,7 @@ function givenOf({
   local,
   withholdLocal,
   payload
-}: Invocation): Given {
+}: Invocation): Inputs {
   return {
     ...{ source, hash, caller },
     ...(withholdLocal === undefined ? {} : { withholdLocal }),
@@ -175,7 +175,7 @@ function givenOf({
   }
 }
 
-function bytesOf({ source, state, local, payload }: Given, { reply }: Omit<Yielded, 'micros'>): number {
+function bytesOf({ source, state, local, payload }: Inputs, { reply }: Omit<Yielded, 'micros'>): number {
   const lengths = [state, local, payload, reply].map((bytes) => bytes?.length ?? 0)
   return lengths.reduce((sum, length) => sum + length, OVERHEAD_BYTES + 2 * source.length)
 }

@@ -9,7 +9,7 @@ import type { CopiesView } from '../api.ts'
 import type { Refusals } from './refusals.ts'
 
 /** Missing copies are counted again after this long, so that writes in flight are not reported. */
-const AGAIN_MS = 500
+const RECOUNT_MS = 500
 
 /** The repair rate is measured over this time. */
 const RATE_MS = 60_000
@@ -18,7 +18,7 @@ export class Copies {
   readonly #requests: Pick<OperatorRequests, 'count'>
   readonly #refusals: Refusals
   readonly #feed: (input: Input) => void
-  #looking: Promise<CopiesView> | undefined
+  #counting: Promise<CopiesView> | undefined
   /** Recent counts of missing copies. */
   #seen: { readonly at: Millis; readonly missing: number }[] = []
   /** The result of the last count. Undefined: there has been none yet. */
@@ -32,22 +32,22 @@ export class Copies {
 
   /** Counts the copies now. */
   look(): Promise<CopiesView> {
-    this.#looking ??= this.#look().finally(() => {
-      this.#looking = undefined
+    this.#counting ??= this.#count().finally(() => {
+      this.#counting = undefined
     })
-    return this.#looking
+    return this.#counting
   }
 
-  async #look(): Promise<CopiesView> {
+  async #count(): Promise<CopiesView> {
     const since = steadyNow()
     let count = await this.#requests.count(undefined, this.#feed)
     if (count.short.length > 0) {
-      await setTimeout(AGAIN_MS)
+      await setTimeout(RECOUNT_MS)
       count = await this.#requests.count(count, this.#feed)
     }
     const { objects, short, unknown, lacking, lacksHomes } = count
     const refusing = this.#refusals.after(since, lacking)
-    this.#note(count, lacksHomes || refusing.length > 0 || this.#refusals.isRefusing)
+    this.#recordMissing(count, lacksHomes || refusing.length > 0 || this.#refusals.isRefusing)
     const repairedInMs = short.length === 0 ? undefined : this.#timeLeft()
     this.last = {
       objects,
@@ -60,7 +60,7 @@ export class Copies {
   }
 
   /** @param isStuck the repair cannot finish, so its pace so far predicts nothing */
-  #note({ short }: CopyCount, isStuck: boolean): void {
+  #recordMissing({ short }: CopyCount, isStuck: boolean): void {
     const at = steadyNow()
     const missing = short.reduce((sum, objects, lack) => sum + objects * (lack + 1), 0)
     this.#seen = isStuck ? [] : [...this.#seen.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
@@ -126,13 +126,13 @@ export class CountTimes {
 }
 
 /** Most nodes in a sentence. */
-const NAMED = 3
+const MAX_NAMED = 3
 
 /** `12 objects have one copy less than they should; 12D3KooWA refuses writes: its disk is full` */
 export function copiesText(copies: CopiesView): string {
   const { refusing = [] } = copies
-  const named = refusing.slice(0, NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
-  const more = refusing.length > NAMED ? [`${refusing.length - NAMED} more nodes refuse writes`] : []
+  const named = refusing.slice(0, MAX_NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
+  const more = refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
   return [countText(copies), ...named, ...more].join('; ')
 }
 

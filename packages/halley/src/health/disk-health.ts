@@ -1,8 +1,8 @@
 // Detects when the disk refuses writes, and when it accepts them again. Every write of the node passes through here.
 //
-//   accepts writes ──a write is refused──► refuses ──TRY_MS──► a large probe is written ──► accepts writes again
-//                                             ▲                        └── refused ──┐
-//                                             └──────────────────────────────────────┘
+//   accepts writes ──a write is refused──► refuses ──PROBE_MS──► a large probe is written ──► accepts writes again
+//                                             ▲                           └── refused ──┐
+//                                             └─────────────────────────────────────────┘
 //
 // Only a successful probe ends a refusal. A small write may find room on a full disk, and if other nodes coordinate meanwhile, there may be
 // no other writes at all.
@@ -23,10 +23,10 @@ export interface DiskRefusal {
 /** Failures of the disk. All other codes concern a single write, or a node that is stopping. */
 const CODES: ReadonlySet<string> = new Set(['DISK_FULL', 'WRITE_FAILED', 'QUEUE_FULL'])
 
-const TRY_MS = 5_000
-const TRIED = { space: 'meta', key: new TextEncoder().encode('tried') } as const
+const PROBE_MS = 5_000
+const PROBE = { space: 'meta', key: new TextEncoder().encode('tried') } as const
 /** The size of the probe: the default limit of an object's state. */
-const TRIED_BYTES = 100 * 1024
+const PROBE_BYTES = 100 * 1024
 
 const FILES = ['halley.mdb', 'halley.log']
 
@@ -35,7 +35,7 @@ export class DiskHealth {
   readonly #timings: Timings
   #refusal: DiskRefusal | undefined
   #storage: Storage | undefined
-  #tryAt: Millis = 0
+  #probeAt: Millis = 0
   /** How often copies of objects were written or removed. */
   copiesWritten = 0
 
@@ -78,13 +78,13 @@ export class DiskHealth {
 
   /** Probes the disk if it refuses writes. To be called every second or so. */
   async tryAgain(now: Millis): Promise<void> {
-    if (this.#storage === undefined || this.#refusal === undefined || now < this.#tryAt) return
-    this.#tryAt = now + TRY_MS
+    if (this.#storage === undefined || this.#refusal === undefined || now < this.#probeAt) return
+    this.#probeAt = now + PROBE_MS
     try {
       await this.#storage.recover()
-      await this.#storage.write([{ ...TRIED, value: new Uint8Array(TRIED_BYTES) }])
+      await this.#storage.write([{ ...PROBE, value: new Uint8Array(PROBE_BYTES) }])
       this.#refusal = undefined
-      await this.#storage.write([{ ...TRIED, value: null }])
+      await this.#storage.write([{ ...PROBE, value: null }])
     } catch (error) {
       this.#failed(error)
     }

@@ -41,7 +41,7 @@ const FAILED: Rate = { size: 20, gain: 1, everyMs: 60_000 }
 const FOREIGN: Rate = { size: 200, gain: 1, everyMs: 2_000 }
 
 /** Failures of the network, which are logged. All others concern only the client. */
-const OURS: ReadonlySet<string> = new Set([
+const NETWORK_FAILURES: ReadonlySet<string> = new Set([
   'READ_QUORUM_UNMET',
   'WRITE_QUORUM_UNMET',
   'NO_REPLICA',
@@ -91,9 +91,9 @@ export class Followed {
     since: Millis
   ): void {
     const failure = response.ok ? undefined : response.failure
-    const isOurs = failure !== undefined && OURS.has(failure.code)
+    const isOurs = failure !== undefined && NETWORK_FAILURES.has(failure.code)
     if (isFollowed || (isOurs && this.#failed.take(steadyNow())))
-      this.#tell(id, operationOf(request), since, failure)
+      this.#log(id, operationOf(request), since, failure)
   }
 
   // ── inputs of this node ──
@@ -146,10 +146,10 @@ export class Followed {
     if (isWaitedFor(message)) return
     const served = this.#served.take(nameOf(to, message))
     if (served?.what === undefined) return
-    this.#tell(served.request, `${served.what} for ${to}`, served.since, failureIn(message))
+    this.#log(served.request, `${served.what} for ${to}`, served.since, failureIn(message))
   }
 
-  #tell(request: string, what: string, since: Millis, failure: Failure | undefined): void {
+  #log(request: string, what: string, since: Millis, failure: Failure | undefined): void {
     const ms = steadyNow() - since
     const outcome = failure === undefined ? 'answered' : `failed with ${failure.code}`
     this.#say({

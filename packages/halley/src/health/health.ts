@@ -13,14 +13,14 @@ import type { DiskHealth } from './disk-health.ts'
 import { Refusals } from './refusals.ts'
 import { type LogEvent, type Said, type Snapshot, shortage, shortageWithoutOne, Watch } from './watch.ts'
 
-const LOOK_MS = 2_000
+const CHECK_MS = 2_000
 
 /** A load balancer that has asked in the last minute will ask again, and needs a few answers to believe that the node is about to stop. */
 const ASKED_MS = 60_000
 const DRAIN_MS = 10_000
 
 /** Most keys in a warning. */
-const NAMED = 3
+const MAX_NAMED = 3
 
 interface MonitoredNode {
   readonly node: Node
@@ -62,7 +62,7 @@ export class Health {
   begin(monitored: MonitoredNode): () => Promise<void> {
     this.#monitored = monitored
     this.#counts.changed(steadyNow())
-    const end = every(LOOK_MS, () => this.#look(monitored))
+    const end = every(CHECK_MS, () => this.#check(monitored))
     return async () => end()
   }
 
@@ -75,8 +75,8 @@ export class Health {
 
   #losses(): string[] {
     if (this.#lost.size === 0) return []
-    const keys = [...this.#lost].slice(0, NAMED).map((key) => JSON.stringify(key))
-    const more = this.#lost.size > NAMED ? ` and ${this.#lost.size - NAMED} more` : ''
+    const keys = [...this.#lost].slice(0, MAX_NAMED).map((key) => JSON.stringify(key))
+    const more = this.#lost.size > MAX_NAMED ? ` and ${this.#lost.size - MAX_NAMED} more` : ''
     return [`since the start, the disk has damaged the only copy of ${keys.join(', ')}${more}`]
   }
 
@@ -136,7 +136,7 @@ export class Health {
 
   // ── checks ──
 
-  #look(monitored: MonitoredNode): void {
+  #check(monitored: MonitoredNode): void {
     const now = steadyNow()
     this.#watch.look(this.#snapshotOf(monitored), now)
     void this.disk.tryAgain(now)

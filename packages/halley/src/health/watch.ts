@@ -24,6 +24,7 @@ export interface LogEvent {
   readonly details?: Readonly<Record<string, unknown>>
 }
 
+/** A log event before it gets its timestamp. */
 export type Said = Omit<LogEvent, 'at'>
 
 /** The state of the node at one check. */
@@ -38,7 +39,7 @@ export interface Snapshot {
   /** By how much this machine's clock is ahead of those of most nodes; 0 if they agree. */
   readonly clockAheadMs: Millis
   readonly counters: Readonly<Record<string, number>>
-  /** The result of the last count. */
+  /** The result of the last count of missing copies (copies.ts). */
   readonly copies: CopiesView | undefined
 }
 
@@ -52,23 +53,29 @@ export interface SeenPeer {
 /** A node that is back within this time is not reported as down. */
 const DOWN_MS = 2_000
 /** Other nodes of a new network may take this long to start. */
-const ALONE_MS = 10_000
+const STARTUP_MS = 10_000
+/** A condition is over when it has not held for this long. */
 const CALM_MS = 5_000
 
 /** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
-const REPAIRED_AT_ONCE = 10
+const REPAIR_THRESHOLD = 10
 
 /** Most ids in a message. */
-const NAMED = 3
+const MAX_NAMED = 3
 /** Most peers that are remembered. */
 const PEERS = 4_096
 
-const UNSERVED = ['readQuorumsUnmet', 'writeQuorumsUnmet', 'replicasAbsent', 'requestsTimedOut'] as const
-const MOVED = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
+const FAILED_REQUESTS = [
+  'readQuorumsUnmet',
+  'writeQuorumsUnmet',
+  'replicasAbsent',
+  'requestsTimedOut'
+] as const
+const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
 /** The trouble counters that no other event covers. */
-const REST = (Object.keys(COUNTERS) as CounterName[]).filter(
-  (name) => TROUBLE.has(name) && name !== 'storesRefused' && !UNSERVED.some((one) => one === name)
+const OTHER_TROUBLE = (Object.keys(COUNTERS) as CounterName[]).filter(
+  (name) => TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
 )
 
 /** The log messages for a condition. */
@@ -78,17 +85,17 @@ interface Messages {
 }
 
 export class Watch {
-  readonly #say: (event: Said) => void
+  readonly #log: (event: Said) => void
   readonly #peers = new Map<string, Condition>()
   readonly #conditions = new Map<string, Condition>()
   /** The warnings that hold at present, by the names of their conditions. */
   readonly #warnings = new Map<string, string>()
-  /** The counters at the last check, and for each condition that counts something, when it began. */
+  /** The counters at the last check, and their values when each condition began. */
   #counters: Snapshot['counters'] | undefined
-  readonly #countersThen = new Map<string, Snapshot['counters']>()
+  readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
 
   constructor(say: (event: Said) => void) {
-    this.#say = say
+    this.#log = say
   }
 
   /** Current warnings for the operator: a sentence for each condition. */
@@ -101,16 +108,16 @@ export class Watch {
   }
 
   look(snapshot: Snapshot, now: Millis): void {
-    this.#lookAtPeers(snapshot, now)
-    this.#lookAtDisk(snapshot, now)
-    this.#lookAtQuorums(snapshot, now)
-    this.#lookAtClock(snapshot, now)
-    this.#lookAtWork(snapshot, now)
-    for (const name of REST) this.#lookAtCounter(name, snapshot, now)
+    this.#checkPeers(snapshot, now)
+    this.#checkDisk(snapshot, now)
+    this.#checkQuorums(snapshot, now)
+    this.#checkClock(snapshot, now)
+    this.#checkCopies(snapshot, now)
+    for (const name of OTHER_TROUBLE) this.#checkCounter(name, snapshot, now)
     this.#counters = snapshot.counters
   }
 
-  #lookAtPeers({ peers, isRing }: Snapshot, now: Millis): void {
+  #checkPeers({ peers, isRing }: Snapshot, now: Millis): void {
     const joined: string[] = []
     const down: SeenPeer[] = []
     const back: string[] = []
@@ -135,11 +142,11 @@ export class Watch {
     const left = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
     for (const id of [...left, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 
-    const up = upIn(peers)
+    const up = countUp(peers)
     const say = (event: string, ids: readonly string[], what: string, rest: Partial<Said> = {}): void => {
       if (ids.length === 0) return
       const message = `${nodes(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
-      this.#say({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
+      this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
     }
     // Nodes that are present at the first check are not reported as new.
     if (this.#counters !== undefined) say('node-joined', joined, isRing ? 'new in the ring' : 'connected')
@@ -159,8 +166,8 @@ export class Watch {
     say('node-up', back, `back after ${showDuration(awayMs)}`)
   }
 
-  #lookAtDisk({ disk }: Snapshot, now: Millis): void {
-    this.#last('disk', disk !== undefined, 0, now, {
+  #checkDisk({ disk }: Snapshot, now: Millis): void {
+    this.#track('disk', disk !== undefined, 0, now, {
       begins: () => ({
         level: 'error',
         event: 'disk-refuses',
@@ -180,9 +187,9 @@ export class Watch {
     })
   }
 
-  #lookAtQuorums(snapshot: Snapshot, now: Millis): void {
+  #checkQuorums(snapshot: Snapshot, now: Millis): void {
     const missing = shortage(snapshot)
-    this.#last('alone', missing !== undefined, ALONE_MS, now, {
+    this.#track('alone', missing !== undefined, STARTUP_MS, now, {
       begins: () => ({
         level: 'error',
         event: 'quorums-lost',
@@ -195,8 +202,8 @@ export class Watch {
         message: `enough nodes for reads and writes are up again, after ${showDuration(ms)}`
       })
     })
-    const failed = this.#growth(UNSERVED, snapshot)
-    this.#last('unserved', failed > 0, 0, now, {
+    const failed = this.#growth(FAILED_REQUESTS, snapshot)
+    this.#track('unserved', failed > 0, 0, now, {
       begins: () => ({
         level: 'error',
         event: 'requests-fail',
@@ -205,16 +212,16 @@ export class Watch {
         details: { failed }
       }),
       ends: (ms) => {
-        const all = this.#growth(UNSERVED, snapshot, this.#countersThen.get('unserved'))
+        const all = this.#growth(FAILED_REQUESTS, snapshot, this.#countersAtBegin.get('unserved'))
         const message = `no more requests fail; ${all} failed in ${showDuration(ms)}`
         return { level: 'info', event: 'requests-served', message, details: { failed: all } }
       }
     })
   }
 
-  #lookAtClock({ clockAheadMs }: Snapshot, now: Millis): void {
+  #checkClock({ clockAheadMs }: Snapshot, now: Millis): void {
     const side = clockAheadMs > 0 ? 'ahead of' : 'behind'
-    this.#last('clock', clockAheadMs !== 0, 0, now, {
+    this.#track('clock', clockAheadMs !== 0, 0, now, {
       begins: () => ({
         level: 'warn',
         event: 'clock-off',
@@ -230,9 +237,9 @@ export class Watch {
     })
   }
 
-  #lookAtWork(snapshot: Snapshot, now: Millis): void {
+  #checkCopies(snapshot: Snapshot, now: Millis): void {
     const { copies } = snapshot
-    this.#last('copies', copies !== undefined && copies.short.length > 0, ALONE_MS, now, {
+    this.#track('copies', copies !== undefined && copies.short.length > 0, STARTUP_MS, now, {
       begins: () => ({
         level: 'warn',
         event: 'copies-missing',
@@ -246,7 +253,7 @@ export class Watch {
         message: `all objects have their copies again, after ${showDuration(ms)}`
       })
     })
-    this.#last('leaving', snapshot.isLeaving, 0, now, {
+    this.#track('leaving', snapshot.isLeaving, 0, now, {
       begins: () => ({
         level: 'info',
         event: 'leaving',
@@ -254,14 +261,14 @@ export class Watch {
       }),
       ends: () => ({ level: 'info', event: 'rejoined', message: 'this node is in the ring again' })
     })
-    this.#last('repair', this.#growth(MOVED, snapshot) >= REPAIRED_AT_ONCE, 0, now, {
+    this.#track('repair', this.#growth(MOVED_COPIES, snapshot) >= REPAIR_THRESHOLD, 0, now, {
       begins: () => ({
         level: 'info',
         event: 'repair-begins',
         message: 'copies are repaired: some nodes lack what others have'
       }),
       ends: (ms) => {
-        const copies = this.#growth(MOVED, snapshot, this.#countersThen.get('repair'))
+        const copies = this.#growth(MOVED_COPIES, snapshot, this.#countersAtBegin.get('repair'))
         const message = `${copies} copies were repaired in ${showDuration(ms)}`
         return { level: 'info', event: 'repair-ends', message, details: { copies } }
       }
@@ -269,9 +276,9 @@ export class Watch {
   }
 
   /** A counter's help text says what it counts, and then what to do. */
-  #lookAtCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
+  #checkCounter(name: CounterName, snapshot: Snapshot, now: Millis): void {
     const [what = '', ...remedy] = COUNTERS[name].split('. ')
-    this.#last(name, this.#growth([name], snapshot) > 0, 0, now, {
+    this.#track(name, this.#growth([name], snapshot) > 0, 0, now, {
       begins: () => ({
         level: 'warn',
         event: 'trouble',
@@ -280,7 +287,7 @@ export class Watch {
         details: { counter: name }
       }),
       ends: (ms) => {
-        const count = this.#growth([name], snapshot, this.#countersThen.get(name))
+        const count = this.#growth([name], snapshot, this.#countersAtBegin.get(name))
         const message = `${name} has stopped growing: it counted ${count} in ${showDuration(ms)}`
         return { level: 'info', event: 'trouble-over', message, details: { counter: name, count } }
       }
@@ -295,7 +302,7 @@ export class Watch {
   }
 
   /** Logs when a condition begins, and when it is over. */
-  #last(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Messages): void {
+  #track(name: string, holds: boolean, afterMs: Millis, now: Millis, { begins, ends }: Messages): void {
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
       if (!holds) return
@@ -305,22 +312,22 @@ export class Watch {
     const change = condition.look(holds, now)
     if (change === 'ends') {
       this.#warnings.delete(name)
-      this.#say(ends(condition.lastedMs))
+      this.#log(ends(condition.lastedMs))
     }
     if (!holds || !condition.isReported) return
     const said = begins()
     // The numbers in the message may have changed.
     if (said.level !== 'info') this.#warnings.set(name, said.message)
     if (change !== 'begins') return
-    this.#countersThen.set(name, this.#counters ?? {})
-    this.#say(said)
+    this.#countersAtBegin.set(name, this.#counters ?? {})
+    this.#log(said)
   }
 }
 
 /** Why no quorum can be reached, if so: too few nodes are up. */
 export function shortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
   const need = Math.max(quorum.r, quorum.w)
-  const up = upIn(peers)
+  const up = countUp(peers)
   if (up >= need) return undefined
   return `reads and writes need ${need} nodes, and ${up} ${up === 1 ? 'is' : 'are'} up`
 }
@@ -331,19 +338,19 @@ export function shortageWithoutOne({
   quorum
 }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
   const need = Math.max(quorum.r, quorum.w)
-  if (upIn(peers) > need) return undefined
+  if (countUp(peers) > need) return undefined
   return need === 1
     ? 'this is the only node that is up'
     : `reads and writes need ${need} nodes, and no more are up`
 }
 
 /** How many nodes are up, this one included. */
-function upIn(peers: Snapshot['peers']): number {
+function countUp(peers: Snapshot['peers']): number {
   return 1 + peers.filter(({ up }) => up).length
 }
 
 /** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */
 function nodes(ids: readonly string[]): string {
-  const more = ids.length > NAMED ? ` and ${ids.length - NAMED} more` : ''
-  return `${ids.slice(0, NAMED).join(', ')}${more} ${ids.length === 1 ? 'is' : 'are'}`
+  const more = ids.length > MAX_NAMED ? ` and ${ids.length - MAX_NAMED} more` : ''
+  return `${ids.slice(0, MAX_NAMED).join(', ')}${more} ${ids.length === 1 ? 'is' : 'are'}`
 }

@@ -108,7 +108,7 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   }
   const siblings = [...kept.values()].sort(bySiblingDot)
   const times = joinTimes(a.times, b.times)
-  return prune({ ...timed(times), context: join(a.context, b.context), siblings }, TO_FIT)
+  return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, TO_FIT)
 }
 
 /** Keeps a merged vector small enough to be stored and sent. */
@@ -118,7 +118,7 @@ function outdates(a: ObjectRecord, b: ObjectRecord): boolean {
   return includes(a, b) && isLater(a.times, b.times)
 }
 
-function timed(times: EntryTimes): { times?: EntryTimes } {
+function withTimes(times: EntryTimes): { times?: EntryTimes } {
   for (const _ in times) return { times }
   return {}
 }
@@ -169,7 +169,7 @@ export function amend(
     touched.add(actor)
     siblings.push({ ...edit.content, dot })
   }
-  return { ...timed(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
+  return { ...withTimes(touch(record.times, touched, now)), context, siblings: siblings.sort(bySiblingDot) }
 }
 
 /** The (N, R, W) that the object chose, if it did. With several versions, the last one by dot decides. */

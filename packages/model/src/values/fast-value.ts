@@ -231,19 +231,19 @@ function readRun(major: number, length: number): Fast | typeof OTHER {
     if (unit >= 0x80) return OTHER
     mixed = Math.imul(mixed ^ unit, 0x01000193)
   }
-  if (length > REMEMBERED_CHARACTERS) return textFrom(start)
-  const slot = (mixed >>> 8) % REMEMBERED
-  const known = remembered[slot] as string
+  if (length > CACHED_CHARACTERS) return textFrom(start)
+  const slot = (mixed >>> 8) % CACHE_SLOTS
+  const known = textCache[slot] as string
   if (isText(known, start)) return known
   const text = textFrom(start)
-  remembered[slot] = text
+  textCache[slot] = text
   return text
 }
 
 // A cache of short texts. The names of properties recur constantly, and finding one in the cache takes half the time of decoding it.
-const REMEMBERED = 256
-const REMEMBERED_CHARACTERS = 24
-const remembered: string[] = Array(REMEMBERED).fill('')
+const CACHE_SLOTS = 256
+const CACHED_CHARACTERS = 24
+const textCache: string[] = Array(CACHE_SLOTS).fill('')
 
 function isText(text: string, start: number): boolean {
   if (text.length !== readAt - start) return false

@@ -19,13 +19,17 @@ export function encodingOf([first = 0, second = 0, third]: Uint8Array, label = '
   return mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : label
 }
 
-const AROUND = /[\s\u200b-\u200f\u2060"'“”„‘’‚«»]/
+const SPACE_OR_QUOTE = /[\s\u200b-\u200f\u2060"'“”„‘’‚«»]/
 
 /** A typed or pasted name, number or address, without spaces and quotes around it, and without punctuation at its end. */
 export function bareText(text: string): string {
   let start = 0
   let end = text.length
-  while (start < end && AROUND.test(text[start] as string)) start++
-  while (end > start && (AROUND.test(text[end - 1] as string) || /[.,;]/.test(text[end - 1] as string))) end--
+  while (start < end && SPACE_OR_QUOTE.test(text[start] as string)) start++
+  while (
+    end > start &&
+    (SPACE_OR_QUOTE.test(text[end - 1] as string) || /[.,;]/.test(text[end - 1] as string))
+  )
+    end--
   return text.slice(start, end)
 }

@@ -106,7 +106,7 @@ export class Ledger {
     const account = this.#find(name)
     const penalty = account?.budget.penalty(now) ?? 1
     return {
-      spent: account?.tally.lately(now) ?? 0,
+      spent: account?.tally.lastMinute(now) ?? 0,
       allowed: this.#perMinute / penalty,
       penalty,
       waitMs: account?.budget.waitMs(now) ?? 0
@@ -132,16 +132,16 @@ export class Tally {
   #before = 0
 
   add(amount: number, now: Millis): void {
-    this.#turn(now)
+    this.#advanceWindow(now)
     this.#sum += amount
   }
 
-  lately(now: Millis): number {
-    this.#turn(now)
+  lastMinute(now: Millis): number {
+    this.#advanceWindow(now)
     return this.#sum + this.#before * (1 - (now % MINUTE_MS) / MINUTE_MS)
   }
 
-  #turn(now: Millis): void {
+  #advanceWindow(now: Millis): void {
     const minute = Math.floor(now / MINUTE_MS)
     if (minute === this.#minute) return
     this.#before = minute === this.#minute + 1 ? this.#sum : 0

@@ -23,7 +23,7 @@ export interface Price {
 const INVOCATION_MICROS = 25
 
 /** Microseconds of an answer from the cache, at most. */
-const REMEMBERED_MICROS = 1
+const CACHE_HIT_MICROS = 1
 
 /** Microseconds of a bytecode instruction, and of a native step. */
 const INSTRUCTION_MICROS = 0.008
@@ -56,7 +56,8 @@ const MOST_MICROS = 40_000
  * @param measured microseconds by the clock, over all parts of the invocation
  */
 export function priceOf(invocation: Invocation, outcome: Outcome, measured = outcome.micros ?? 0): Price {
-  if (!outcome.ok && UNRUN.has(outcome.failure.code) && outcome.usage.steps === NO_USAGE.steps) return FREE
+  if (!outcome.ok && NEVER_RAN.has(outcome.failure.code) && outcome.usage.steps === NO_USAGE.steps)
+    return FREE
   if (!outcome.ok && outcome.failure.code === 'WALL_CLOCK_EXCEEDED')
     return { micros: MOST_MICROS, bytes: 0, taken: Math.max(MOST_MICROS, measured) }
   const { instructions, steps } = outcome.usage
@@ -72,7 +73,7 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     loaded * SOURCE_BYTE_MICROS
   const micros = Math.ceil(charged)
   const isRemembered = outcome.ok && outcome.remembered === true
-  return { micros, bytes, taken: isRemembered ? REMEMBERED_MICROS : Math.max(micros, measured) }
+  return { micros, bytes, taken: isRemembered ? CACHE_HIT_MICROS : Math.max(micros, measured) }
 }
 
 /** Whether the code came with the request. Then the caller pays, not the object's owner. */
@@ -88,7 +89,7 @@ export function bytesOf(calls: readonly Call[]): number {
 const FREE: Price = { micros: 0, bytes: 0, taken: 0 }
 
 /** Failures of invocations that never ran. */
-const UNRUN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED'])
+const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED'])
 
 function bytesIn({ state, local, payload, incoming, siblings = [] }: Invocation): number {
   const versions = siblings.reduce((sum, version) => sum + version.state.length, 0)

@@ -72,9 +72,9 @@ export class Spending {
   ) {
     this.#options = options
     this.#counts = counts
-    this.#cpu = new Ledger(options.objectCpuMs * MS)
+    this.#cpu = new Ledger(options.objectCpuMs * MICROS_PER_MS)
     this.#bytes = new Ledger(options.objectBytes)
-    this.#owners = new Ledger(options.ownerCpuMs * MS)
+    this.#owners = new Ledger(options.ownerCpuMs * MICROS_PER_MS)
     this.#ownerBytes = new Ledger(options.ownerBytes)
     this.#reserve = new Reserve(options)
     const kinds = { objectCpu: this.#cpu, objectBytes: this.#bytes }
@@ -192,7 +192,7 @@ export class Spending {
   }
 
   get #nodeMost(): number {
-    return (this.#options.handlerPercent / 100) * MS * NODE_BURST_MS
+    return (this.#options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
   }
 }
 
@@ -200,7 +200,7 @@ export class Spending {
 export const OVER = 'BUDGET_EXCEEDED'
 
 /** Microseconds per millisecond. */
-const MS = 1_000
+const MICROS_PER_MS = 1_000
 
 /** The bucket holds one second's allowance and gains nine more in ten seconds, so no ten-second window exceeds its allowance. */
 const NODE_WINDOW_MS = 10_000
@@ -218,7 +218,7 @@ interface Overspent {
 
 function exceeded({ what, statement, unit }: Overspent, waitMs: Millis): Failure {
   const { allowed, penalty } = statement
-  const shown = unit === 'ms' ? `${allowed / MS} ms` : `${allowed} bytes`
+  const shown = unit === 'ms' ? `${allowed / MICROS_PER_MS} ms` : `${allowed} bytes`
   const less = penalty === 1 ? '' : `, a ${penalty === 2 ? 'half' : `${penalty}th`} because they overdo it`
   const message = `${what}, ${shown} a minute${less}; try again ${soon(waitMs)}`
   return { code: OVER, message, details: { allowed, penalty, retryAfterMs: waitMs } }
@@ -234,7 +234,7 @@ function line({ spent, allowed, penalty, waitMs }: Statement): Spent['bytes'] {
 
 // Rounded up for the same reason as in `reportedUsage` (step.ts): exact figures would reveal the number of steps.
 function inMillis({ spent, ...rest }: Spent['cpuMicros']): Spent['cpuMicros'] {
-  return { spent: Math.ceil(spent / MS) * MS, ...rest }
+  return { spent: Math.ceil(spent / MICROS_PER_MS) * MICROS_PER_MS, ...rest }
 }
 
 export interface ReserveOptions {

@@ -107,14 +107,18 @@ function updateEdits(
     })
     .slice(-1)
   if (deciders.length > 0 && accepted === undefined)
-    return ctx.request.over === 'set' ? alone(ctx, deciders, kept) : kept
+    return ctx.request.over === 'set' ? soleVersionEdits(ctx, deciders, kept) : kept
   const acceptors = deciders.filter((_, at) => decisions[at]?.decision === 'accept')
   const supersedes = supersededDots(ctx, deciders, acceptors)
   return [...kept, { supersedes, content: contentOf(ctx, accepted?.state ?? incoming, loaded) }]
 }
 
 /** The edit that leaves the object as the only version: `set` supersedes its siblings that have no code. */
-function alone(ctx: EventContext<PutRequest>, deciders: readonly Sibling[], [kept]: readonly Edit[]): Edit[] {
+function soleVersionEdits(
+  ctx: EventContext<PutRequest>,
+  deciders: readonly Sibling[],
+  [kept]: readonly Edit[]
+): Edit[] {
   const values = ctx.live.filter(({ code }) => code === undefined)
   if (values.length === 0) return kept === undefined ? [] : [kept]
   const latest = deciders.at(-1) as Sibling
@@ -167,7 +171,7 @@ function isPlaced({ request }: EventContext<PutRequest>, { code }: Content): boo
 
 function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Yielded): Content {
   const { request, now, live } = ctx
-  const expiresAt = request.keeps === 'lifetime' ? lastEnd(live) : request.expiresAt
+  const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
   const quorum = request.quorum ?? (live.at(-1) ?? ctx.record.siblings.at(-1))?.quorum
   return {
@@ -188,7 +192,7 @@ function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Yi
 }
 
 /** When the last of the versions expires. Undefined if there are none, or if one of them never does. */
-function lastEnd(versions: readonly Sibling[]): number | undefined {
+function latestExpiry(versions: readonly Sibling[]): number | undefined {
   const end = Math.max(...versions.map(({ expiresAt }) => expiresAt ?? Number.POSITIVE_INFINITY))
   return Number.isFinite(end) ? end : undefined
 }

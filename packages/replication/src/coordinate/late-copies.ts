@@ -37,7 +37,7 @@ interface Behind {
 const LATE_MS = 500
 
 /** Copies that are due within this time are sent together, so that they take one network message and one commit. */
-const TOGETHER_MS = 100
+const BATCH_MS = 100
 
 /** Keys whose last change is remembered. */
 const KEYS = 10_000
@@ -67,7 +67,7 @@ export class LateCopies {
     if (behind === undefined) {
       this.#behind.set(key, { record, homes })
       const now = this.#init.now()
-      this.#deadlines.set(now + LATE_MS - (now % TOGETHER_MS), 'homes get the latest version', key)
+      this.#deadlines.set(now + LATE_MS - (now % BATCH_MS), 'homes get the latest version', key)
     } else {
       behind.record = record
       behind.homes = homes

@@ -42,26 +42,26 @@ export interface MergesInit extends PrecedenceInit {
 const KEYS_AT_MOST = 10_000
 
 /** The average time until the first check of a key, and between two checks. So a burst of transfers leads to one merge. */
-const LOOK_MS = 1_000
+const CHECK_MS = 1_000
 
 /** A home takes over after this many checks for each home before it. */
-const LOOKS_PER_HOME = 5
+const CHECKS_PER_HOME = 5
 
 /** Waiting times double with each failure, from the first to the second value. */
 const RETRY_MS = 5_000
 const LONGEST_RETRY_MS = 300_000
 
 /** The longest time between two checks at a node that is not a home. */
-const LONGEST_AWAY_MS = 30_000
+const LONGEST_NON_HOME_MS = 30_000
 
 /** A key whose versions are to be merged. */
 interface Pending {
   readonly key: Key
   phase: 'waiting' | 'due' | 'merging'
   /** How often this home has checked the key. */
-  looks: number
+  checks: number
   /** Consecutive checks that found that this node is not a home. */
-  looksAway: number
+  nonHomeChecks: number
   /** Merges in a row that could not read or write the object. */
   failures: number
   /** Further versions came while it was merging. */
@@ -84,20 +84,20 @@ export class Merges {
     const known = this.#pending.get(key)
     if (known?.phase === 'merging') known.hasMore = true
     // The copy has changed, so the merge may succeed now.
-    else if (known?.phase === 'waiting' && known.failures > 0) this.#wait(known, LOOK_MS)
+    else if (known?.phase === 'waiting' && known.failures > 0) this.#wait(known, CHECK_MS)
     if (known !== undefined) return
     if (this.#pending.size >= KEYS_AT_MOST) return this.#init.counts.add('mergesLeft')
     const pending: Pending = {
       key,
       phase: 'waiting',
-      looks: 0,
-      looksAway: 0,
+      checks: 0,
+      nonHomeChecks: 0,
       failures: 0,
       hasMore: false,
       cancel: () => {}
     }
     this.#pending.set(key, pending)
-    this.#wait(pending, LOOK_MS)
+    this.#wait(pending, CHECK_MS)
   }
 
   /**
@@ -110,7 +110,7 @@ export class Merges {
     if (pending?.phase !== 'merging') return
     pending.failures = done ? 0 : pending.failures + 1
     if (!done) this.#wait(pending, Math.min(LONGEST_RETRY_MS, RETRY_MS * 2 ** (pending.failures - 1)))
-    else if (pending.hasMore) this.#wait(pending, LOOK_MS)
+    else if (pending.hasMore) this.#wait(pending, CHECK_MS)
     else this.#pending.delete(key)
     this.#ended()
   }
@@ -118,7 +118,7 @@ export class Merges {
   /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
     const { throttle } = this.#init
-    while (this.#due.length > 0 && throttle.begin()) this.#look(this.#due.shift() as Pending)
+    while (this.#due.length > 0 && throttle.begin()) this.#check(this.#due.shift() as Pending)
   }
 
   deadline(): Deadline | undefined {
@@ -143,11 +143,11 @@ export class Merges {
     pending.cancel = this.#deadlines.set(at, 'versions that met are merged', pending)
   }
 
-  #look(pending: Pending): void {
+  #check(pending: Pending): void {
     const { replica, wall } = this.#init
     const { key } = pending
     replica.read(key, {
-      refused: () => this.#lookAgain(pending),
+      refused: () => this.#checkAgain(pending),
       copied: ({ record }) => {
         if (isApart(record, wall()))
           return countHomesBefore(this.#init, key, record, (before) => this.#act(pending, before))
@@ -159,24 +159,24 @@ export class Merges {
 
   #act(pending: Pending, homesBefore: number | undefined): void {
     const { counts, emit } = this.#init
-    if (homesBefore === undefined) return this.#lookFromAway(pending)
-    pending.looksAway = 0
-    if (pending.looks < homesBefore * LOOKS_PER_HOME) return this.#lookAgain(pending)
+    if (homesBefore === undefined) return this.#checkAgainAsNonHome(pending)
+    pending.nonHomeChecks = 0
+    if (pending.checks < homesBefore * CHECKS_PER_HOME) return this.#checkAgain(pending)
     pending.phase = 'merging'
     counts.add('merges')
     emit({ type: 'merge', key: pending.key })
   }
 
-  #lookAgain(pending: Pending): void {
-    pending.looks++
-    this.#wait(pending, LOOK_MS)
+  #checkAgain(pending: Pending): void {
+    pending.checks++
+    this.#wait(pending, CHECK_MS)
     this.#ended()
   }
 
   /** This node is not a home of the key. */
-  #lookFromAway(pending: Pending): void {
-    pending.looks = 0
-    this.#wait(pending, Math.min(LONGEST_AWAY_MS, LOOK_MS * 2 ** pending.looksAway++))
+  #checkAgainAsNonHome(pending: Pending): void {
+    pending.checks = 0
+    this.#wait(pending, Math.min(LONGEST_NON_HOME_MS, CHECK_MS * 2 ** pending.nonHomeChecks++))
     this.#ended()
   }
 

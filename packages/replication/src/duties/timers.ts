@@ -84,7 +84,7 @@ export class Timers {
   readonly #init: TimersInit
   readonly #alarms = new Map<Key, Alarm>()
   /** When timers are due, by the wall clock. */
-  readonly #moments = new Deadlines<Alarm>()
+  readonly #dueTimes = new Deadlines<Alarm>()
   /** When to try again, by the monotonic clock. */
   readonly #retries = new Deadlines<Alarm>()
   readonly #due: Alarm[] = []
@@ -93,7 +93,7 @@ export class Timers {
   /** All waiting timers up to this one are in memory. Undefined before the first page. */
   #horizon: Wake | undefined
   /** The disk has no timers beyond the horizon. */
-  #isAll = false
+  #isFullyLoaded = false
   /** A page is being read. The first one comes without being asked for. */
   #isReading = true
   #reviewAt: Millis | undefined
@@ -108,7 +108,7 @@ export class Timers {
   upcoming(wakes: readonly Wake[], last: boolean): void {
     if (!this.#isReading) return
     this.#isReading = false
-    this.#isAll = last
+    this.#isFullyLoaded = last
     this.#horizon = wakes.at(-1) ?? this.#horizon
     for (const wake of wakes) if (!this.#alarms.has(wake.key)) this.#wait(wake, wake.due)
     this.#readPage()
@@ -141,16 +141,16 @@ export class Timers {
   deadline(): Deadline | undefined {
     const at = this.#reviewAt
     const review = at === undefined ? undefined : { at, reason: 'timers are looked through again' }
-    const next = this.#moments.next()
+    const next = this.#dueTimes.next()
     const due = next === undefined ? undefined : { ...next, at: next.at - this.#wallAhead }
     return earliest(due, this.#retries.next(), review)
   }
 
   tick(now: Millis): void {
     if (this.#reviewAt !== undefined && now >= this.#reviewAt) this.#review(now)
-    if (this.#wallAhead < this.#lastWallAhead - SET_BACK_MS) this.#lookAtAll()
+    if (this.#wallAhead < this.#lastWallAhead - SET_BACK_MS) this.#makeAllDue()
     this.#lastWallAhead = this.#wallAhead
-    for (const alarm of [...this.#moments.due(now + this.#wallAhead), ...this.#retries.due(now)]) {
+    for (const alarm of [...this.#dueTimes.due(now + this.#wallAhead), ...this.#retries.due(now)]) {
       alarm.phase = 'due'
       this.#due.push(alarm)
     }
@@ -168,7 +168,7 @@ export class Timers {
   }
 
   /** The wall clock was set back. Repeating timers do not wait for it to catch up (see afterSetBack). */
-  #lookAtAll(): void {
+  #makeAllDue(): void {
     for (const alarm of this.#alarms.values()) {
       if (alarm.phase !== 'waiting') continue
       alarm.cancel()
@@ -186,11 +186,11 @@ export class Timers {
       if (this.#alarms.get(alarm.key) !== alarm) continue
       this.#inFlight++
       alarm.phase = 'looking'
-      this.#look(alarm)
+      this.#check(alarm)
     }
   }
 
-  #look(alarm: Alarm): void {
+  #check(alarm: Alarm): void {
     const { replica, wall } = this.#init
     const { key } = alarm
     replica.read(key, {
@@ -253,13 +253,14 @@ export class Timers {
 
   /** Keeps the timer in memory if it lies before the horizon. */
   #add(wake: Wake): void {
-    const isNear = this.#isAll || (this.#horizon !== undefined && compareWakes(wake, this.#horizon) <= 0)
+    const isNear =
+      this.#isFullyLoaded || (this.#horizon !== undefined && compareWakes(wake, this.#horizon) <= 0)
     if (!isNear) return
     this.#wait(wake, wake.due)
     if (this.#alarms.size > PAGES_AT_MOST * PAGE) this.#moveHorizonNearer()
   }
 
-  #wait({ key, due }: Wake, at: Millis, deadlines = this.#moments, tries = 0): void {
+  #wait({ key, due }: Wake, at: Millis, deadlines = this.#dueTimes, tries = 0): void {
     const alarm: Alarm = { key, due, phase: 'waiting', tries, cancel: () => {} }
     alarm.cancel = deadlines.set(at, 'a timer of an object is due', alarm)
     this.#alarms.set(key, alarm)
@@ -277,12 +278,12 @@ export class Timers {
     const last = waiting[Math.min(PAGE, waiting.length) - 1]
     if (last === undefined) return
     this.#horizon = { due: last.due, key: last.key }
-    this.#isAll = false
+    this.#isFullyLoaded = false
   }
 
   /** Reads the next page if few timers are in memory. */
   #readPage(): void {
-    if (this.#isReading || this.#isAll || this.#alarms.size >= PAGE / 2) return
+    if (this.#isReading || this.#isFullyLoaded || this.#alarms.size >= PAGE / 2) return
     this.#isReading = true
     const after = this.#horizon
     this.#init.emit({ type: 'storage.wakes', ...(after === undefined ? {} : { after }), most: PAGE })
@@ -294,7 +295,7 @@ export class Timers {
     if (this.#isReading) return
     for (const alarm of [...this.#alarms.values()]) if (alarm.phase === 'waiting') this.#drop(alarm)
     this.#horizon = undefined
-    this.#isAll = false
+    this.#isFullyLoaded = false
     this.#readPage()
   }
 }

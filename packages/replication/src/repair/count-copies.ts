@@ -60,7 +60,7 @@ interface Part extends Range {
 
 /** The sums of one node for one N, by region, where they differ from those of this node. */
 type Sums = ReadonlyMap<Region, Sum>
-const ALIKE: Sums = new Map()
+const NO_DIFFERENCES: Sums = new Map()
 
 /** @param before the missing copies of the last count */
 export function countCopies(
@@ -92,7 +92,7 @@ export function countCopies(
     }
   const answers = new Map<string, Sums>()
   let open = asked.size
-  const finish = (): void => done(compared(init, parts, answers, down, before))
+  const finish = (): void => done(tallyMissing(init, parts, answers, down, before))
   if (open === 0) finish()
   for (const [name, regions] of asked) {
     const [size = '', ...id] = name.split(' ')
@@ -149,7 +149,7 @@ function sumsAt(
   askFrom(0)
 }
 
-function compared(
+function tallyMissing(
   { self, trees }: CountCopiesInit,
   parts: readonly Part[],
   answers: ReadonlyMap<string, Sums>,
@@ -189,7 +189,7 @@ function compared(
   for (const part of parts) {
     const { prefix, bits, n, homes } = part
     cells += 2 ** (CELL_BITS - bits)
-    const theirs = homes.map((home) => (home === self ? ALIKE : answers.get(nameOf(home, n))))
+    const theirs = homes.map((home) => (home === self ? NO_DIFFERENCES : answers.get(nameOf(home, n))))
     const all = trees.tree(n).sum(regionOf(prefix, bits)).count
     // Usually all homes hold the same, so there is no need to look at each cell.
     if (theirs.every((sums) => sums?.size === 0) && (homes.length >= n || all === 0)) objects += all

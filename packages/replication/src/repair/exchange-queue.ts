@@ -1,12 +1,12 @@
 // Schedules anti-entropy exchanges. Time is divided into rounds. In one round, this node compares with each other home every region that
 // both are homes of, for each N in use. Urgent exchanges come first.
 //
-// A peer that keeps showing differences, but never has anything new, is lying or broken. After FRUITLESS such exchanges in a row, it is
+// A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
 // backed off exponentially.
 import { COMPARED_REGIONS, type Millis, type NodeId, type Range, type Region, regionOf } from '@halley/model'
 import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
 
-const FRUITLESS = 3
+const MAX_FRUITLESS = 3
 
 /** A peer waits 2, 4, 8 … exchange periods, and at most this many. */
 const WAIT_PERIODS = 64
@@ -112,7 +112,8 @@ export class ExchangeQueue {
       return
     }
     const fruitless = (this.#backoffs.get(peer)?.fruitless ?? 0) + 1
-    const periods = fruitless < FRUITLESS ? 0 : Math.min(WAIT_PERIODS, 2 ** (fruitless - FRUITLESS + 1))
+    const periods =
+      fruitless < MAX_FRUITLESS ? 0 : Math.min(WAIT_PERIODS, 2 ** (fruitless - MAX_FRUITLESS + 1))
     this.#backoffs.set(peer, { fruitless, until: now + periods * this.#periodMs })
   }
 

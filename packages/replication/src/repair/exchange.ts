@@ -72,8 +72,8 @@ const REGIONS_AT_ONCE = 64
 const ENOUGH_KEYS = 256
 
 /** Most RPCs and keys of one exchange. A peer that lies about its sums costs no more than that. */
-const RPCS = 4_096
-const KEYS = 16_384
+const MAX_RPCS = 4_096
+const MAX_KEYS = 16_384
 
 export class Exchange {
   readonly #plan: ExchangePlan
@@ -107,7 +107,7 @@ export class Exchange {
   }
 
   get #isFull(): boolean {
-    return this.#rpcs >= RPCS || this.#differing >= KEYS
+    return this.#rpcs >= MAX_RPCS || this.#differing >= MAX_KEYS
   }
 
   get #hasWork(): boolean {

@@ -34,12 +34,12 @@ export interface HomeRangesOptions {
 }
 
 /** Neighbours that return are counted again in one batch after this time, because after a partition many return at once. */
-const TOGETHER_MS = 250
+const BATCH_MS = 250
 
 /**
  * Skips neighbours that have been down for a while.
  *
- *   up ──► down ──standInAfterMs──► skipped ──► up again ──TOGETHER_MS──► counted in
+ *   up ──► down ──standInAfterMs──► skipped ──► up again ──BATCH_MS──► counted in
  *
  * The overlay is slow to forget a node that is gone, so that a node which merely restarts stays a home. Meanwhile readers turn to the next
  * node in the list, which lacks whatever was written before. So a neighbour that is down for `standInAfterMs` is skipped here, long before
@@ -83,7 +83,7 @@ export class HomeRanges {
   up(node: NodeId, now: Millis): void {
     this.#down.get(node)?.()
     this.#down.delete(node)
-    if (this.#skipped.delete(node) && this.#isNeighbour(node)) this.#returnAt ??= now + TOGETHER_MS
+    if (this.#skipped.delete(node) && this.#isNeighbour(node)) this.#returnAt ??= now + BATCH_MS
   }
 
   deadline(): Deadline | undefined {

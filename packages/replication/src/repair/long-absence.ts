@@ -42,9 +42,9 @@ export interface AbsenceInit {
 }
 
 /**
- * Notices when this node was away. The node notes now and then that it is running. After a start, the last note tells how long it was away.
- * The same holds after the clock has jumped: the machine slept, or the process was paused. The note also says when the node last heard
- * from another one, and whether its copies are still in doubt, so that a restart hides neither.
+ * Detects that this node was away. The node periodically notes on its disk that it is running. After a start, the last note tells how long
+ * it was away. The same holds after the clock has jumped: the machine slept, or the process was paused. The note also says when the node
+ * last heard from another one, and whether its copies are still in doubt, so that a restart hides neither.
  *
  * A paused process receives its backlog when it resumes, however old the messages are. That may include a copy of an object
  * whose tombstone has been purged. So for a while the node accepts no old copies of keys that it does not have, and the sender tries
@@ -141,8 +141,8 @@ export class Absence {
   }
 
   /**
-   * Whether this node was cut off at `time`, and has been back for less than the grace time. No other node had what it wrote then before
-   * its return, so none can have purged a deletion of it yet.
+   * Whether this node was cut off at `time`, and has been back for less than the grace time. What it wrote then reached no other node
+   * before its return, so no tombstone for it can have been purged yet.
    */
   wasCutOffAt(time: Millis, wall: Millis): boolean {
     if (this.#doubt?.wasAwake !== true) return false
@@ -198,8 +198,8 @@ const UNSURE: Failure = {
 }
 
 /**
- * Doubts each copy from before a long absence when it is loaded, for a request, an exchange or a hint, until this node has compared
- * everything. The other homes are asked what they know (survey.ts):
+ * After a long absence, each older copy is in doubt until anti-entropy has compared everything. When such a copy is loaded, the other homes
+ * are asked what they know of it (survey.ts). A witness is a home that should have the object, but knows none of the copy's versions.
  *
  *   a home knows a version of it   The copy is as good as theirs, and merging does the rest. If a home knows that a version was superseded,
  *                                  the copy is trusted this once: soon the homes may have forgotten that, too.

@@ -5,8 +5,8 @@
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the object. Others need not send it again.
 //
 // A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is made up for by the next
-// renewal. If there is no room, a subscription replaces one of the node that has the most, so no node can keep the others out. If that is
-// the subscriber itself, this node only answers, and the subscriber learns of changes when it asks again.
+// renewal. When the table is full, a new subscription evicts one from the node that has the most, so no node can keep the others out. If
+// that node is the subscriber itself, it gets an answer but no subscription, and learns of changes when it asks again.
 import {
   FORMS,
   type Key,
@@ -109,7 +109,7 @@ export class Subscribers {
     if (this.#byKey.get(key)?.has(node) !== true) {
       if (this.#size >= this.#capacity) this.#sweep()
       if (this.#size >= this.#capacity) {
-        // One watch goes without a subscription either way.
+        // Counted either way: this watch or the evicted one is left without a subscription.
         this.#init.counts.add('watchesRefused')
         if (!this.#evictFor(node)) return
       }

@@ -23,7 +23,7 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
   const nodes = new Budgets({ most: nodeMicros, perMs: nodeMicros / MS })
   const begun = new Set<string>()
   const paused = new Map<NodeId, Millis>()
-  const keeps = !faults.some(({ do: what }) => FORGETTING.has(what))
+  const keeps = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
   const found: Violation[] = []
   // An owner's put may run despite an overdraft, and may begin with a merge. Only the turn's next handler shows whether a merge was part of
   // such a put.
@@ -71,7 +71,7 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
   return [...found, ...merging.values()]
 }
 
-const OVER: ReadonlySet<string> = new Set(['BUDGET_EXCEEDED', 'STORAGE_EXCEEDED'])
+const BUDGET_FAILURES: ReadonlySet<string> = new Set(['BUDGET_EXCEEDED', 'STORAGE_EXCEEDED'])
 
 /** In a run without faults, only one coordinator tries each put. So if the put was refused, no node may hold its value. */
 function refusedAndStored({ operations, stores }: Story, plan: Plan): Violation[] {
@@ -80,7 +80,8 @@ function refusedAndStored({ operations, stores }: Story, plan: Plan): Violation[
   for (const { request, call, answers } of operations) {
     const tag = tagOf(request)
     const response = answers[0]?.response
-    if (tag !== undefined && response?.ok === false && OVER.has(response.failure.code)) refused.set(tag, call)
+    if (tag !== undefined && response?.ok === false && BUDGET_FAILURES.has(response.failure.code))
+      refused.set(tag, call)
   }
   if (refused.size === 0) return []
   return stores.flatMap(({ node, key, record, at }): Violation[] => {
@@ -121,7 +122,7 @@ class Budgets {
 }
 
 /** After these faults, a disk may lack overdrafts. */
-const FORGETTING: ReadonlySet<string> = new Set(['full-disk', 'broken-disk', 'restore'])
+const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set(['full-disk', 'broken-disk', 'restore'])
 
 /** An overdraft is on the disk after this time. */
 const WRITTEN_MS = 3_000

@@ -53,7 +53,7 @@ export const fresh: Checker = (story, plan) => {
       const operation = byCall.get(event.call)
       const { response } = event
       if (operation === undefined || !response.ok) continue
-      violations.push(...forgetful(operation, response.context))
+      violations.push(...contextShrank(operation, response.context))
       const known = before.get(event.call)
       // A retry may get the answer to an earlier attempt.
       if (response.op !== 'get' || known === undefined || operation.isRetry) continue
@@ -63,15 +63,21 @@ export const fresh: Checker = (story, plan) => {
       )
       const replicas = new Set([response.coordinator, ...during.map(({ from }) => from)])
       // Entries that vectors may have dropped do not count.
-      const told = new Map(
+      const reported = new Map(
         [...known].map(([node, vector]) => [node, remembered(vector, response.context, plan)])
       )
       const own = latest.get(`${response.coordinator} ${key}`)
       // A coordinator that was asked while it slept reads its copy when it wakes.
       const heardAt = operation.askedAt + operation.stalledMs
       if (own !== undefined && absences.isFromBefore(own, response.coordinator, heardAt))
-        told.delete(response.coordinator)
-      const missing = unread(told, replicas, response.coordinator, leastR(plan, key), response.context)
+        reported.delete(response.coordinator)
+      const missing = missedEvent(
+        reported,
+        replicas,
+        response.coordinator,
+        leastR(plan, key),
+        response.context
+      )
       if (missing === undefined) continue
       const message = `call ${event.call}, a get of ${key}, does not know ${missing}, which every quorum of ${[...replicas].join(' ')} knew before`
       violations.push({ check: 'fresh', message, at: event.at })
@@ -88,7 +94,7 @@ function readBy({ node, to, message }: TraceEvent & { type: 'sent' }) {
 }
 
 /** The context of an answer covers the context of its request. */
-function forgetful({ call, request, answers }: Operation, context: VersionVector): Violation[] {
+function contextShrank({ call, request, answers }: Operation, context: VersionVector): Violation[] {
   if (!('context' in request) || request.context === undefined) return []
   if (knowsAll(context, request.context)) return []
   const message = `call ${call} passed a context and was answered with one that knows less`
@@ -96,7 +102,7 @@ function forgetful({ call, request, answers }: Operation, context: VersionVector
 }
 
 /** An event that the answer does not cover, although any R of the replicas, or the coordinator's own copy, would have reported it. */
-function unread(
+function missedEvent(
   known: Disks,
   replicas: ReadonlySet<NodeId>,
   coordinator: NodeId,

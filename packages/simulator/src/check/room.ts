@@ -19,7 +19,7 @@ import { knows, Makers, nameOf, supersedes } from './versions.ts'
  * A disk has to be over its quota for this long, because a write may wait nearly as long for its disk. A node that starts first has to
  * count what it holds, and one that was paused completes what it had begun.
  */
-const WHILE_MS = 10_000
+const FULL_FOR_MS = 10_000
 
 /** Stands for all owners together. */
 const ALL: OwnerMark = -1
@@ -36,7 +36,7 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
   /** Versions that their makers have stored, or whose makers could not. The latter may come back from nodes that were told of them. */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their makers. */
-  const told = new Map<string, Set<string>>()
+  const sent = new Map<string, Set<string>>()
   const found: Violation[] = []
   for (const event of events) {
     const { node, at } = event
@@ -47,12 +47,12 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
     makers.note(event)
     if (event.type === 'sent' && event.message.type === 'write') {
       const { key, record } = event.message
-      const names = told.get(`${node} ${key}`) ?? new Set()
+      const names = sent.get(`${node} ${key}`) ?? new Set()
       for (const { dot } of record.siblings)
         if (makers.of(nameOf(key, dot)) === node) names.add(nameOf(key, dot))
-      told.set(`${node} ${key}`, names)
+      sent.set(`${node} ${key}`, names)
     }
-    if (event.type === 'unstored') for (const name of told.get(`${node} ${event.key}`) ?? []) seen.add(name)
+    if (event.type === 'unstored') for (const name of sent.get(`${node} ${event.key}`) ?? []) seen.add(name)
     if (event.type !== 'stored') continue
     const { key, record } = event
     const fresh = (record?.siblings ?? []).filter(({ dot }) => {
@@ -72,7 +72,7 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
       const least = books.least(owner, at)
       if (least <= allowed) continue
-      const replaced = replacedFromAfar(books.copyOf(key).record, came.before, ever)
+      const replaced = replacedRemotely(books.copyOf(key).record, came.before, ever)
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
       const what =
         record === undefined
@@ -89,7 +89,7 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
  * Versions that the new record replaces, although this disk never held them: the coordinator has read them at other nodes. They count as
  * replaced, because they could have reached this disk a moment earlier.
  */
-function replacedFromAfar(
+function replacedRemotely(
   record: ObjectRecord,
   before: ObjectRecord,
   ever: readonly ObjectRecord[]
@@ -170,10 +170,10 @@ class DiskUsage {
     return { before: before.record, grown, versions: came.length }
   }
 
-  /** The smallest size of the owner's objects during the last WHILE_MS. */
+  /** The smallest size of the owner's objects during the last FULL_FOR_MS. */
   least(owner: OwnerMark, at: Millis): number {
-    if (at - this.#since < WHILE_MS) return 0
-    const recent = this.#past.filter((one) => one.at >= at - WHILE_MS)
+    if (at - this.#since < FULL_FOR_MS) return 0
+    const recent = this.#past.filter((one) => one.at >= at - FULL_FOR_MS)
     return Math.min(...recent.map(({ sums }) => sums.get(owner) ?? 0))
   }
 }

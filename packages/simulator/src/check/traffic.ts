@@ -13,7 +13,7 @@ import type { Checker, Violation } from './story.ts'
 const MESSAGES_PER_REQUEST = 100
 
 /** Messages of repairs and retries that do not belong to a request. */
-const MESSAGES_BESIDE = 1_000
+const BACKGROUND_MESSAGES = 1_000
 
 /** The last part of the healing phase, in which the network has to be quiet: all hints have been delivered by then. */
 const QUIET_MS = 30_000
@@ -51,13 +51,13 @@ export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   )
   // Objects that choose their nodes renew a lease at each of them: one RPC.
   const leasing = (2 * choosing.length * (live - 1)) / plan.world.node.selectEveryMs
-  // A watched key is checked with one RPC for each home. After a write, a watcher causes a get and notices.
+  // A watched key is checked with one RPC for each home. After a write, each watcher causes a get and notifications.
   const watching = (2 * n * plan.watchers.length) / WATCH_EVERY_MS
   const asked = byCall.size * (1 + plan.watchers.length)
   // In a run without faults: 2 for forwarding, 2 for permission, 4N for a read that is widened, 2N for a write, and 2N for repairs.
   const allowed = isCalm(plan)
     ? 200 + asked * (4 + 8 * n) + (leasing + watching) * (events.at(-1)?.at ?? 0)
-    : MESSAGES_BESIDE + asked * MESSAGES_PER_REQUEST
+    : BACKGROUND_MESSAGES + asked * MESSAGES_PER_REQUEST
   if (messages > allowed)
     report(`${messages} messages for ${byCall.size} requests; ${allowed.toFixed()} are allowed`)
   // A sole survivor has hints for all dead nodes, so it may probe each of them once. In a small network, chance adds one or two probes.

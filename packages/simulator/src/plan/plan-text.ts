@@ -32,17 +32,17 @@ export function planText(plan: Plan): string {
     ...nodes.map((id, at) => `clock ${id} ${JSON.stringify(clocks[at])}`),
     ...keys.map(
       ({ key, program, quorum }) =>
-        `key ${encodeURIComponent(key)}${wordsOf({ program, quorum: listOf(quorum) })}`
+        `key ${encodeURIComponent(key)}${formatValues({ program, quorum: listOf(quorum) })}`
     )
   ]
   for (const { name, steps } of clients) {
     lines.push(`client ${name}`)
     for (const { thinkMs, node: at, op, key, ...rest } of steps)
-      lines.push(`  +${thinkMs} ${at} ${op} ${encodeURIComponent(key)}${wordsOf(rest)}`)
+      lines.push(`  +${thinkMs} ${at} ${op} ${encodeURIComponent(key)}${formatValues(rest)}`)
   }
   for (const { node, key } of watchers) lines.push(`watcher ${node} ${encodeURIComponent(key)}`)
   lines.push('faults')
-  for (const { atMs, do: what, ...rest } of faults) lines.push(`  @${atMs} ${what}${wordsOf(rest)}`)
+  for (const { atMs, do: what, ...rest } of faults) lines.push(`  @${atMs} ${what}${formatValues(rest)}`)
   return `${lines.join('\n')}\n`
 }
 
@@ -122,7 +122,7 @@ class Reading {
   }
 
   #key([key = '', ...words]: string[]): void {
-    const { program, quorum } = valuesOf(words)
+    const { program, quorum } = parseValues(words)
     const [n = 0, r = 0, w = 0] = String(quorum ?? '')
       .split(',')
       .map(Number)
@@ -136,12 +136,12 @@ class Reading {
   #step(thinkMs: number, [node = '', op = '', key = '', ...words]: string[]): void {
     const client = this.#clients.at(-1)
     if (client === undefined) throw new Error('no client takes this step')
-    const values = { knowing: false, ...valuesOf(words) }
+    const values = { knowing: false, ...parseValues(words) }
     client.steps.push({ thinkMs, node, op: op as ClientStep['op'], key: decodeURIComponent(key), ...values })
   }
 
   #fault(atMs: number, [what = '', ...words]: string[]): void {
-    const values = valuesOf(words)
+    const values = parseValues(words)
     if (what === 'cut' || what === 'partition')
       for (const side of ['from', 'to']) if (side in values) values[side] = String(values[side]).split(',')
     // The names and values are those of a FaultStep, as `planText` writes them.
@@ -170,7 +170,7 @@ function changedOptions(node: NodeOptions): Partial<NodeOptions> {
 }
 
 /** The values as ` name=value`. A value that is true is written as its name alone, and one that is false or absent not at all. */
-function wordsOf(values: Readonly<Record<string, unknown>>): string {
+function formatValues(values: Readonly<Record<string, unknown>>): string {
   return Object.entries(values)
     .filter(([, value]) => value !== undefined && value !== false)
     .map(([name, value]) => [name, name === 'key' ? encodeURIComponent(String(value)) : value])
@@ -178,7 +178,7 @@ function wordsOf(values: Readonly<Record<string, unknown>>): string {
     .join('')
 }
 
-function valuesOf(words: readonly string[]): Record<string, unknown> {
+function parseValues(words: readonly string[]): Record<string, unknown> {
   return Object.fromEntries(
     words.map((word): [string, unknown] => {
       const [name = '', value] = word.split('=')

@@ -48,7 +48,7 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   const prng = createPrng(`${plan.seed}/run`)
   const phase = (name: Phase): void => world.trace.add('', { type: 'phase', name })
 
-  found(plan, world)
+  startFounders(plan, world)
   const faults = new Faults(plan, world)
   faults.begin()
   world.agenda.run(FOUNDING_MS)
@@ -89,7 +89,7 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
 }
 
 /** Starts the first nodes. Each knows the first one, and most of the others before it. */
-function found(plan: Plan, world: World): void {
+function startFounders(plan: Plan, world: World): void {
   const prng = createPrng(`${plan.seed}/found`)
   const founders = plan.nodes.slice(0, plan.founders)
   founders.forEach((id, at) => {

@@ -61,7 +61,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
       return { state: { ...state, count }, local: { gets }, reply: { ...state, count, gets } }
     }
   },
-  /** The example of the README: each replica counts its own gets. */
+  /** A greeting: each replica counts its own gets. */
   greeting: {
     onGet: ({ state, local }) => {
       const gets = number(local.gets) + 1
@@ -77,13 +77,13 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   },
   /** A cart that counts in `runs` how often each call has changed it. `last` is the call that made the version. */
   ledger: {
-    onPut: ({ state }) => ({ state: entered(state, texts(state.items)[0]) }),
+    onPut: ({ state }) => ({ state: recordRun(state, texts(state.items)[0]) }),
     onUpdate: ({ state, incoming }) => ({
       decision: 'keep',
-      state: entered(union([state, incoming]), texts(incoming.items)[0])
+      state: recordRun(union([state, incoming]), texts(incoming.items)[0])
     }),
     onGet: ({ state, payload }) =>
-      payload === undefined ? { reply: state } : { state: entered(state, String(payload)), reply: state },
+      payload === undefined ? { reply: state } : { state: recordRun(state, String(payload)), reply: state },
     onMerge: ({ siblings }) => {
       const runs = siblings.flatMap((state) => Object.entries(runsIn(state))).sort(([, a], [, b]) => a - b)
       return { state: { ...union(siblings), runs: Object.fromEntries(runs), last: null } }
@@ -202,10 +202,10 @@ export const BEATS = 8
 const BEAT_MS = 3_000
 
 /** Programs that have a probability of their own, or that only measurements use. */
-const APART: ReadonlySet<Program> = new Set(['clock', 'spreader', 'mirror', 'chooser', 'ledger'])
+const SPECIAL: ReadonlySet<Program> = new Set(['clock', 'spreader', 'mirror', 'chooser', 'ledger'])
 
 /** Programs that are drawn with equal probability. */
-export const PROGRAM_NAMES: readonly Program[] = Object.keys(PROGRAMS).filter((name) => !APART.has(name))
+export const PROGRAM_NAMES: readonly Program[] = Object.keys(PROGRAMS).filter((name) => !SPECIAL.has(name))
 
 /** The source that names a program. */
 export function sourceOf(program: Program): string {
@@ -242,7 +242,7 @@ export function runsIn(state: Properties): Readonly<Record<string, number>> {
   return (state.runs ?? {}) as Record<string, number>
 }
 
-function entered(state: Properties, call = ''): Properties {
+function recordRun(state: Properties, call = ''): Properties {
   const runs = runsIn(state)
   return { ...state, runs: { ...runs, [call]: (runs[call] ?? 0) + 1 }, last: call }
 }

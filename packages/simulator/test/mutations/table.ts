@@ -561,8 +561,8 @@ const TIMERS: readonly Mutation[] = [
   {
     what: 'reads only the first page of its timers',
     file: 'replication/src/duties/timers.ts',
-    find: 'if (this.#isReading || this.#isAll ||',
-    replace: 'if (this.#isReading || this.#isAll || this.#isAll !== undefined ||'
+    find: 'if (this.#isReading || this.#isFullyLoaded ||',
+    replace: 'if (this.#isReading || this.#isFullyLoaded || this.#isFullyLoaded !== undefined ||'
   },
   {
     what: 'forgets which timer events its replica has run',

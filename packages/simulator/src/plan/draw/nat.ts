@@ -5,12 +5,12 @@ import type { Latency } from '../../world/latency.ts'
 import { isCalm, type Plan } from '../plan.ts'
 
 /** The share of plans with nodes behind NAT. */
-const HIDING = 0.2
+const WITH_NAT = 0.2
 const MOST = 0.8
 
 /** Returns the plan as it is, or with nodes behind NAT. */
 export function withNat(prng: Prng, plan: Plan): Plan {
-  if (!prng.chance(HIDING)) return plan
+  if (!prng.chance(WITH_NAT)) return plan
   const { nodes, founders, faults, world } = plan
   const leaving = new Set(
     faults.flatMap((step) =>

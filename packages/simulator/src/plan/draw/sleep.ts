@@ -38,7 +38,7 @@ export function withSleep(prng: Prng, plan: Plan, { most, spanMs }: SleepWishes)
   })
   const awake = nodes.slice(0, founders).filter((node) => !sleepers.has(node))
   const atMs = Math.min(...sleeps.map((sleep) => sleep.atMs))
-  const client = drawLastWords(prng.fork('last words'), awake, atMs)
+  const client = drawPutsThenDeletes(prng.fork('last words'), awake, atMs)
   return {
     ...plan,
     keys: [...plan.keys, ...LAST_KEYS],
@@ -53,7 +53,7 @@ export function withSleep(prng: Prng, plan: Plan, { most, spanMs }: SleepWishes)
 const LAST_KEYS: readonly KeyPlan[] = ['last0', 'last1', 'last2', 'last3'].map((key) => ({ key }))
 
 /** The client writes each key just before the first node falls asleep, and deletes it soon after. */
-function drawLastWords(prng: Prng, awake: readonly NodeId[], atMs: Millis): ClientPlan {
+function drawPutsThenDeletes(prng: Prng, awake: readonly NodeId[], atMs: Millis): ClientPlan {
   const name = 'last'
   const everyMs = 50 + prng.below(300)
   const puts = LAST_KEYS.map(({ key }, at): ClientStep => {

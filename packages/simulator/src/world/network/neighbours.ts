@@ -28,11 +28,11 @@ export class Neighbours {
     this.#watch(host, host.life)
   }
 
-  #watch(host: Host, life: number, told?: readonly NodeId[]): void {
+  #watch(host: Host, life: number, reported?: readonly NodeId[]): void {
     if (life !== host.life || !host.isUp) return
     // The overlay returns the same list as long as the table does not change.
     const contacts = this.#overlay.contacts(host.id)
-    if (contacts !== told) {
+    if (contacts !== reported) {
       const neighbours = [host.id, ...contacts].sort().map((id) => this.#neighbour(id))
       host.take({ type: 'placement.neighbours', neighbours })
     }

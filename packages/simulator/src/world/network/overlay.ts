@@ -174,7 +174,7 @@ export class Overlay {
         }
         this.meet(node, peer)
         this.meet(peer, node)
-        for (const id of this.#told(target, peer)) {
+        for (const id of this.#answerOf(target, peer)) {
           if (seen.has(id)) continue
           seen.add(id)
           heard.push(id)
@@ -190,7 +190,7 @@ export class Overlay {
   }
 
   // The answer of a peer: the k nearest nodes that it knows.
-  #told(target: Position, peer: NodeId): readonly NodeId[] {
+  #answerOf(target: Position, peer: NodeId): readonly NodeId[] {
     const contacts = this.contacts(peer)
     return contacts.length <= this.#options.k ? contacts : this.#nearest(target, contacts)
   }

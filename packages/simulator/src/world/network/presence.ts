@@ -67,7 +67,7 @@ export class Presence {
   ended(id: NodeId): void {
     for (const peer of this.#others(id)) {
       this.#links.breakConnection(id, peer)
-      if (this.#isTold()) this.#noticeLater(peer, id, () => this.#host(id)?.isUp !== true)
+      if (this.#isReported()) this.#noticeLater(peer, id, () => this.#host(id)?.isUp !== true)
       this.#redial(peer, id)
     }
     this.#replaceRelays()
@@ -80,7 +80,7 @@ export class Presence {
       [a, b],
       [b, a]
     ] as const)
-      if (this.#isTold()) this.#tell(node, peer, 'lost')
+      if (this.#isReported()) this.#tell(node, peer, 'lost')
     this.connect(a, b)
   }
 
@@ -91,7 +91,7 @@ export class Presence {
       [from, to],
       [to, from]
     ] as const)
-      if (this.#isTold()) this.#noticeLater(node, peer, stillCut)
+      if (this.#isReported()) this.#noticeLater(node, peer, stillCut)
     this.#replaceRelays()
   }
 
@@ -112,7 +112,7 @@ export class Presence {
   /** A message could not be delivered, because its receiver is down or cannot be dialled. */
   undeliverable(from: NodeId, to: NodeId): void {
     const isUnreachable = (): boolean => this.#host(to)?.isUp !== true || !this.#links.nat.isOpen(from, to)
-    if (this.#isTold()) this.#noticeLater(from, to, isUnreachable)
+    if (this.#isReported()) this.#noticeLater(from, to, isUnreachable)
   }
 
   /**
@@ -130,7 +130,7 @@ export class Presence {
           [a, b],
           [b, a]
         ] as const)
-          if (this.#isTold()) this.#tell(node, peer, 'lost')
+          if (this.#isReported()) this.#tell(node, peer, 'lost')
         this.connect(a, b)
       })
     }
@@ -168,7 +168,7 @@ export class Presence {
     host.take(what === 'connected' ? { type: 'peer.connected', peer, version } : { type: 'peer.lost', peer })
   }
 
-  #isTold(): boolean {
+  #isReported(): boolean {
     return this.#prng.chance(this.#options.told)
   }
 
