@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { cpus, totalmem } from 'node:os'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { LAUNCHER } from '../../test/support/program.ts'
 import { percent, sum } from './figures.ts'
 import { renewPage } from './page.ts'
 import { BUSY, writeResult } from './results.ts'
@@ -50,8 +50,7 @@ function runInLab(name: string, input: string | undefined): void {
   if (input !== undefined)
     return refuse(`${command}\nFor ${input}, change its file: npx halley lab list ${experiment} > mine.yaml`)
   process.stderr.write(`${command}\n`)
-  const launcher = fileURLToPath(new URL('../../packages/cli/bin/halley.js', import.meta.url))
-  const { status } = spawnSync(process.execPath, [launcher, 'lab', 'run', experiment], { stdio: 'inherit' })
+  const { status } = spawnSync(process.execPath, [LAUNCHER, 'lab', 'run', experiment], { stdio: 'inherit' })
   process.exitCode = status ?? 1
 }
 

@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { type TestContext, test } from 'node:test'
-import { serveAlone } from '../served.ts'
+import { serveAlone } from '../../test/support/served.ts'
 
 const V2 = 'application/vnd.x.restic.rest.v2'
 

@@ -6,8 +6,8 @@ import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
-import { setTimeout as delay } from 'node:timers/promises'
-import { serveAlone } from '../served.ts'
+import { serveAlone } from '../../test/support/served.ts'
+import { until } from '../../test/support/wait.ts'
 
 const as = (user: string) => ({ authorization: `Basic ${btoa(user)}` })
 
@@ -40,7 +40,7 @@ test('a webhook reaches a server and a reader, and a name belongs to whoever lis
   assert.equal(await ask('POST', '/hook', '{"done":true}', json), '202 sent to 2')
   const { value } = await reader.body!.getReader().read()
   assert.equal(new TextDecoder().decode(value), '{"done":true}\n')
-  while (got.length === 0) await delay(10)
+  await until(() => got.length > 0)
   assert.deepEqual(got, ['POST /build application/json {"done":true}'])
   assert.equal(await ask('DELETE', `/hook?to=http:${port}/build`), '200 removed')
 })

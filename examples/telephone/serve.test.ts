@@ -5,11 +5,10 @@ import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { setTimeout as delay } from 'node:timers/promises'
-import { serveAlone } from '../served.ts'
+import { serveAlone } from '../../test/support/served.ts'
+import { until } from '../../test/support/wait.ts'
 import { Message, readMessage } from './message.ts'
 
-const TIMEOUT_MS = 60_000
 let last = 0
 
 /** A scripted phone that records what it receives. */
@@ -76,13 +75,12 @@ class Phone {
 
   /** Waits for a request of this method, or for a response of this status, and takes it. */
   async gets(what: string | number): Promise<Message> {
-    for (let waited = 0; waited < TIMEOUT_MS; waited += 10) {
-      const at = this.#got.findIndex(({ status, method }) => (status ?? method) === what)
-      if (at >= 0) return this.#got.splice(at, 1)[0]!
-      await delay(10)
-    }
-    const got = this.#got.map(({ status, method }) => status ?? method)
-    throw new Error(`${this.name} waited for ${what}, and got ${got}`)
+    const kinds = () => this.#got.map(({ status, method }) => status ?? method)
+    await until(
+      () => kinds().includes(what),
+      () => `${what} at ${this.name}, which got ${kinds()}`
+    )
+    return this.#got.splice(kinds().indexOf(what), 1)[0]!
   }
 
   answer(request: Message, status: number): void {

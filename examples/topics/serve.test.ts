@@ -7,7 +7,7 @@ import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { WebSocket } from 'ws'
 import { NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
-import { serveAlone } from '../served.ts'
+import { serveAlone } from '../../test/support/served.ts'
 
 type Told = Record<string, unknown>
 

@@ -6,7 +6,8 @@ import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
-import { serveAlone } from '../served.ts'
+import { serveAlone } from '../../test/support/served.ts'
+import { until } from '../../test/support/wait.ts'
 
 interface Answer {
   readonly status: number
@@ -66,10 +67,7 @@ test('a stale page is shown while a new one is fetched, and while the site does 
   await delay(1_100)
   const stale = await ask('/')
   assert.deepEqual([stale.text, stale.headers['cache-status']], ['edition 1', 'halley; hit; fwd=stale'])
-  for (let waited = 0; (await ask('/')).text !== 'edition 2'; waited += 20) {
-    assert.ok(waited < 60_000)
-    await delay(20)
-  }
+  await until(async () => (await ask('/')).text === 'edition 2')
   site.close().closeAllConnections()
   await delay(1_100)
   assert.match((await ask('/')).text, /^edition/)

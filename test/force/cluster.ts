@@ -1,10 +1,9 @@
 // A cluster of real nodes, each behind a proxy. Nodes only announce the address of their proxy, so that all their connections pass through
 // it.
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
-import { type AddressInfo, createServer } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
+import { freePort } from '../support/program.ts'
 import { acquainted, Processes, type Started } from './processes.ts'
 import { Proxies } from './proxies.ts'
 
@@ -55,7 +54,7 @@ export class Cluster {
     const cluster = new Cluster(settings, await Processes.create())
     try {
       for (const name of settings.names) {
-        const [port, proxyPort] = await Promise.all([freePort(), cluster.proxies.open(name)])
+        const [port, proxyPort] = await Promise.all([freePort(HOST), cluster.proxies.open(name)])
         cluster.#members.set(name, { port, proxyPort, paused: false, said: '' })
       }
       const [first, ...others] = settings.names as [string, ...string[]]
@@ -245,14 +244,4 @@ export class Cluster {
     assert.ok(member !== undefined, `no node is called ${name}`)
     return member
   }
-}
-
-/** @param host an address to which outgoing sockets are not bound */
-export async function freePort(host = HOST): Promise<number> {
-  const server = createServer().listen(0, host)
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, 'close')
-  return port
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { until } from '../support/wait.ts'
 import { acquainted, get, Processes, put, type Started } from './processes.ts'
 
 const RING = ['--placement', 'ring']
@@ -30,11 +31,10 @@ async function membersAt({ http }: Started): Promise<number> {
 
 /** Waits until a node's log matches. */
 async function says(log: () => string, text: RegExp): Promise<void> {
-  const end = performance.now() + 60_000
-  while (!text.test(log())) {
-    assert.ok(performance.now() < end, `${text} is not in: ${log()}`)
-    await setTimeout(50)
-  }
+  await until(
+    () => text.test(log()),
+    () => `${text} in: ${log()}`
+  )
 }
 
 test('a node of one cluster that is given an address of another one stays in its own', async () => {

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, beforeEach, describe, it } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
 import { createPrng } from '@halley/model'
+import { until } from '../support/wait.ts'
 import { damageFile } from './disk-faults.ts'
 import { get, Processes, put, type Started } from './processes.ts'
 
@@ -65,14 +65,10 @@ describe('a node with a damaged data file', () => {
 
   /** Waits until each key can be read through every node, and all three homes have the same version. */
   async function whole(): Promise<void> {
-    const deadline = performance.now() + 60_000
     for (const [at, key] of KEYS.entries()) {
       for (const node of [struck, ...others])
         assert.deepEqual(await get(node, key), { status: 200, value: `${VALUE}${at}` })
-      while (!(await isWhole(key))) {
-        assert.ok(performance.now() < deadline, `${key} is not whole`)
-        await setTimeout(100)
-      }
+      await until(() => isWhole(key), `${key} to be whole`)
     }
   }
 

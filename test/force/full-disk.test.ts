@@ -6,7 +6,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { eventually } from '../support/wait.ts'
 import { get, Processes, put, type Started } from './processes.ts'
 
 const MAY_MOUNT = process.platform === 'linux' && spawnSync('unshare', ['-rm', 'true']).status === 0
@@ -92,24 +92,16 @@ async function recordsOf({ http }: Started): Promise<number> {
 
 /** Waits until the node has received the records that it could not store. */
 async function filled(node: Started, records: number): Promise<void> {
-  const deadline = performance.now() + 60_000
-  for (;;) {
-    const found = await recordsOf(node)
-    if (found === records) return
-    assert.ok(performance.now() < deadline, `${found} records of ${records}`)
-    await setTimeout(100)
-  }
+  await eventually(async () => assert.equal(await recordsOf(node), records))
 }
 
 /** Waits until `halley health` says something that is expected. */
 async function summaryOf({ http }: Started, isExpected: (summary: string) => boolean): Promise<string> {
-  const deadline = performance.now() + 60_000
-  for (;;) {
+  return eventually(async () => {
     const { summary } = (await (await fetch(`${http}/v1/health`)).json()) as { summary: string }
-    if (isExpected(summary)) return summary
-    assert.ok(performance.now() < deadline, summary)
-    await setTimeout(100)
-  }
+    assert.ok(isExpected(summary), summary)
+    return summary
+  })
 }
 
 async function readAll(node: Started, keys: readonly string[]): Promise<void> {

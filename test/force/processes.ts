@@ -1,20 +1,19 @@
 // Real nodes for tests. Each is a process of the launcher on loopback, with a data folder of its own. At the end, all processes that still
 // run are killed, and the folders are removed, also if the test is interrupted.
-import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import type { ChildProcess } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { steadyMs } from '@halley/clock'
-
-const LAUNCHER = fileURLToPath(new URL('../../packages/cli/bin/halley.js', import.meta.url))
+import { type Ended, LAUNCHER, type Program, Programs } from '../support/program.ts'
+import { until } from '../support/wait.ts'
 
 export interface Started {
+  readonly program: Program
   readonly process: ChildProcess
   readonly id: string
   readonly http: string
@@ -37,11 +36,8 @@ export interface Surroundings {
   readonly onSpawn?: (pid: number) => Promise<void>
 }
 
-export interface Ended {
-  readonly code: number | null
-  readonly out: string
-  readonly err: string
-}
+/** A node may start on a slow disk, or be paused while it starts. */
+const START_MS = 600_000
 
 /** With `--json`, each event of the log is a line of JSON. */
 function printUnlessLogged(line: string): void {
@@ -50,10 +46,9 @@ function printUnlessLogged(line: string): void {
 
 export class Processes {
   readonly #folder: string
-  readonly #running = new Set<ChildProcess>()
+  readonly #programs = new Programs()
 
   readonly #onExit = (): void => {
-    for (const child of this.#running) child.kill('SIGKILL')
     rmSync(this.#folder, { recursive: true, force: true, maxRetries: 5 })
   }
 
@@ -75,18 +70,14 @@ export class Processes {
   ): Promise<Started> {
     // With --lifeline, the node stops when this process ends for any reason.
     const words = [...this.#words(name, bootstrap, flags, listen, http), '--lifeline']
-    const [program, ...rest] = [...within, process.execPath, launcher, ...words] as [string, ...string[]]
-    const child = spawn(program, rest, { stdio: ['pipe', 'pipe', 'pipe'] })
-    const out = child.stdout as NonNullable<typeof child.stdout>
-    this.#running.add(child)
-    child.once('exit', () => this.#running.delete(child))
+    const [command, ...rest] = [...within, process.execPath, launcher, ...words] as [string, ...string[]]
+    const program = this.#programs.start(command, rest, { limitMs: START_MS })
+    const { child } = program
+    const stderr = child.stderr as Readable
     void onSpawn?.(child.pid as number)
-    if (onError !== undefined) child.stderr.setEncoding('utf8').on('data', onError)
-    else createInterface({ input: child.stderr }).on('line', printUnlessLogged)
-    const lines = createInterface({ input: out })
-    const [line] = (await Promise.race([once(lines, 'line'), once(lines, 'close')])) as [string?]
-    assert.ok(line !== undefined, `${name} ended before it was up`)
-    return { process: child, ...(JSON.parse(line) as Omit<Started, 'process'>) }
+    if (onError !== undefined) stderr.on('data', onError)
+    else createInterface(stderr).on('line', printUnlessLogged)
+    return { ...JSON.parse(await program.says('"started"')), program, process: child }
   }
 
   /** Runs `halley start` and expects it to fail. */
@@ -95,39 +86,22 @@ export class Processes {
   }
 
   /** Runs any command of halley until it ends. */
-  async run(...words: readonly string[]): Promise<Ended> {
-    const child = spawn(process.execPath, [LAUNCHER, ...words], { stdio: ['ignore', 'pipe', 'pipe'] })
-    this.#running.add(child)
-    const said = { out: '', err: '' }
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      said.out += text
-    })
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      said.err += text
-    })
-    const [code] = (await once(child, 'close')) as [number | null]
-    this.#running.delete(child)
-    return { code, ...said }
+  run(...words: readonly string[]): Promise<Ended> {
+    return this.#programs.start(process.execPath, [LAUNCHER, ...words], { stdin: 'ignore' }).result()
   }
 
   /** Sends SIGKILL to all these nodes at once. */
   async kill(...nodes: readonly Started[]): Promise<void> {
-    const alive = nodes.filter(({ process }) => this.#running.delete(process))
-    const ends = alive.map(({ process }) => once(process, 'exit'))
-    for (const { process } of alive) process.kill('SIGKILL')
-    await Promise.all(ends)
+    await Promise.all(nodes.map(({ program }) => program.stop('SIGKILL')))
   }
 
   /** Stops a node with SIGTERM, as an operator does. Returns its exit code. */
-  async stop({ process }: Started): Promise<number | null> {
-    const end = once(process, 'exit')
-    process.kill('SIGTERM')
-    const [code] = (await end) as [number | null]
-    return code
+  stop({ program }: Started): Promise<number | null> {
+    return program.stop()
   }
 
   async close(): Promise<void> {
-    for (const child of this.#running) child.kill('SIGKILL')
+    await this.#programs.stop()
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 5 })
     process.off('exit', this.#onExit)
   }
@@ -158,13 +132,12 @@ const PATIENT_MS = 60_000
 
 /** Waits until every node is connected to every other. */
 export async function acquainted(nodes: readonly Started[]): Promise<void> {
-  const end = steadyMs() + 1.5 * PATIENT_MS
-  for (;;) {
-    const peers = await Promise.all(nodes.map(peersOf))
-    if (peers.every((count) => count === nodes.length - 1)) return
-    assert.ok(steadyMs() < end, `not all connected: ${peers.join(' ')} peers`)
-    await setTimeout(100)
+  let peers: number[] = []
+  const isComplete = async () => {
+    peers = await Promise.all(nodes.map(peersOf))
+    return peers.every((count) => count === nodes.length - 1)
   }
+  await until(isComplete, () => `all to be connected; they have ${peers.join(' ')} peers`, 1.5 * PATIENT_MS)
 }
 
 async function peersOf({ http }: Started): Promise<number> {

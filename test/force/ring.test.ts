@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { eventually } from '../support/wait.ts'
 import { acquainted, get, Processes, put, type Started } from './processes.ts'
 
 const RING = ['--placement', 'ring']
@@ -77,14 +78,14 @@ async function ringOf({ http }: Started): Promise<RingSeen> {
 
 /** Waits until all nodes know the same ring with this number of members. */
 async function agreed(nodes: readonly Started[], members: number): Promise<void> {
-  const deadline = performance.now() + 60_000
-  for (;;) {
+  await eventually(async () => {
     const rings = await Promise.all(nodes.map(ringOf))
     const digests = new Set(rings.map(({ digest }) => digest))
-    if (digests.size === 1 && rings[0]?.joined.length === members) return
-    assert.ok(performance.now() < deadline, `no agreement on ${members} members: ${JSON.stringify(rings)}`)
-    await setTimeout(50)
-  }
+    assert.ok(
+      digests.size === 1 && rings[0]?.joined.length === members,
+      `no agreement on ${members} members: ${JSON.stringify(rings)}`
+    )
+  })
 }
 
 /**

@@ -1,15 +1,13 @@
 // curl and the ntfy client against the topics (examples/topics) on three machines, one of which dies while messages are published.
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline'
-import { setTimeout as delay } from 'node:timers/promises'
-import { startServed } from '../../examples/served.ts'
+import { Programs } from '../support/program.ts'
+import { startServed } from '../support/served.ts'
+import { until } from '../support/wait.ts'
 import { hostAt } from './namespace.ts'
 
 const PORT = 8_100
 const MESSAGES = 60
-/** The time allowed for a subscriber to get the last message. */
-const PATIENCE_MS = 30_000
 
 /** The clients that are installed: each subscribes, and publishes a message. */
 export function ntfyClients(): string[] {
@@ -18,18 +16,12 @@ export function ntfyClients(): string[] {
 
 /** @throws Error if a subscriber misses a message, or gets one twice */
 export async function runNtfy(clients: readonly string[]): Promise<void> {
-  const processes: ChildProcess[] = []
-  const start = async (host: number, bootstrap: readonly string[] = []) => {
-    const served = await startServed('topics', `${hostAt(host)}:${PORT}`, ...bootstrap)
-    processes.push(served.process)
-    return served
-  }
+  const programs = new Programs()
+  const start = (host: number, bootstrap: readonly string[] = []) =>
+    startServed(programs, 'topics', `${hostAt(host)}:${PORT}`, ...bootstrap)
   const url = (host: number, topic = 'news') => `http://${hostAt(host)}:${PORT}/${topic}`
-  const run = (command: string, ...args: readonly string[]) => {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    processes.push(child)
-    return child
-  }
+  const run = (command: string, ...args: readonly string[]) =>
+    programs.start(command, args, { stdin: 'ignore' })
   /** The ids and texts that a subscriber gets, as they come. */
   const subscribe = (client: string, host: number, since: string, topic?: string) => {
     const words =
@@ -37,7 +29,7 @@ export async function runNtfy(clients: readonly string[]): Promise<void> {
         ? ['-sSN', `${url(host, topic)}/json?since=${since}`]
         : ['subscribe', '--since', since, url(host, topic)]
     const got: { id: string; message: string }[] = []
-    createInterface(run(client, ...words).stdout!).on('line', (line) => {
+    createInterface(run(client, ...words).child.stdout!).on('line', (line) => {
       const told = JSON.parse(line)
       if (told.event === 'message') got.push(told)
     })
@@ -49,13 +41,13 @@ export async function runNtfy(clients: readonly string[]): Promise<void> {
       client === 'curl'
         ? ['-sSf', '-d', message, ...(pause ? ['-H', `In: ${pause}`] : []), to]
         : ['publish', ...(pause ? ['--in', pause] : []), to, message]
-    const child = run(client, ...words)
-    child.stdout!.resume()
-    const [status] = await once(child, 'close')
-    if (status !== 0) throw new Error(`${client} could not publish ${message}: exit code ${status}`)
+    await run(client, ...words).succeeds()
   }
   const check = async (who: string, got: readonly { message: string }[], wanted: readonly string[]) => {
-    for (let waited = 0; got.length < wanted.length && waited < PATIENCE_MS; waited += 100) await delay(100)
+    await until(
+      () => got.length >= wanted.length,
+      () => `${who} to get ${wanted}; it has ${got.map(({ message }) => message)}`
+    )
     const messages = got.map(({ message }) => message)
     if (messages.join() !== wanted.join()) throw new Error(`${who} got ${messages}, and not ${wanted}`)
     console.log(`${who}: ${messages.length} messages, each once`)
@@ -74,8 +66,8 @@ export async function runNtfy(clients: readonly string[]): Promise<void> {
     const messages = Array.from({ length: MESSAGES }, (_, at) => `${at}`)
     for (const [at, message] of messages.entries()) {
       if (at === MESSAGES / 2) {
-        while (leaving.some((got) => got.length === 0)) await delay(100)
-        dying.process.kill('SIGKILL')
+        await until(() => leaving.every((got) => got.length > 0))
+        await dying.program.stop('SIGKILL')
       }
       await publish(...publishers[at % publishers.length]!, message)
     }
@@ -90,6 +82,6 @@ export async function runNtfy(clients: readonly string[]): Promise<void> {
       await check(`${client}, which returned elsewhere`, returned, all.slice(before.length))
     }
   } finally {
-    for (const process of processes) process.kill('SIGKILL')
+    await programs.stop()
   }
 }

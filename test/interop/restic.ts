@@ -1,11 +1,11 @@
 // restic and curl against the archive (examples/archive) on three machines, one of which dies during a backup.
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { startServed } from '../../examples/served.ts'
+import { Programs } from '../support/program.ts'
+import { startServed } from '../support/served.ts'
 import { hostAt } from './namespace.ts'
 
 const PORT = 8_000
@@ -24,21 +24,15 @@ export function hasRestic(): boolean {
  */
 export async function runRestic(megabytes: number): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'halley-restic-'))
-  const servers = new Map<number, ChildProcess>()
-  const start = async (host: number, bootstrap: readonly string[] = []) => {
+  const programs = new Programs()
+  const start = (host: number, bootstrap: readonly string[] = []) => {
     const data = join(folder, `node ${host}`)
-    const served = await startServed('archive', `${hostAt(host)}:${PORT}`, '--data', data, ...bootstrap)
-    servers.set(host, served.process)
-    return served.bootstrap
+    return startServed(programs, 'archive', `${hostAt(host)}:${PORT}`, '--data', data, ...bootstrap)
   }
   const run = async (command: string, ...args: readonly string[]) => {
     const began = Date.now()
     const env = { ...process.env, RESTIC_PASSWORD: 'secret', RESTIC_CACHE_DIR: join(folder, 'cache') }
-    const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
-    let said = ''
-    for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (said += text))
-    const [status] = await once(child, 'close')
-    if (status !== 0) throw new Error(`${command} ${args.join(' ')}: exit code ${status}\n${said}`)
+    const said = await programs.start(command, args, { env, stdin: 'ignore' }).succeeds()
     console.log(`${command} ${args.find((word) => !word.startsWith('-'))}: ${(Date.now() - began) / 1_000} s`)
     return said
   }
@@ -49,15 +43,15 @@ export async function runRestic(megabytes: number): Promise<void> {
       writeFileSync(join(source, name), randomBytes((megabytes * 1_000_000) / FILES))
     for (let file = 0; file < FILES; file++) fill(`file ${file}`)
 
-    const bootstrap = await start(1)
-    await Promise.all([start(2, bootstrap), start(3, bootstrap)])
+    const { bootstrap } = await start(1)
+    const [, dying] = await Promise.all([start(2, bootstrap), start(3, bootstrap)])
     const restic = (host: number, ...args: readonly string[]) =>
       run('restic', ...args, '-r', `rest:http://ann:password@${hostAt(host)}:${PORT}/backups/`)
     await restic(1, 'init')
     await restic(1, 'backup', source)
     for (let file = 0; file < FILES / 2; file++) fill(`file ${file}`)
     const backup = restic(2, 'backup', source)
-    setTimeout(() => servers.get(3)!.kill('SIGKILL'), 1_000)
+    setTimeout(() => dying.program.child.kill('SIGKILL'), 1_000)
     await backup
     await restic(1, 'forget', '--keep-last', '1', '--prune')
     await restic(2, 'check', '--read-data')
@@ -73,10 +67,7 @@ export async function runRestic(megabytes: number): Promise<void> {
       throw new Error('curl got another file')
     await run('curl', '-sSf', '-u', 'ann:password', '-X', 'DELETE', at(2, hash))
   } finally {
-    for (const server of servers.values()) server.kill('SIGKILL')
-    await Promise.all(
-      [...servers.values()].map((server) => server.exitCode ?? server.signalCode ?? once(server, 'exit'))
-    )
+    await programs.stop()
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   }
 }

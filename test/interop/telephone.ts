@@ -1,17 +1,15 @@
 // SIPp and baresip against the SIP proxy (examples/telephone) on three machines, one of which dies.
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { startServed } from '../../examples/served.ts'
+import { Programs } from '../support/program.ts'
+import { startServed } from '../support/served.ts'
 import { hostAt } from './namespace.ts'
 
 const PORT = 5060
 const CALLS = 100
 const CALLS_A_SECOND = 20
-/** The time allowed for a phone to register or to be called. */
-const PATIENCE_MS = 60_000
 
 const REGISTER = `<?xml version="1.0"?>
 <scenario name="register">
@@ -67,32 +65,19 @@ export function telephones(): string[] {
 /** @throws Error if a telephone cannot register, or a call fails */
 export async function runTelephones(clients: readonly string[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'halley-telephone-'))
-  const processes: ChildProcess[] = []
-  const start = async (host: number, bootstrap: readonly string[] = []) => {
-    const served = await startServed('telephone', `${hostAt(host)}:${PORT}`, ...bootstrap)
-    processes.push(served.process)
-    return served
-  }
-  const run = (command: string, ...args: readonly string[]) => {
-    const child = spawn(command, args, { cwd: folder, stdio: ['pipe', 'pipe', 'pipe'] })
-    processes.push(child)
-    const output = { text: '' }
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output.text += text))
-    return { child, output }
-  }
+  const programs = new Programs()
+  const start = (host: number, bootstrap: readonly string[] = []) =>
+    startServed(programs, 'telephone', `${hostAt(host)}:${PORT}`, ...bootstrap)
+  const run = (command: string, ...args: readonly string[]) => programs.start(command, args, { cwd: folder })
   const sipp = (host: number, through: number, ...args: readonly string[]) =>
     run('sipp', `${hostAt(through)}:${PORT}`, '-i', hostAt(host), '-p', '5070', '-nostdin', ...args)
-  const done = async ({ child, output }: ReturnType<typeof run>, what: string) => {
-    const [status] = await once(child, 'close')
-    if (status !== 0) throw new Error(`${what} failed: exit code ${status}\n${output.text.slice(-3_000)}`)
-  }
   /** Bob answers all calls, which come through this machine. */
   const call = async (through: number) => {
     const name = `calls through ${through}`
     const measured = ['-trace_rtt', '-rtt_freq', '1', '-trace_stat', '-stf', join(folder, name)]
     const count = ['-m', `${CALLS}`, '-r', `${CALLS_A_SECOND}`]
     const calling = sipp(5, through, '-sn', 'uac', '-s', 'bob', ...count, ...measured)
-    await done(calling, `a call through machine ${through}`)
+    await calling.succeeds()
     const times = readFileSync(join(folder, `uac_${calling.child.pid}_rtt.csv`), 'utf8')
       .trim()
       .split('\n')
@@ -107,16 +92,13 @@ export async function runTelephones(clients: readonly string[]): Promise<void> {
     const first = await start(1)
     await Promise.all([start(2, first.bootstrap), start(3, first.bootstrap)])
     for (const user of ['ann', 'bob', 'carl'])
-      await done(
-        run('curl', '-sSf', '-X', 'PUT', '-u', `${user}:secret`, `http://${hostAt(2)}:${PORT}`),
-        'curl'
-      )
+      await run('curl', '-sSf', '-X', 'PUT', '-u', `${user}:secret`, `http://${hostAt(2)}:${PORT}`).succeeds()
     if (clients.includes('sipp')) {
       writeFileSync(join(folder, 'register.xml'), REGISTER)
-      await done(sipp(4, 1, '-sf', 'register.xml', '-m', '1'), 'the registration of bob')
+      await sipp(4, 1, '-sf', 'register.xml', '-m', '1').succeeds()
       sipp(4, 1, '-sn', 'uas')
       await call(2)
-      first.process.kill('SIGKILL')
+      await first.program.stop('SIGKILL')
       await call(3)
     }
     if (clients.includes('baresip'))
@@ -132,28 +114,18 @@ export async function runTelephones(clients: readonly string[]): Promise<void> {
           writeFileSync(join(settings, 'config'), configOf(hostAt(host)))
           return run('baresip', '-f', settings, ...args)
         }
-        const says = async ({ output }: ReturnType<typeof run>, text: string) => {
-          for (let waited = 0; !output.text.includes(text); waited += 100) {
-            if (waited > PATIENCE_MS)
-              throw new Error(`baresip by ${protocol} did not say "${text}":\n${output.text}`)
-            await new Promise((resolve) => setTimeout(resolve, 100))
-          }
-        }
         const ann = telephone('ann', 6, 2)
         const carl = telephone('carl', 7, 3)
-        for (const one of [ann, carl]) await says(one, 'registered successfully')
-        carl.child.stdin.write(`/dial sip:ann@${hostAt(3)}\n`)
-        for (const one of [ann, carl]) await says(one, 'Call established')
-        carl.child.stdin.write('/hangup\n')
-        await says(ann, 'session closed')
-        for (const { child } of [ann, carl]) {
-          child.kill()
-          await once(child, 'close')
-        }
+        for (const one of [ann, carl]) await one.matches(/registered successfully/)
+        carl.child.stdin!.write(`/dial sip:ann@${hostAt(3)}\n`)
+        for (const one of [ann, carl]) await one.matches(/Call established/)
+        carl.child.stdin!.write('/hangup\n')
+        await ann.matches(/session closed/)
+        for (const one of [ann, carl]) await one.stop()
         console.log(`baresip: a call by ${protocol}`)
       }
   } finally {
-    for (const process of processes) process.kill('SIGKILL')
+    await programs.stop()
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   }
 }

@@ -1,12 +1,12 @@
 // curl, dig and Chromium against the web cache (examples/web-cache) on three machines, one of which dies. The site is nginx, whose log
 // shows the requests that reached it.
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
-import { startServed } from '../../examples/served.ts'
+import { Programs } from '../support/program.ts'
+import { startServed } from '../support/served.ts'
+import { until } from '../support/wait.ts'
 import { hostAt } from './namespace.ts'
 
 const PORT = 8_080
@@ -25,23 +25,13 @@ export function missingForWebCache(): string[] {
 /** @throws Error if a client gets a wrong page, or the site is asked too often */
 export async function runWebCache(): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'halley-web-cache-'))
-  const processes: ChildProcess[] = []
-  const run = async (command: string, ...args: readonly string[]) => {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-    processes.push(child)
-    let said = ''
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (said += text))
-    const [status] = await once(child, 'close')
-    if (status !== 0)
-      throw new Error(`${command} ${args.join(' ')}: exit code ${status}\n${said.slice(-2_000)}`)
-    return said
-  }
-  const start = async (host: number, bootstrap: readonly string[] = []) => {
+  const programs = new Programs()
+  const run = (command: string, ...args: readonly string[]) =>
+    programs.start(command, args, { stdin: 'ignore' }).succeeds()
+  const start = (host: number, bootstrap: readonly string[] = []) => {
     const site = ['--site', `${NAME}=http://${hostAt(SITE)}`]
     const dns = ['--dns', `${hostAt(host)}:${DNS_PORT}`]
-    const served = await startServed('web-cache', `${hostAt(host)}:${PORT}`, ...site, ...dns, ...bootstrap)
-    processes.push(served.process)
-    return served
+    return startServed(programs, 'web-cache', `${hostAt(host)}:${PORT}`, ...site, ...dns, ...bootstrap)
   }
   const curl = (host: number, path: string, ...args: readonly string[]) =>
     run('curl', '-sSf', '-H', `Host: ${NAME}`, ...args, `http://${hostAt(host)}:${PORT}${path}`)
@@ -55,12 +45,11 @@ export async function runWebCache(): Promise<void> {
     writeFileSync(join(folder, 'page.html'), '<p>first</p>')
     writeFileSync(
       join(folder, 'nginx.conf'),
-      `daemon off; pid ${folder}/pid; error_log ${folder}/error.log; user root;
+      `daemon off; master_process off; pid ${folder}/pid; error_log ${folder}/error.log; user root;
       events {}
       http { access_log ${log}; server { listen ${hostAt(SITE)}:80; root ${folder}; expires 10m; } }`
     )
-    const nginx = spawn('nginx', ['-c', join(folder, 'nginx.conf'), '-p', folder], { stdio: 'inherit' })
-    processes.push(nginx)
+    programs.start('nginx', ['-c', join(folder, 'nginx.conf'), '-p', folder], { stderr: 'inherit' })
     const first = await start(1)
     await Promise.all([start(2, first.bootstrap), start(3, first.bootstrap)])
 
@@ -80,14 +69,14 @@ export async function runWebCache(): Promise<void> {
       check(`curl: page of machine ${host} after a purge`, await curl(host, '/page.html'), '<p>second</p>')
     check('nginx: requests', asked(), 2)
 
-    first.process.kill('SIGKILL')
+    await first.program.stop('SIGKILL')
     let addresses = ''
-    for (let waited = 0; waited < 90; waited++) {
+    const isDropped = async () => {
       const dig = await run('dig', '+short', `@${hostAt(2)}`, '-p', `${DNS_PORT}`, NAME)
       addresses = dig.trim().split('\n').sort().join(' ')
-      if (addresses === `${hostAt(2)} ${hostAt(3)}`) break
-      await delay(1_000)
+      return addresses === `${hostAt(2)} ${hostAt(3)}`
     }
+    await until(isDropped, () => `DNS to name only the machines that are up, and not ${addresses}`, 90_000)
     check('dig: machines that are up', addresses, `${hostAt(2)} ${hostAt(3)}`)
     if (spawnSync('chromium', ['--version'], { stdio: 'ignore' }).status === 0) {
       const rules = `--host-resolver-rules=MAP ${NAME} ${hostAt(3)}`
@@ -102,7 +91,7 @@ export async function runWebCache(): Promise<void> {
       check('chromium: page', /<p>.*<\/p>/.exec(shown)?.[0], '<p>second</p>')
     }
   } finally {
-    for (const process of processes) process.kill('SIGKILL')
+    await programs.stop()
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   }
 }

@@ -1,16 +1,10 @@
 // A copy of the checkout, in which a test can follow a page. It consists of links, and is removed after the test.
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
+import { type Ended, Programs } from '../support/program.ts'
 import { ROOT } from './blocks.ts'
-
-export interface Ended {
-  readonly code: number | null
-  readonly out: string
-  readonly err: string
-}
 
 export interface Checkout {
   readonly folder: string
@@ -50,61 +44,22 @@ export async function openCheckout(t: TestContext, env: Readonly<Record<string, 
   }
   await mkdir(join(folder, 'bin'))
   await writeFile(join(folder, 'bin/npx'), NPX, { mode: 0o755 })
-  const started: Process[] = []
+  const programs = new Programs()
   // With this variable, an inner test runner would report to the outer one.
   const { NODE_TEST_CONTEXT: _, ...outer } = process.env
-  const start = (command: string) => {
-    const one = new Process(command, folder, { ...outer, PATH: `${folder}/bin:${outer.PATH}`, ...env })
-    started.push(one)
-    return one
-  }
+  const start = (command: string) =>
+    programs.start('bash', ['-c', command], {
+      cwd: folder,
+      env: { ...outer, PATH: `${folder}/bin:${outer.PATH}`, ...env },
+      stdin: 'ignore'
+    })
   t.after(async () => {
-    await Promise.all(started.map((one) => one.stop()))
+    await programs.stop('SIGTERM')
     await rm(folder, { recursive: true, force: true })
   })
   return {
     folder,
-    run: (command) => start(command).ended,
-    runOn: (command, sign) => start(command).says(sign)
-  }
-}
-
-/** A command in a shell, with its output. */
-class Process {
-  readonly ended: Promise<Ended>
-  readonly #child: ChildProcess
-  #out = ''
-  #err = ''
-  #look = () => {}
-
-  constructor(command: string, cwd: string, env: NodeJS.ProcessEnv) {
-    const child = spawn('bash', ['-c', command], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] })
-    this.#child = child
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      this.#out += text
-      this.#look()
-    })
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      this.#err += text
-    })
-    this.ended = new Promise((resolve) => {
-      child.on('close', (code) => resolve({ code, out: this.#out, err: this.#err }))
-    })
-  }
-
-  says(sign: RegExp): Promise<RegExpExecArray> {
-    return new Promise((resolve, reject) => {
-      this.#look = () => {
-        const found = sign.exec(this.#out)
-        if (found !== null) resolve(found)
-      }
-      this.#look()
-      void this.ended.then(({ code, err }) => reject(new Error(`it ended with ${code}: ${err}`)))
-    })
-  }
-
-  async stop(): Promise<void> {
-    this.#child.kill()
-    await this.ended
+    run: (command) => start(command).result(),
+    runOn: (command, sign) => start(command).matches(sign)
   }
 }

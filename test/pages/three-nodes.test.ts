@@ -2,24 +2,14 @@
 // guide are replaced by free ones, and its dots by the address that the first node shows.
 import assert from 'node:assert/strict'
 import { copyFile, mkdir, writeFile } from 'node:fs/promises'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { freePort } from '../support/program.ts'
 import { commandsOf, pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const guide = pageOf('docs/guide.md')
 const SECTION = 'Three nodes'
-
-/** A free port. */
-async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
-  return port
-}
 
 test('the section about three nodes works word for word', { skip: NO_SHELL }, async (t) => {
   const ports = new Map<string, number>()

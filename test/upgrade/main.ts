@@ -6,10 +6,10 @@
 // Every second node is killed, and the others are stopped cleanly.
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../force/processes.ts'
+import { LAUNCHER } from '../support/program.ts'
 import { Clients, type Tally } from './clients.ts'
 import { exchangeFolder } from './folder.ts'
 import { load } from './load.ts'
@@ -17,7 +17,6 @@ import { Network } from './network.ts'
 import { releasedLauncher } from './released.ts'
 
 const EARLIER = ['2a835b8', 'e101958']
-const CURRENT = fileURLToPath(new URL('../../packages/cli/bin/halley.js', import.meta.url))
 const PLACEMENTS = ['ring', 'xor']
 
 /** How long the load runs while nothing is replaced, before and after. */
@@ -27,7 +26,7 @@ const CALM_MS = 3_000
 type Version = readonly [name: string, launcher: string]
 
 async function upgrade(processes: Processes, placement: string, released: Version): Promise<boolean> {
-  const current: Version = ['current', CURRENT]
+  const current: Version = ['current', LAUNCHER]
   const network = await Network.start(processes, placement, released[1])
   const clients = new Clients(network.urls)
   const begin = (step: string): void => {

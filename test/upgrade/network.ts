@@ -1,17 +1,13 @@
 // Five nodes of one network, each of which may run another version. A node keeps its folder, its ports and its flags.
 import assert from 'node:assert/strict'
-import { setTimeout } from 'node:timers/promises'
-import { steadyMs } from '@halley/clock'
-import { freePort } from '../force/cluster.ts'
 import type { Processes, Started } from '../force/processes.ts'
+import { freePort } from '../support/program.ts'
+import { until } from '../support/wait.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
 
 /** Outgoing sockets are not bound to this address, where the system has it, so a node's ports stay free while it is down. */
 const HOST = process.platform === 'linux' ? '127.0.0.3' : '127.0.0.1'
-
-/** The time for a node to connect to all others on a busy machine. */
-const HEALTHY_MS = 60_000
 
 interface Place {
   readonly listen: string
@@ -88,15 +84,13 @@ export class Network {
   }
 
   async #healthy(names: readonly string[]): Promise<void> {
-    const end = steadyMs() + HEALTHY_MS
-    for (const name of names)
-      for (;;) {
+    for (const name of names) {
+      const isConnected = async () => {
         const answer = await fetch(`http://${this.#place(name).http}/v1/status`)
-        const { peers } = (await answer.json()) as { peers: number }
-        if (peers >= NAMES.length - 1) break
-        assert.ok(steadyMs() < end, `${name} is connected to ${peers} others only`)
-        await setTimeout(100)
+        return ((await answer.json()) as { peers: number }).peers >= NAMES.length - 1
       }
+      await until(isConnected, `${name} to be connected to all others`)
+    }
   }
 
   #said(name: string, text: string): void {

@@ -5,11 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { createNode } from 'halley'
+import { eventually } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { fill } from '../network/load.ts'
 import { type Usage, usageOf, watch } from '../network/usage.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
-import { httpClient, whenItAnswers } from '../systems/program.ts'
+import { httpClient } from '../systems/program.ts'
 import { HANDLERS } from './peers.ts'
 
 const STARTS = 5
@@ -114,7 +115,7 @@ async function startOften(data: string, shorter: number): Promise<{ started: Sta
     up.push(performance.now() - begun)
     const http = httpClient(node.http)
     try {
-      await whenItAnswers(async () => {
+      await eventually(async () => {
         const { status } = await http.ask('GET', '/v1/objects/object-0')
         if (status !== 200) throw new Error(`HTTP ${status}`)
       })

@@ -1,12 +1,13 @@
 // Benchmark adapter for Halley as a server: `halley start`, with a client in another process that uses the HTTP gateway. Values are
 // strings, because the gateway takes JSON.
-import { createInterface } from 'node:readline'
-import { fileURLToPath } from 'node:url'
+import { LAUNCHER, Program } from '../../../test/support/program.ts'
 import { careful } from './careful.ts'
-import { httpClient, type Program, startProgram } from './program.ts'
+import { httpClient } from './program.ts'
 import { absent, type Start } from './system.ts'
 
-export interface HalleyProgram extends Program {
+export interface HalleyProgram {
+  readonly pid: number
+  stop(): Promise<void>
   readonly addresses: readonly string[]
   /** The gateway's URL: `http://127.0.0.1:…`. */
   readonly http: string
@@ -14,23 +15,16 @@ export interface HalleyProgram extends Program {
   readonly bittorrent?: { readonly mainline: readonly string[]; readonly tracker?: string }
 }
 
-const HALLEY = fileURLToPath(new URL('../../../packages/cli/bin/halley.js', import.meta.url))
-
 export async function startHalley(
   data: string,
   bootstrap: readonly string[],
   options: readonly string[] = []
 ): Promise<HalleyProgram> {
   const joins = bootstrap.flatMap((address) => ['--bootstrap', address])
-  const words = [HALLEY, 'start', '--json', '--data', data, '--http', '127.0.0.1:0', ...joins, ...options]
-  const [program, started] = await startProgram(process.execPath, words, async (output) => {
-    for await (const line of createInterface(output)) {
-      const said = JSON.parse(line) as { event?: string } & Omit<HalleyProgram, keyof Program>
-      if (said.event === 'started') return said
-    }
-    throw new Error('halley start ended without any output')
-  })
-  return { ...started, ...program }
+  const words = [LAUNCHER, 'start', '--json', '--data', data, '--http', '127.0.0.1:0', ...joins, ...options]
+  const program = new Program(process.execPath, words, { stderr: 'inherit' })
+  const started = JSON.parse(await program.says('"started"'))
+  return { ...started, pid: program.child.pid, stop: async () => void (await program.stop()) }
 }
 
 export const start: Start = async ({ bootstrap, data }) => {

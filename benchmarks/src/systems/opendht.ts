@@ -1,7 +1,9 @@
 // Benchmark adapter for OpenDHT: `dhtnode`, with a client in another process that uses its REST proxy. A put adds a value to the key. A get
 // ends when all nodes near the key have answered.
 import { createHash } from 'node:crypto'
-import { freePort, httpClient, startProgram, whenItAnswers } from './program.ts'
+import { freePort, Program } from '../../../test/support/program.ts'
+import { eventually } from '../../../test/support/wait.ts'
+import { httpClient } from './program.ts'
 import { absent, type Start } from './system.ts'
 
 /** Nodes of other networks are ignored. */
@@ -12,11 +14,12 @@ export const start: Start = async ({ bootstrap }) => {
   const joins = bootstrap.flatMap((address) => ['-b', `127.0.0.1:${address}`])
   const words = ['-s', '--no-rate-limit', '-n', NETWORK, '-p', port, '--proxyserver', proxy, ...joins]
   const http = httpClient(`http://127.0.0.1:${proxy}`)
-  const [program] = await startProgram('dhtnode', words, () => whenItAnswers(() => http.ask('GET', '/')))
+  const program = new Program('dhtnode', words, { stdin: 'ignore', stderr: 'inherit' })
+  await eventually(() => http.ask('GET', '/'))
   const pathOf = (key: string): string => `/${createHash('sha1').update(key).digest('hex')}`
   return {
     addresses: [port],
-    pids: [program.pid],
+    pids: [program.child.pid as number],
     put: async (key, value) => {
       const body = JSON.stringify({ data: Buffer.from(value).toString('base64') })
       const { status } = await http.ask('POST', pathOf(key), body)

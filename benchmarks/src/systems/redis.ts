@@ -3,8 +3,7 @@
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { createInterface } from 'node:readline'
-import { freePort, startProgram } from './program.ts'
+import { freePort, Program } from '../../../test/support/program.ts'
 import { absent, type Start } from './system.ts'
 
 export const start: Start = async ({ data }) => {
@@ -12,13 +11,12 @@ export const start: Start = async ({ data }) => {
   const port = await freePort()
   const place = ['--bind', '127.0.0.1', '--port', String(port), '--dir', data, '--save', '']
   const durable = ['--appendonly', 'yes', '--appendfsync', 'always']
-  const [program] = await startProgram('redis-server', [...place, ...durable], async (output) => {
-    for await (const line of createInterface(output)) if (line.includes('Ready to accept connections')) return
-  })
+  const program = new Program('redis-server', [...place, ...durable], { stderr: 'inherit' })
+  await program.says('Ready to accept connections')
   const redis = await connectRedis(port)
   return {
     addresses: [],
-    pids: [program.pid],
+    pids: [program.child.pid as number],
     put: async (key, value) => void (await redis.send('SET', key, value)),
     get: async (key) => {
       const found = await redis.send('GET', key)

@@ -1,8 +1,8 @@
 // Three real nodes, two of them gateways. Their DHT nodes and trackers share all swarms, and keep working when the third node is gone.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
 import { createNode, type HalleyNode } from 'halley'
+import { until } from '../../../test/support/wait.ts'
 import { type Bittorrent, startBittorrent } from '../src/start.ts'
 import { rawClient } from './mainline/clients.ts'
 import { announcePath, httpGet, UdpClient } from './tracker/client.ts'
@@ -18,10 +18,7 @@ async function network(t: TestContext): Promise<{ nodes: HalleyNode[]; gateways:
     t.after(() => node.stop())
     nodes.push(node)
   }
-  for (let looks = 0; !nodes.every((node) => node.status().peers === 2); looks++) {
-    assert.ok(looks < 600, 'the nodes have met within a minute')
-    await setTimeout(100)
-  }
+  await until(() => nodes.every((node) => node.status().peers === 2), 'the nodes to meet')
   const gateways: Bittorrent[] = []
   for (const node of nodes.slice(0, 2)) {
     const gateway = await startBittorrent(node, { mainline: ['127.0.0.1:0'], tracker: '127.0.0.1:0' })
@@ -51,10 +48,6 @@ test('gateways: a peer announced at one by UDP, HTTP or the DHT is found at the 
   const other = await rawClient(here.mainline[0]!)
   t.after(() => other.close())
   // A view of a second ago may not have them yet.
-  for (let looks = 0; looks < 600; looks++) {
-    const { r } = await other.ask('get_peers', { info_hash: HASH })
-    if (portsOf(r.values).length === 3) return
-    await setTimeout(100)
-  }
-  assert.fail('not all three were found within a minute')
+  const found = async () => portsOf((await other.ask('get_peers', { info_hash: HASH })).r.values)
+  await until(async () => (await found()).length === 3, 'all three peers')
 })

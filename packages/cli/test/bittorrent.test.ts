@@ -42,7 +42,7 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
   assert.match(metrics, /^halley_bittorrent_swarms 1$/m)
   node.child.kill('SIGTERM')
   assert.deepEqual(await node.ended, { code: 0, signal: null })
-  assert.doesNotMatch(node.complaints(), /"level":"(?:warn|error)"/)
+  assert.doesNotMatch(node.err, /"level":"(?:warn|error)"/)
 })
 
 const skip = process.platform === 'darwin' && 'macOS has 127.0.0.1 alone'

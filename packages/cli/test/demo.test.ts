@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { after } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { until } from '../../../test/support/wait.ts'
 import { running } from './captured.ts'
 
 // Demos make their folders here, where no other demo of the machine makes any.
@@ -18,7 +18,7 @@ test('the demo shows all its steps, and leaves no process or folder behind', asy
   await demo.says('written while a node is down')
   await demo.says('"stopped"')
   assert.deepEqual(await demo.ended, { code: 0, signal: null })
-  assert.equal(demo.complaints(), '')
+  assert.equal(demo.err, '')
   assert.match(killed.node, /^node \d$/)
   assert.deepEqual(readdirSync(folder), [])
 })
@@ -33,11 +33,7 @@ test('the nodes of a killed demo end, too', async (t) => {
   assert.equal(pids.length, 4)
   demo.child.kill('SIGKILL')
   await demo.ended
-  const deadline = performance.now() + 60_000
-  while (pids.some(isAlive)) {
-    assert.ok(performance.now() < deadline, 'nodes are still there')
-    await setTimeout(50)
-  }
+  await until(() => !pids.some(isAlive), 'the nodes to end')
 })
 
 function isAlive(pid: number): boolean {

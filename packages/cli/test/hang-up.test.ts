@@ -4,8 +4,9 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { setTimeout as wait } from 'node:timers/promises'
-import { LAUNCHER, temporaryFolder } from './captured.ts'
+import { LAUNCHER } from '../../../test/support/program.ts'
+import { until } from '../../../test/support/wait.ts'
+import { temporaryFolder } from './captured.ts'
 
 const skip = process.platform !== 'linux' && 'the signs are Linux’s'
 
@@ -47,13 +48,6 @@ async function started(t: TestContext, command: readonly string[], inTerminal = 
   t.after(() => void spawnSync('kill', ['-KILL', '--', `-${child.pid}`]))
   await until(async () => (await said()).includes('\n'))
   return { pid: child.pid!, http: JSON.parse(await said()).http, said }
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (let times = 0; !(await holds()); times++) {
-    assert.ok(times < 1_200, 'not within a minute')
-    await wait(50)
-  }
 }
 
 // Plain JavaScript, as the launcher.

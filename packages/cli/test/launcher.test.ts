@@ -25,7 +25,7 @@ test('on a recent Node, the launcher runs the program with its arguments and exi
   assert.equal((await running(t, ['get']).ended).code, 2)
   const failing = running(t, ['try', '/nowhere'])
   assert.equal((await failing.ended).code, 1)
-  assert.match(failing.complaints(), /^halley: [^\n]+\n$/)
+  assert.match(failing.err, /^halley: [^\n]+\n$/)
 })
 
 test('on an old Node, the launcher starts the Node of the checkout', { skip }, async (t) => {
@@ -33,7 +33,7 @@ test('on an old Node, the launcher starts the Node of the checkout', { skip }, a
   const trying = running(t, ['try', GREETING], OLD)
   await trying.says('Hello world!')
   assert.equal((await trying.ended).code, 0)
-  assert.equal(trying.complaints(), '')
+  assert.equal(trying.err, '')
 })
 
 test('on an old Node, the launcher passes signals and the exit code on', { skip }, async (t) => {

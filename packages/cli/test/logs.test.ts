@@ -54,20 +54,14 @@ test('an empty log prints a note, but nothing with --json', async (t) => {
 
 test('--follow prints each new line once', async (t) => {
   const lines = [line(1, 'one')]
-  const {
-    says,
-    child,
-    ended,
-    lines: printed
-  } = running(t, ['logs', 'k', '--follow', '--node', await logging(t, lines)])
-  await says('one')
+  const program = running(t, ['logs', 'k', '--follow', '--node', await logging(t, lines)])
+  await program.says('one')
   lines.push(line(2, 'two'))
-  await says('two')
+  await program.says('two')
   lines.push(line(3, 'three'))
-  await says('three')
-  assert.equal(printed.length, 3)
-  child.kill('SIGINT')
-  await ended
+  await program.says('three')
+  assert.equal(program.lines.length, 3)
+  await program.stop('SIGINT')
 })
 
 test('logs fails if a node does not answer', async () => {

@@ -7,10 +7,11 @@ import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import fc from 'fast-check'
+import { LAUNCHER } from '../../../test/support/program.ts'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
 import { oddTexts } from '../../model/test/odd-texts.ts'
 import { linesOf } from '../src/lines.ts'
-import { captured, LAUNCHER, temporaryFolder } from './captured.ts'
+import { captured, temporaryFolder } from './captured.ts'
 
 const UNIX = { skip: process.platform === 'win32' }
 const LINE = '{"key": "colour", "value": "blue"}'

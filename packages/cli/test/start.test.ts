@@ -7,11 +7,12 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import test, { type TestContext } from 'node:test'
-import { captured, GREETING, LAUNCHER, type Running, running, temporaryFolder } from './captured.ts'
+import { LAUNCHER, type Program } from '../../../test/support/program.ts'
+import { captured, GREETING, running, temporaryFolder } from './captured.ts'
 
 const ALONE = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json']
 
-interface Started extends Running {
+interface Started extends Program {
   readonly http: string
   readonly data: string
   readonly address: string
@@ -22,7 +23,7 @@ async function started(t: TestContext, ...more: string[]): Promise<Started> {
   const node = running(t, ['start', '--data', data, '--http', '127.0.0.1:0', ...ALONE, ...more])
   const { event, http, addresses } = JSON.parse(await node.says('"started"'))
   assert.equal(event, 'started')
-  return { ...node, http, data, address: addresses[0] }
+  return Object.assign(node, { http, data, address: addresses[0] })
 }
 
 test('a node starts, answers every command, and stops cleanly on SIGTERM', async (t) => {
@@ -49,7 +50,7 @@ test('a node starts, answers every command, and stops cleanly on SIGTERM', async
   assert.match((await captured('put', 'large', '--value-file', large, ...at)).err, /BODY_TOO_LARGE/)
   node.child.kill('SIGTERM')
   assert.deepEqual(await node.ended, { code: 0, signal: null })
-  const log = node.complaints().trimEnd().split('\n')
+  const log = node.err.trimEnd().split('\n')
   assert.deepEqual(
     log
       .map((line) => JSON.parse(line))
@@ -66,10 +67,7 @@ test('the log has a line for each event, with its time, also as text', async (t)
   const node = await started(t, '--log', 'text', '--owner-cpu', '777')
   await node.complains('\n')
   const time = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/
-  assert.match(
-    node.complaints(),
-    new RegExp(`${time.source} info  node \\S+ has started: .* n=1 .*ownerCpuMs=777\n$`)
-  )
+  assert.match(node.err, new RegExp(`${time.source} info  node \\S+ has started: .* n=1 .*ownerCpuMs=777\n$`))
 })
 
 const full = process.platform !== 'linux' && 'only Linux has a file that is always full'
@@ -161,7 +159,7 @@ test('a data folder that another node uses is refused', async (t) => {
   const second = running(t, ['start', '--data', node.data, '--http', '127.0.0.1:0', ...ALONE])
   const outcome = await Promise.race([second.ended, second.says('"started"')])
   assert.deepEqual(outcome, { code: 1, signal: null })
-  assert.equal(JSON.parse(second.complaints()).error.code, 'FOLDER_IN_USE')
+  assert.equal(JSON.parse(second.err).error.code, 'FOLDER_IN_USE')
 })
 
 test('a node with tokens serves commands that give one, and reads them from its file', async (t) => {

@@ -140,14 +140,14 @@ test('--watch runs the file again each time it is saved, also after an error', a
   const file = join(await temporaryFolder(t), 'watched.aso.ts')
   const save = (reply: string) => writeFile(file, `export default { onGet() { return ${reply} } }`)
   await save('"first"')
-  const { child, says, complains, ended } = running(t, ['try', file, '--watch'])
-  await says('"first"')
+  const program = running(t, ['try', file, '--watch'])
+  await program.says('"first"')
   await save('"second" as')
-  await complains('watched.aso.ts:1:')
+  await program.complains('watched.aso.ts:1:')
   await save('("third" as string)')
-  await says('"third"')
-  child.kill('SIGINT')
-  await ended
+  await program.says('"third"')
+  program.child.kill('SIGINT')
+  await program.ended
 })
 
 const CALLING = `export default {

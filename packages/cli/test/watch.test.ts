@@ -25,19 +25,19 @@ test('watch prints each state, and goes on where it was when the node is back', 
   node.watching = showing(ABSENT, GOT)
   const first = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => first.stop())
-  const { says, complains, child, ended, lines } = running(t, ['watch', 'k', '--node', first.url])
-  assert.match(await says('no object'), /^\d{4}-\S+Z there is no object$/)
-  assert.match(await says('hello'), /Z "hello"$/)
+  const program = running(t, ['watch', 'k', '--node', first.url])
+  assert.match(await program.says('no object'), /^\d{4}-\S+Z there is no object$/)
+  assert.match(await program.says('hello'), /Z "hello"$/)
   await first.stop()
-  await complains('is lost; trying again')
+  await program.complains('is lost; trying again')
   // The state that the command has, and another one.
   node.watching = showing(GOT, { ...GOT, context: 'ctx.9', value: 'again' })
   const second = await startGateway(node, { host: '127.0.0.1', port: Number(new URL(first.url).port) })
   t.after(() => second.stop())
-  await says('again')
-  assert.equal(lines.length, 3)
-  child.kill('SIGINT')
-  await ended
+  await program.says('again')
+  assert.equal(program.lines.length, 3)
+  program.child.kill('SIGINT')
+  await program.ended
 })
 
 test('watch fails if the node does not answer, or refuses', async (t) => {
@@ -63,9 +63,9 @@ test('watch outlasts the errors of a proxy, and prints line separators as they a
   const cutOff = Buffer.from('id: 1\ndata: "é').subarray(0, -1)
   const faults = [badGateway, (response: ServerResponse) => response.writeHead(200, STREAM).end(cutOff)]
   proxy.handle = (_path, response, pass) => (faults.shift() ?? pass)(response)
-  const { child, complains } = running(t, ['watch', 'k', '--json', '--node', proxy.url])
-  const printed = once(child.stdout as Readable, 'data')
-  await complains('a proxy says 502')
+  const program = running(t, ['watch', 'k', '--json', '--node', proxy.url])
+  const printed = once(program.child.stdout as Readable, 'data')
+  await program.complains('a proxy says 502')
   assert.equal(JSON.parse(await printed.then(String)).value, value)
 })
 
@@ -77,7 +77,7 @@ test('watch moves on to the next node when the heartbeats stop', async (t) => {
   const hanging = await startProxy(t, gateway.url)
   hanging.handle = (_path, response) =>
     response.writeHead(200, { ...STREAM, 'halley-heartbeat': 20 }).write(':\n\n')
-  const { says, complains } = running(t, ['watch', 'k', '--node', hanging.url, '--node', gateway.url])
-  await complains('no answer within 0.06 s')
-  await says('hello')
+  const program = running(t, ['watch', 'k', '--node', hanging.url, '--node', gateway.url])
+  await program.complains('no answer within 0.06 s')
+  await program.says('hello')
 })

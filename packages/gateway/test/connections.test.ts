@@ -5,9 +5,10 @@ import { once } from 'node:events'
 import { Agent, get } from 'node:http'
 import { connect } from 'node:net'
 import test, { type TestContext } from 'node:test'
+import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT } from './fake-node.ts'
-import { connected, served, UPGRADE, until } from './served.ts'
+import { connected, served, UPGRADE } from './served.ts'
 
 test('the gateway keeps idle connections longer than proxies do', async (t) => {
   const { gateway } = await served(t)

@@ -3,9 +3,10 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import test, { type TestContext } from 'node:test'
+import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT, WRITTEN } from './fake-node.ts'
-import { bearer, connected, fileOf, opened, served, until } from './served.ts'
+import { bearer, connected, fileOf, opened, served } from './served.ts'
 
 /** A gateway with the tokens `kept` and `lost`, whose watches and gets go on until they are ended. */
 async function guarded(t: TestContext) {

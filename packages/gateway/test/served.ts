@@ -6,7 +6,6 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { type Gateway, type GatewayOptions, startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
@@ -160,10 +159,6 @@ export async function opened(url: string, headers: Record<string, string> = {}) 
       return next()
     }
   }
-}
-
-export async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await setTimeout(2)
 }
 
 export async function fileOf(t: TestContext, text: string | Buffer): Promise<string> {

@@ -1,10 +1,11 @@
 // One address cannot take all connections or all memory. The addresses here are those that a named proxy forwards.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
+import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import type { GatewayOptions } from '../src/start.ts'
 import { GOT } from './fake-node.ts'
-import { connected, JSON_BODY, opened, served, until } from './served.ts'
+import { connected, JSON_BODY, opened, served } from './served.ts'
 
 const from = (address: string) => ({ 'x-forwarded-for': address })
 

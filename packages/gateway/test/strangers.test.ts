@@ -1,9 +1,10 @@
 // What a client gets before it has shown a token: a few kilobytes and a few seconds, and nobody else's connection.
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
+import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import type { GatewayOptions } from '../src/start.ts'
-import { bearer, connected, fileOf, opened, served, until } from './served.ts'
+import { bearer, connected, fileOf, opened, served } from './served.ts'
 
 const { strangerMs, strangerPollMs, strangerBytes, strangersReserveBytes } = GATEWAY_LIMITS
 

@@ -10,10 +10,11 @@ import { join } from 'node:path'
 import { json, text } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
 import { connect, type TLSSocket } from 'node:tls'
+import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
-import { bearer, connected, fileOf, served, until } from './served.ts'
+import { bearer, connected, fileOf, served } from './served.ts'
 
 const skip = spawnSync('openssl', ['version']).status === 0 ? false : 'openssl is not installed'
 

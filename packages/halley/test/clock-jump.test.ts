@@ -1,7 +1,7 @@
 // The wall clock jumps by more than an hour, forwards and backwards: nodes find each other as before.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { eventually } from '../../../test/support/wait.ts'
 import { createNode, type HalleyNode } from '../src/index.ts'
 
 const KEYS = Array.from({ length: 8 }, (_, at) => `key-${at}`)
@@ -37,17 +37,4 @@ test('a newcomer reads what is there, and survivors answer, after jumps of the c
 
 async function readAll(node: HalleyNode): Promise<void> {
   for (const key of KEYS) assert.equal((await eventually(() => node.get(key))).value, key)
-}
-
-/** Again, while the network is looking for who is there. */
-async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + 60_000
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > deadline) throw error
-      await setTimeout(50)
-    }
-  }
 }

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { until } from '../../../test/support/wait.ts'
 import { type CreateNodeOptions, createNode, type HalleyNode } from '../src/index.ts'
 
 let folder: string
@@ -69,6 +69,6 @@ test('a node that serves alone goes on when nodes with another quorum join it', 
   const alone = await start({ n: 1, r: 1, w: 1 })
   await alone.put('key', { value: 1 })
   for (const _ of [1, 2]) await start({ n: 3, r: 3, w: 3, bootstrap: alone.addresses() })
-  while (alone.status().peers < 2) await setTimeout(20)
+  await until(() => alone.status().peers >= 2)
   assert.equal(alone.status().cluster?.misfit, undefined)
 })

@@ -1,10 +1,10 @@
 // The driver over the memory twins: real cores, a real sandbox, no sockets and no disk.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import { type Coordinate, distance, keyBytes } from '@halley/model'
 import type { NodeCount } from '@halley/node'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
+import { until } from '../../../test/support/wait.ts'
 import { createCluster } from './memory-cluster.ts'
 
 const GREETING = `export default {
@@ -224,12 +224,3 @@ test('an object that asks for coordinates where there are none yet is told nothi
   await cluster.member(0).client.put('k', { code })
   assert.deepEqual((await cluster.member(0).client.get('k')).value, [0, 0])
 })
-
-/** Looks again whenever the loop has gone round: deadlines of some milliseconds pass meanwhile. */
-async function until(holds: () => boolean): Promise<void> {
-  const end = performance.now() + 60_000
-  while (!holds()) {
-    assert.ok(performance.now() < end, 'it never came to that')
-    await setImmediate()
-  }
-}

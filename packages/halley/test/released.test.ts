@@ -1,8 +1,8 @@
 // The objects in the data folders of released versions are read whole.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
 import { openLmdbStorage } from '@halley/storage'
+import { until } from '../../../test/support/wait.ts'
 import { RELEASED_FOLDERS, unpackReleased } from '../../storage/test/released.ts'
 import { withFolder } from '../../storage/test/words.ts'
 import { read } from '../src/adapters/disk.ts'
@@ -57,8 +57,7 @@ test(
       const keysAt = async (at: number) =>
         (await listKeys(member(at).storage, {}, Number.MAX_SAFE_INTEGER)).keys.map(({ key }) => key)
       for (const at of [1, 2]) {
-        while ((await keysAt(at)).length < expected.length)
-          await setTimeout(20, undefined, { signal: t.signal })
+        await until(async () => (await keysAt(at)).length >= expected.length)
         assert.deepEqual(await keysAt(at), expected)
       }
     })

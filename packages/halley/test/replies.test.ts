@@ -1,9 +1,9 @@
 // Clients that are answered later, by capabilities: with the real sandbox over the memory twins.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { setImmediate } from 'node:timers/promises'
 import type { NodeCount } from '@halley/node'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
+import { until } from '../../../test/support/wait.ts'
 import { type Cluster, createCluster } from './memory-cluster.ts'
 
 const TOPIC = `export default {
@@ -30,14 +30,6 @@ after(() => sandbox.close())
 
 function counted(cluster: Cluster, name: NodeCount): number {
   return [0, 1, 2].reduce((sum, at) => sum + cluster.member(at).node.counts[name], 0)
-}
-
-async function until(holds: () => Promise<boolean> | boolean): Promise<void> {
-  const end = performance.now() + 60_000
-  while (!(await holds())) {
-    assert.ok(performance.now() < end, 'it never came to that')
-    await setImmediate()
-  }
 }
 
 test('publish and subscribe: subscribers wait, a put answers them all, each once', async () => {

@@ -6,7 +6,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { eventually } from '../../../test/support/wait.ts'
 import { type CreateNodeOptions, createNode, type HalleyNode } from '../src/index.ts'
 
 /** Another machine, as far as loopback has one: macOS answers at 127.0.0.1 alone. */
@@ -89,17 +89,4 @@ function portOf(node: HalleyNode): number {
 
 async function readAll(nodes: readonly HalleyNode[]): Promise<void> {
   for (const node of nodes) assert.equal((await eventually(() => node.get('key'))).value, 1)
-}
-
-/** Again, while the nodes are looking for each other. */
-async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + 60_000
-  for (;;) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (performance.now() > deadline) throw error
-      await setTimeout(50)
-    }
-  }
 }

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { until } from '../../../test/support/wait.ts'
 import { type CreateNodeOptions, createNode, type HalleyNode } from '../src/index.ts'
 
 let folder: string
@@ -33,17 +33,8 @@ async function startMany(count: number, options: CreateNodeOptions = {}): Promis
   const nodes = [await start(options)]
   while (nodes.length < count)
     nodes.push(await start({ ...options, bootstrap: (nodes[0] as HalleyNode).addresses() }))
-  await eventually('all know the same', () => new Set(nodes.map((node) => node.ring()?.digest)).size === 1)
+  await until(() => new Set(nodes.map((node) => node.ring()?.digest)).size === 1, 'all know the same')
   return nodes
-}
-
-/** For what no event announces. */
-async function eventually(what: string, condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`waited a minute for: ${what}`)
-    await setTimeout(20)
-  }
 }
 
 function joined(node: HalleyNode): string[] {
@@ -63,8 +54,9 @@ test('every node knows every key’s nodes, and the same ones', async () => {
   }
   const { version, forms } = first.status().programs
   const others = [{ version, forms, nodes: 3 }]
-  await eventually('it has met them all', () =>
-    first.status().programs.others.every((other) => other.version !== undefined)
+  await until(
+    () => first.status().programs.others.every((other) => other.version !== undefined),
+    'it has met them all'
   )
   assert.deepEqual(first.status().programs, { version, forms, readByAll: forms, others })
   for (let at = 0; at < 12; at++) await (nodes[at % 4] as HalleyNode).put(`key-${at}`, { value: at })
@@ -81,11 +73,12 @@ test('a restart is no join: the folder remembers the ring, and the node needs no
   await fourth.stop()
   fourth = await start({ data })
   assert.equal(joined(fourth).length, 4, 'before it has heard from anybody')
-  await eventually('it has found the others', () => fourth.status().peers === 3)
+  await until(() => fourth.status().peers === 3, 'it has found the others')
   await fourth.put('k', { value: 1 })
   assert.equal((await third.get('k')).value, 1)
-  await eventually('the new address is known', () =>
-    [first, second, third].every((node) => node.ring()?.digest === fourth.ring()?.digest)
+  await until(
+    () => [first, second, third].every((node) => node.ring()?.digest === fourth.ring()?.digest),
+    'the new address is known'
   )
 })
 
@@ -94,20 +87,20 @@ test('a node that leaves hands over all it has, is told so, and joins again only
   const rest = (await startMany(3)) as [HalleyNode, HalleyNode, HalleyNode]
   const bootstrap = rest[0].addresses()
   let leaver = await start({ data, bootstrap })
-  await eventually('all have heard of it', () => rest.every((node) => joined(node).length === 4))
+  await until(() => rest.every((node) => joined(node).length === 4), 'all have heard of it')
   for (let at = 0; at < 30; at++) await leaver.put(`key-${at}`, { value: at })
   await leaver.leave()
   await leaver.departed
   assert.equal(leaver.status().records, 0)
   assert.equal(leaver.ring()?.leaving, 'gone')
   await leaver.stop()
-  await eventually('all know that it has left', () => rest.every((node) => joined(node).length === 3))
+  await until(() => rest.every((node) => joined(node).length === 3), 'all know that it has left')
   for (let at = 0; at < 30; at++)
     assert.equal((await (rest[at % 3] as HalleyNode).get(`key-${at}`)).value, at)
 
   await assert.rejects(start({ data, bootstrap }), { code: 'NODE_LEFT' })
   leaver = await start({ data, bootstrap, rejoin: true })
-  await eventually('it is a member again', () => rest.every((node) => joined(node).length === 4))
+  await until(() => rest.every((node) => joined(node).length === 4), 'it is a member again')
   assert.equal((await leaver.get('key-7')).value, 7)
 })
 
@@ -117,7 +110,7 @@ test('a member that is gone for good is removed at any node, and what cannot lea
   await third.stop()
   await assert.rejects(first.leave('nobody'), { code: 'MEMBER_UNKNOWN' })
   await first.leave(third.id)
-  await eventually('both know it', () => joined(first).length === 2 && joined(second).length === 2)
+  await until(() => joined(first).length === 2 && joined(second).length === 2, 'both know it')
   assert.equal((await second.get('k')).value, 'kept')
   const alone = await start()
   await assert.rejects(alone.leave(), { code: 'LAST_MEMBER' })

@@ -2,7 +2,7 @@
 // notices it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
+import { until } from '../../../test/support/wait.ts'
 import { PauseDetector } from '../src/adapters/clock.ts'
 import { createNode } from '../src/index.ts'
 
@@ -27,28 +27,18 @@ test('dates, lifetimes and timers follow the wall clock while the node runs', as
   assert.ok(Math.abs((await dateOf()) - Date.now()) < HOUR / 60)
   assert.equal((await node.get('short')).found, false)
   assert.equal((await node.get('long')).found, true)
-  const patience = real() + 60_000
-  while ((await node.get('timer')).value !== 1) {
-    assert.ok(real() < patience, 'the timer was due six hours ago')
-    await setTimeout(50)
-  }
+  await until(async () => (await node.get('timer')).value === 1, 'the timer was due six hours ago')
 
   // Written by a clock that is eight hours ahead, and corrected then.
   const beat = `export default { ticks: 0, onTimer () { this.ticks++ }, onGet () { return this.ticks },
     onPut () { comet.setTimer('beat', { every: 1000 }) } }`
   await node.put('beat', { code: beat })
   const ticks = async (): Promise<number> => (await node.get('beat')).value as number
-  while ((await ticks()) < 1) {
-    assert.ok(real() < patience + 60_000, 'its first tick is due after a second')
-    await setTimeout(50)
-  }
+  await until(async () => (await ticks()) >= 1, 'its first tick is due after a second')
 
   ahead = -HOUR
   const before = await ticks()
-  while ((await ticks()) < before + 2) {
-    assert.ok(real() < patience + 120_000, 'it goes on every second, whatever the clock says')
-    await setTimeout(50)
-  }
+  await until(async () => (await ticks()) >= before + 2, 'it goes on every second, whatever the clock says')
   assert.ok(Math.abs((await dateOf()) - Date.now()) < HOUR / 60)
   assert.equal((await node.get('short')).found, true, 'by this clock its hour is not over')
 })

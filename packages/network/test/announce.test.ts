@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { after, test } from 'node:test'
+import { freePort } from '../../../test/support/program.ts'
 import { bytes, Recorder } from './recorder.ts'
-import { freePort, startNode, stopAll } from './world.ts'
+import { startNode, stopAll } from './world.ts'
 
 after(stopAll)
 

@@ -1,7 +1,6 @@
 // Starts `echo.ts` in its own process.
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { Program } from '../../../test/support/program.ts'
 
 export interface Child {
   readonly id: string
@@ -11,9 +10,6 @@ export interface Child {
 
 export async function startEcho(bootstrap: readonly string[]): Promise<Child> {
   const script = fileURLToPath(new URL('./echo.ts', import.meta.url))
-  const child = spawn(process.execPath, [script, ...bootstrap], { stdio: ['pipe', 'pipe', 'inherit'] })
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  const { value, done } = await lines.next()
-  if (done === true) throw new Error(`the echo node ended with code ${child.exitCode}`)
-  return { ...JSON.parse(value), kill: () => void child.kill('SIGKILL') }
+  const echo = new Program(process.execPath, [script, ...bootstrap], { stderr: 'inherit' })
+  return { ...JSON.parse(await echo.says('{')), kill: () => void echo.child.kill('SIGKILL') }
 }

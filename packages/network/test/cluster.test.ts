@@ -3,12 +3,14 @@ import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
+import { freePort } from '../../../test/support/program.ts'
+import { until } from '../../../test/support/wait.ts'
 import type { ClusterOptions, Kept } from '../src/cluster/terms.ts'
 import { askNearestBy } from '../src/overlay/kad-dht.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
-import { bytes, eventually, Recorder } from './recorder.ts'
-import { freePort, plainHost, startNode, stopAll, type Tuning } from './world.ts'
+import { bytes, Recorder } from './recorder.ts'
+import { plainHost, startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
 
@@ -87,7 +89,7 @@ describe('a cluster', () => {
     const [a, alone] = [await start(), await start()]
     const b = await start([a, alone])
     await connected(a, b, alone)
-    await eventually('one id', () => new Set([a, b, alone].map(idOf)).size === 1)
+    await until(() => new Set([a, b, alone].map(idOf)).size === 1, 'one id')
   })
 
   it('does not take in a node alone that has objects, unless that node is told to join', async () => {
@@ -107,7 +109,7 @@ describe('a cluster', () => {
     const a = await start([relay], { secrets: ['old'] }, hidden)
     const b = await start([relay], { secrets: ['new'] }, hidden)
     const relaying = () => relay.network.reach!().relaying
-    await eventually('an address', () => b.network.addresses().length > 0)
+    await until(() => b.network.addresses().length > 0, 'an address')
     a.network.learn(b.network.self, b.network.addresses())
     a.network.send(b.network.self, bytes('hello'))
     for (const { recorder } of [a, b]) await recorder.until('a clash', () => recorder.clashes.length > 0)
@@ -120,7 +122,7 @@ describe('a cluster', () => {
   })
 
   it('is one, if all its nodes are new and wait for each other', async () => {
-    const ports = await Promise.all([1, 2, 3, 4].map(freePort))
+    const ports = await Promise.all([1, 2, 3, 4].map(() => freePort()))
     const addresses = ports.map((port) => `/ip4/127.0.0.1/tcp/${port}`)
     const nodes = await Promise.all(
       addresses.map((address, at) =>
@@ -128,9 +130,9 @@ describe('a cluster', () => {
         start([], {}, { listen: [address], bootstrap: [addresses[(at + 1) % 4] as string] })
       )
     )
-    await eventually(
-      'one id',
-      () => idOf(nodes[0] as Started) !== undefined && new Set(nodes.map(idOf)).size === 1
+    await until(
+      () => idOf(nodes[0] as Started) !== undefined && new Set(nodes.map(idOf)).size === 1,
+      'one id'
     )
     await connected(...nodes)
   })
@@ -199,7 +201,7 @@ describe('a secret', () => {
     }
     // The connection may be closed already.
     await talk().catch(() => {})
-    await eventually('the connection is closed', () => connection.status !== 'open')
+    await until(() => connection.status !== 'open', 'the connection is closed')
     assert.deepEqual(a.recorder.frames, [])
   })
 })

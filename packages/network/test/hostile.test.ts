@@ -11,9 +11,10 @@ import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
 import { createLibp2p } from 'libp2p'
+import { until } from '../../../test/support/wait.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL, KAD_PROTOCOL } from '../src/protocol.ts'
-import { bytes, eventually, Recorder } from './recorder.ts'
+import { bytes, Recorder } from './recorder.ts'
 import { startNode, stopAll } from './world.ts'
 
 after(stopAll)
@@ -67,7 +68,7 @@ describe('a node under attack', () => {
     return connection.newStream(protocol)
   }
   const faultCodes = () => atVictim.faults.map((fault) => fault.code)
-  const hungUp = () => eventually('the end of the connection', () => connection.status !== 'open')
+  const hungUp = () => until(() => connection.status !== 'open', 'the end of the connection')
 
   it('survives random bytes on its port', async () => {
     for (let index = 0; index < 20; index++) {

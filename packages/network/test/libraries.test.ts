@@ -10,11 +10,12 @@ import { PING_PROTOCOL } from '@libp2p/ping'
 import { lpStream } from '@libp2p/utils'
 import { yamux } from '@libp2p/yamux'
 import { multiaddr } from '@multiformats/multiaddr'
+import { until } from '../../../test/support/wait.ts'
 import { watchStreams } from '../src/faults.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { askNearestBy, routingTableOf } from '../src/overlay/kad-dht.ts'
 import { KAD_PROTOCOL, streamLimit } from '../src/protocol.ts'
-import { bytes, eventually } from './recorder.ts'
+import { bytes } from './recorder.ts'
 import { startHost } from './world.ts'
 
 const PROTOCOL = '/test/1.0.0'
@@ -27,7 +28,7 @@ async function pair(
   const faults: string[] = []
   watchStreams(host, ({ message }) => faults.push(message))
   const inward = await peer.dial(host.getMultiaddrs())
-  await eventually('the connection', () => host.getConnections().length > 0)
+  await until(() => host.getConnections().length > 0, 'the connection')
   return { host, peer, faults, inward }
 }
 
@@ -49,7 +50,7 @@ describe('libp2p', () => {
       throw new TypeError('a bug')
     })
     await lpStream(await inward.newStream(PROTOCOL)).write(bytes('x'))
-    await eventually('the end of the connection', () => inward.status !== 'open')
+    await until(() => inward.status !== 'open', 'the end of the connection')
     assert.deepEqual(faults, ['a bug'])
   })
 
@@ -61,7 +62,7 @@ describe('libp2p', () => {
     }
     const host = await startHost(t, { gater: { denyInboundConnection } })
     await (await startHost(t)).dial(host.getMultiaddrs())
-    await eventually('the connection', () => host.getConnections().length > 0)
+    await until(() => host.getConnections().length > 0, 'the connection')
     assert.equal(host.getConnections()[0]?.timeline, sockets[0]?.timeline)
   })
 })
@@ -91,7 +92,7 @@ for (const protocol of [PING_PROTOCOL, KAD_PROTOCOL])
     const stream = await inward.newStream(protocol)
     // For kad-dht, this begins a message of a megabyte.
     stream.send(Buffer.concat([Uint8Array.of(0x80, 0x80, 0x40), Buffer.alloc(20_000)]))
-    await eventually('the end of the connection', () => inward.status !== 'open')
+    await until(() => inward.status !== 'open', 'the end of the connection')
     assert.match(faults.join(), /^more than \d+ bytes$/)
   })
 

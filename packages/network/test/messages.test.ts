@@ -4,6 +4,7 @@ import { after, describe, it, type TestContext } from 'node:test'
 import type { Connection, Stream } from '@libp2p/interface'
 import { multiaddr } from '@multiformats/multiaddr'
 import fc from 'fast-check'
+import { until } from '../../../test/support/wait.ts'
 import { PEER_ADDRESSES, usable } from '../src/addresses.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { encodeFrames } from '../src/links/frames.ts'
@@ -23,7 +24,7 @@ import {
   readSignal
 } from '../src/reach/messages.ts'
 import { Talk } from '../src/reach/talk.ts'
-import { bytes, eventually, Recorder } from './recorder.ts'
+import { bytes, Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
 
 after(stopAll)
@@ -44,7 +45,7 @@ async function meet(t: TestContext): Promise<[Recorder, Network, Host]> {
 
 async function blamed(recorder: Recorder, peer: Host, connection: Connection, protocol: string) {
   await recorder.until('a fault', () => recorder.faults.length > 0)
-  await eventually('the end of the connection', () => connection.status !== 'open')
+  await until(() => connection.status !== 'open', 'the end of the connection')
   assert.deepEqual(
     recorder.faults.map((fault) => [fault.peer, fault.details.protocol]),
     [[peer.peerId.toString(), protocol]]

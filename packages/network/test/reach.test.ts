@@ -6,6 +6,7 @@ import { after, describe, it } from 'node:test'
 import type { PeerId } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { multiaddr } from '@multiformats/multiaddr'
+import { until } from '../../../test/support/wait.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import type { Network } from '../src/port.ts'
 import { MOVED_PROTOCOL, RELAY_PROTOCOL } from '../src/protocol.ts'
@@ -16,7 +17,7 @@ import { Budget, Relay } from '../src/reach/relay.ts'
 import { behindRelay } from '../src/reach/relayed-transport.ts'
 import { addressesToTry } from '../src/reach/shortcuts.ts'
 import { Talk } from '../src/reach/talk.ts'
-import { bytes, eventually, Recorder } from './recorder.ts'
+import { bytes, Recorder } from './recorder.ts'
 import { plainHost, startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
@@ -46,7 +47,7 @@ describe('a node that cannot be dialled', () => {
     const [atA, atB] = [new Recorder(), new Recorder()]
     const a = await startNode(atA, { ...PATIENT, bootstrap: relay.addresses() })
     const b = await startNode(atB, { ...PATIENT, bootstrap: relay.addresses() })
-    await eventually('its clients', () => relay.reach?.().relaying.clients === 2)
+    await until(() => relay.reach?.().relaying.clients === 2, 'its clients')
     assert.equal(relay.reach?.().reachable, 'yes')
     assert.equal(a.reach?.().reachable, 'no')
     assert.deepEqual(relaysOf(a), [relay.self])
@@ -77,12 +78,12 @@ describe('two nodes that dial each other through one relay at once', () => {
       const stream = await host.dialProtocol(at, RELAY_PROTOCOL)
       await new Talk(stream, 5_000).say({})
     }
-    await eventually('its clients', () => service.view.clients === 2)
+    await until(() => service.view.clients === 2, 'its clients')
     const behind = (host: Host) => behindRelay(at).encapsulate(`/p2p/${host.peerId}`)
     const second = b.dial(behind(a))
     await isDialling
     const first = await a.dial(behind(b))
-    await eventually('the first connection', () => b.getConnections(a.peerId).length === 1)
+    await until(() => b.getConnections(a.peerId).length === 1, 'the first connection')
     connected(false)
     assert.equal((await second).direction, 'outbound')
     assert.deepEqual([first.status, b.getConnections(a.peerId).length], ['open', 2])
@@ -98,7 +99,7 @@ describe('a relay that is gone', () => {
     const [atA, atB] = [new Recorder(), new Recorder()]
     const a = await startNode(atA, { ...PATIENT, bootstrap })
     const b = await startNode(atB, { ...PATIENT, bootstrap })
-    await eventually('two relays each', () => relaysOf(a).length + relaysOf(b).length === 4)
+    await until(() => relaysOf(a).length + relaysOf(b).length === 4, 'two relays each')
     await deliver('one', [a, atA], [b, atB])
     const used = relays.find((relay) => (relay.reach?.().relaying.relayed ?? 0) > 0)
     await used?.stop()
@@ -115,7 +116,7 @@ describe('a relayed connection', () => {
     const patient: Tuning = { joinTimeoutMs: 0, settleTimeoutMs: 60_000 }
     const [atHidden, atOpen] = [new Recorder(), new Recorder()]
     const hidden = await startNode(atHidden, { ...HIDDEN, ...patient, bootstrap: relay.addresses() })
-    await eventually('its relay', () => relaysOf(hidden).length > 0)
+    await until(() => relaysOf(hidden).length > 0, 'its relay')
     const open = await startNode(atOpen, patient)
     open.learn(hidden.self, hidden.addresses())
     let sent = 0
@@ -125,7 +126,7 @@ describe('a relayed connection', () => {
     }, 1)
     await atHidden.until('a connection', () => atHidden.texts().length > 0)
     const relayedBytes = () => relay.reach?.().relaying.relayed ?? 0
-    await eventually('the end of the relayed connection', () => relayedBytes() === 0 && sent > 1_000)
+    await until(() => relayedBytes() === 0 && sent > 1_000, 'the end of the relayed connection')
     clearInterval(sending)
     await atHidden.until('all frames', () => atHidden.texts().length === sent)
     assert.deepEqual(atHidden.texts(), [...Array(sent).keys()].map(String))
@@ -176,7 +177,7 @@ describe('a machine that moves', () => {
     moves.look(
       new OwnNetworks({ ...networkInterfaces(), lan: [{ ...lan, family: 'IPv4', internal: false }] })
     )
-    await eventually('the end of the dead connection', () => dead.status !== 'open')
+    await until(() => dead.status !== 'open', 'the end of the dead connection')
     assert.deepEqual([givenUp, alive.status], [[silent.peerId.toString()], 'open'])
     moves.met(await laptop.dial(silent.getMultiaddrs()))
     await isTold

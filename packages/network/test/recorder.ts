@@ -98,12 +98,3 @@ export class Recorder implements NetworkEvents {
 export function bytes(text: string): Uint8Array {
   return Buffer.from(text)
 }
-
-/** For what no event announces: asks again every 20 ms. */
-export async function eventually(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
-  const deadline = performance.now() + 60_000
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(`waited 60 s for: ${what}`)
-    await new Promise((resolve) => setTimeout(resolve, 20))
-  }
-}

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
+import { until } from '../../../test/support/wait.ts'
 import { Redialer } from '../src/peers/redialer.ts'
 
 test('a lost peer is redialled for a limited time, but without a limit while no other peer is connected', async (t) => {
@@ -16,11 +17,7 @@ test('a lost peer is redialled for a limited time, but without a limit while no 
   t.after(() => redialer.stop())
   redialer.pursue('peer', false, 0)
   // Each dial is at least 3 ms after the one before.
-  const patience = performance.now() + 60_000
-  while (dials < 20) {
-    assert.ok(performance.now() < patience, `${dials} dials in a minute`)
-    await setTimeout(5)
-  }
+  await until(() => dials >= 20)
   isAlone = false
   const before = dials
   await setTimeout(100)

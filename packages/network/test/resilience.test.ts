@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict'
 import { type AddressInfo, createServer } from 'node:net'
 import { after, describe, it } from 'node:test'
+import { freePort } from '../../../test/support/program.ts'
+import { until } from '../../../test/support/wait.ts'
 import { createIdentity, type Identity } from '../src/identity.ts'
 import type { Network } from '../src/port.ts'
 import { startEcho } from './child.ts'
-import { bytes, eventually, Recorder } from './recorder.ts'
-import { freePort, startNode, stopAll, type Tuning } from './world.ts'
+import { bytes, Recorder } from './recorder.ts'
+import { startNode, stopAll, type Tuning } from './world.ts'
 
 after(stopAll)
 
@@ -89,7 +91,7 @@ describe('a peer', () => {
     await recorder.until('its end', () => recorder.disconnected.includes(child.id))
     const killedAt = performance.now()
     assert.equal((await node.closest('k', 2)).length, 2)
-    await eventually('forgetting', async () => (await node.closest('k', 2)).length === 1)
+    await until(async () => (await node.closest('k', 2)).length === 1, 'forgetting')
     assert.ok(performance.now() - killedAt >= 290, 'not before its time')
     assert.deepEqual(node.peers(), [])
     await stop(node)

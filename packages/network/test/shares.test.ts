@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { createConnection, type Socket } from 'node:net'
 import { after, describe, it, type TestContext } from 'node:test'
 import type { Connection, Stream } from '@libp2p/interface'
+import { until } from '../../../test/support/wait.ts'
 import { tuned } from '../src/options.ts'
 import { Redialer } from '../src/peers/redialer.ts'
 import { Roster } from '../src/peers/roster.ts'
@@ -12,7 +13,7 @@ import { readRefusal, readSignal } from '../src/reach/messages.ts'
 import { endpointOf } from '../src/reach/own-networks.ts'
 import { Talk } from '../src/reach/talk.ts'
 import { type Holder, Shares, sourceOf } from '../src/shares.ts'
-import { eventually, Recorder } from './recorder.ts'
+import { Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
 
 after(stopAll)
@@ -84,7 +85,7 @@ describe('a relay', () => {
     assert.equal(connected, 86)
     assert.equal((await ask(await modest.dial(addressOf(relay)), request))[0], undefined)
     await client.stop()
-    await eventually('free slots', () => relay.reach?.().relaying.relayed === 0)
+    await until(() => relay.reach?.().relaying.relayed === 0, 'free slots')
   })
 
   it('keeps room for the clients of another address', async (t) => {
@@ -122,7 +123,7 @@ describe('inbound connections', () => {
       sockets.push(socket.resume())
       await once(socket, 'connect')
     }
-    await eventually('8 sockets left', () => sockets.filter(({ closed }) => !closed).length === 8)
+    await until(() => sockets.filter(({ closed }) => !closed).length === 8, '8 sockets left')
     const recorder = new Recorder()
     await startNode(recorder, { bootstrap: node.addresses() })
     await recorder.until('the node', () => recorder.connected.has(node.self))
@@ -132,7 +133,7 @@ describe('inbound connections', () => {
     const node = await startNode(new Recorder(), { ...patient, maxHalfOpen: 2 })
     const connections: Connection[] = []
     while (connections.length < 3) connections.push(await (await mute(t)).dial(addressOf(node)))
-    await eventually('the end of the oldest', () => connections[0]?.status !== 'open')
+    await until(() => connections[0]?.status !== 'open', 'the end of the oldest')
     assert.equal(connections[2]?.status, 'open')
   })
 
@@ -142,7 +143,7 @@ describe('inbound connections', () => {
     const connection = await (await mute(t)).dial(addressOf(node))
     const streams = await Promise.all(Array.from({ length: 8 }, () => connection.newStream(RELAY_PROTOCOL)))
     for (const stream of streams) stream.send(new Uint8Array(2 ** 18))
-    await eventually('the end of the connection', () => connection.status !== 'open')
+    await until(() => connection.status !== 'open', 'the end of the connection')
     assert.equal(node.reach?.().relaying.clients, 0)
   })
 })
@@ -169,6 +170,6 @@ describe('peers of one address that come and go', () => {
     t.after(() => redialer.stop())
     for (let at = 0; at < 1_000; at++) redialer.pursue(`sybil ${at}`, false, 0, 'address 2')
     redialer.pursue('honest', false, 0, 'address 1')
-    await eventually('the dial', () => dialled.has('honest'))
+    await until(() => dialled.has('honest'), 'the dial')
   })
 })

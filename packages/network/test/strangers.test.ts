@@ -3,13 +3,14 @@ import assert from 'node:assert/strict'
 import { after, describe, it, type TestContext } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
+import { until } from '../../../test/support/wait.ts'
 import { Exchange } from '../src/cluster/exchange.ts'
 import type { ClusterOptions } from '../src/cluster/terms.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { encodeFrames, readFrames } from '../src/links/frames.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL, KAD_PROTOCOL, MEETING_PROTOCOL } from '../src/protocol.ts'
-import { bytes, eventually, Recorder } from './recorder.ts'
+import { bytes, Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
 
 after(stopAll)
@@ -105,7 +106,7 @@ describe('a stranger', () => {
     const host = await stranger(t, { placement: 'ring 4096' }, 'pong')
     node.learn(host.peerId.toString(), host.getMultiaddrs().map(String))
     node.send(host.peerId.toString(), bytes('hello'))
-    await eventually('the refusal', () => recorder.clashes.length > 0 && recorder.lost > 0)
+    await until(() => recorder.clashes.length > 0 && recorder.lost > 0, 'the refusal')
     assert.equal(recorder.misfit, undefined)
   })
 })

@@ -1,6 +1,4 @@
 // Libp2p nodes on loopback for tests: the first one is everybody's bootstrap.
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import type { TestContext } from 'node:test'
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr'
 import { createIdentity, parsePrivateKey } from '../src/identity.ts'
@@ -31,16 +29,6 @@ export async function startNode(events: NetworkEvents, options: Tuning = {}): Pr
   })
   started.push(network)
   return network
-}
-
-/** A port of loopback that was free a moment ago. */
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, 'close')
-  return port
 }
 
 /** A libp2p host with Halley's settings and nothing above it. It is not started. */

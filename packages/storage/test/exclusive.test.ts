@@ -1,11 +1,12 @@
 // Only one process can use a folder, and a killed process does not keep it.
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { it } from 'node:test'
+import { Program } from '../../../test/support/program.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { withFolder } from './words.ts'
 
@@ -119,7 +120,7 @@ function hold(folder: string, flags: readonly string[] = [], container?: string)
   const command = [process.execPath, ...flags, join(import.meta.dirname, 'hold-child.ts'), folder]
   const within = ['unshare', ...CONTAINER, 'sh', '-c', `hostname ${container}; exec "$0" "$@"`]
   const [program = '', ...args] = container === undefined ? command : [...within, ...command]
-  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
-  const why = once(child.stdout, 'data').then(([line]) => String(line).trim())
-  return { child, why, outcome: why.then((line) => line.split(':')[0]!) }
+  const holder = new Program(program, args, { stderr: 'inherit' })
+  const why = holder.says('')
+  return { child: holder.child, why, outcome: why.then((line) => line.split(':')[0]!) }
 }

@@ -2,9 +2,9 @@
 // there only in part.
 // HALLEY_KILLS sets the number of rounds.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { Program } from '../../../test/support/program.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { SPACES } from '../src/port.ts'
 import { bytes, text, withFolder } from './words.ts'
@@ -38,21 +38,14 @@ it(`${ROUNDS} kills lose nothing that was acknowledged and tear no batch`, () =>
   }))
 
 /** The batches that a child acknowledged before it was killed. */
-function writeUntilKilled(folder: string, first: number, acks: number, mode: string): Promise<number[]> {
-  const child = spawn(process.execPath, [CHILD, folder, String(first), mode], {
-    stdio: ['ignore', 'pipe', 'inherit']
-  })
-  return new Promise((resolve, reject) => {
-    let output = ''
-    child.stdout.on('data', (chunk) => {
-      output += chunk
-      if (output.split('\n').length > acks) child.kill('SIGKILL')
-    })
-    child.on('error', reject)
-    child.on('close', (code, signal) => {
-      // The last line may have been cut by the kill.
-      if (signal === 'SIGKILL') resolve(output.split('\n').slice(0, -1).map(Number))
-      else reject(new Error(`the child ended by itself with ${code}`))
-    })
-  })
+async function writeUntilKilled(
+  folder: string,
+  first: number,
+  acks: number,
+  mode: string
+): Promise<number[]> {
+  const writer = new Program(process.execPath, [CHILD, folder, String(first), mode], { stderr: 'inherit' })
+  await writer.matches(new RegExp(`^(?:.*\\n){${acks}}`)).finally(() => writer.stop('SIGKILL'))
+  assert.equal((await writer.ended).signal, 'SIGKILL', 'the child ended by itself')
+  return writer.lines.map(Number)
 }
