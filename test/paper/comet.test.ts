@@ -5,8 +5,8 @@ import { describe, it } from 'node:test'
 import { decodeValue, encodeValue, type Value } from '@halley/model'
 import type { Invocation, Outcome } from '@halley/objects'
 import { handlersOf, sourceOf } from '../../packages/model/test/words.ts'
-import { Cluster, type ClusterOptions } from '../../packages/node/test/cluster.ts'
 import { contextOf, told, values } from '../../packages/node/test/words.ts'
+import { Cluster, type ClusterOptions } from '../support/cluster.ts'
 
 /** A handler: gets the invocation, with its state and local state decoded. */
 type Handler = (invocation: Invocation, state: Value, local: Value) => Partial<Outcome>
@@ -315,7 +315,7 @@ describe('Comet, ASO Extension API, onTimer: the object acts by itself, at a fix
     const cluster = ticking('primary')
     cluster.put('A', 'k', 0, { code: sourceOf('put.timer') })
     for (const name of 'ABCD') cluster.kill(name)
-    cluster.now += 10 * HOUR
+    cluster.rest(10 * HOUR)
     for (const name of 'ABCD') cluster.restart(name)
     cluster.rest(1_000)
     assert.deepEqual(values(cluster.get('C', 'k')), [1], 'once for all that was missed')

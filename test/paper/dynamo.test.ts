@@ -6,8 +6,8 @@ import { merge, recordOverflow, VECTOR_ENTRIES } from '@halley/model'
 import { NODE_DEFAULTS, Ring } from '@halley/node'
 import { Town } from '../../packages/membership/test/words.ts'
 import { record, show, showVector } from '../../packages/model/test/words.ts'
-import { Cluster } from '../../packages/node/test/cluster.ts'
 import { contextOf, told, values } from '../../packages/node/test/words.ts'
+import { Cluster } from '../support/cluster.ts'
 
 /** The nodes that hold a copy of the key. */
 function holders(cluster: Cluster, key = 'k'): string {

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue, type VersionVector } from '@halley/model'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { actor, code, show, sourceOf } from '../../model/test/words.ts'
-import { Cluster } from './cluster.ts'
 import { contextOf, told, values } from './words.ts'
 
 /** A client has seen what A alone knows, and A is gone. */
@@ -50,7 +50,6 @@ describe('causality', () => {
     for (const peer of 'AB') cluster.mend('C', peer)
     const context = contextOf(cluster.get('A', 'k'))
     // C knows nothing and, once A is out of the way, coordinates; with R = 1 its own word would do.
-    cluster.list = ['C', 'B', 'A']
     cluster.placementChanged('CBA')
     assert.equal(told(cluster.put('C', 'k', 'new', { context })), 'ok')
     assert.deepEqual(values(cluster.get('C', 'k')), ['new'])

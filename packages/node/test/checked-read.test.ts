@@ -1,9 +1,9 @@
 // Gets of active objects through a node that is no home, across whole nodes.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { encodeValue, ownPeerVersion } from '@halley/model'
+import { encodeValue } from '@halley/model'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { sourceOf } from '../../model/test/words.ts'
-import { Cluster } from './cluster.ts'
 import { values } from './words.ts'
 
 for (const [what, isCounting] of [
@@ -19,10 +19,6 @@ for (const [what, isCounting] of [
         return { handlers: ['onGet'], reply: encodeValue(runs), ...(event === 'get' ? changed : {}) }
       }
     })
-    for (const to of cluster.list)
-      for (const peer of cluster.list)
-        if (peer !== to) cluster.feed(to, { type: 'peer.connected', peer, version: ownPeerVersion('0.0.0') })
-    cluster.settle()
     cluster.put('A', 'k', {}, { code: sourceOf('get') })
     cluster.get('E', 'k')
     cluster.traffic.length = 0

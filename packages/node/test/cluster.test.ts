@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { encodeValue } from '@halley/model'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { show } from '../../model/test/words.ts'
-import { Cluster } from './cluster.ts'
 import { contextOf, told, values } from './words.ts'
 
 describe('cluster: without failures', () => {

@@ -1,8 +1,8 @@
 // Whole nodes in trouble: nodes that die, and disks that refuse.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { show } from '../../model/test/words.ts'
-import { Cluster } from './cluster.ts'
 import { contextOf, told, values } from './words.ts'
 
 describe('cluster: a node dies', () => {

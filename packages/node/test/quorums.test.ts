@@ -1,8 +1,8 @@
 // The (N, R, W) of an object through its life, and what a record may hold, across whole nodes.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { sourceOf } from '../../model/test/words.ts'
-import { Cluster } from './cluster.ts'
 import { contextOf, told, values } from './words.ts'
 
 /** Nodes that hold a live version. */

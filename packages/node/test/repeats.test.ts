@@ -10,25 +10,17 @@ import {
   encodeValue,
   FORMS,
   NO_USAGE,
-  OUTCOME_UNKNOWN,
-  ownPeerVersion
+  OUTCOME_UNKNOWN
 } from '@halley/model'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { adapt } from '../src/older-peers.ts'
 import { REMEMBERED_MS, RememberedAnswers } from '../src/request/remembered-answers.ts'
-import { Cluster } from './cluster.ts'
 import { contextOf, told, values } from './words.ts'
 
 const ADD = { op: 'put', key: 'k', value: encodeValue(1) } as const
 const TAKE = { op: 'get', key: 'k', payload: encodeValue('take') } as const
 const LOOK = { op: 'get', key: 'k' } as const
 const UNKNOWN = { ok: false, failure: OUTCOME_UNKNOWN }
-
-/** Without this, the nodes take each other for the first release, which gets no retries. */
-function announceVersion(cluster: Cluster): void {
-  for (const node of 'ABCD')
-    for (const peer of 'ABCD'.replace(node, ''))
-      cluster.feed(node, { type: 'peer.connected', peer, version: ownPeerVersion('0.2.0') })
-}
 
 /** The object under `k` counts its updates, and the gets that have a payload. */
 function counting(onRun = () => {}) {
@@ -42,7 +34,6 @@ function counting(onRun = () => {}) {
       return { decision: 'keep', state: count, stateChanged, reply: count, handlers }
     }
   })
-  announceVersion(cluster)
   assert.equal(told(cluster.request('A', { op: 'put', key: 'k', code: 'counter' })), 'ok')
   const firstSentAt = cluster.now
   const begin = (
@@ -158,7 +149,6 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
     'it has restarted': ({ cluster, first }, request) => {
       first('D', request)
       cluster.restart('A')
-      announceVersion(cluster)
     },
     'it stands in for the first one': ({ cluster, first }, request) => {
       first('D', request)

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ClientResponse, encodeValue, type GetRequest, NO_USAGE, type Usage } from '@halley/model'
 import type { Shown } from '@halley/replication'
+import { Cluster } from '../../../test/support/cluster.ts'
 import { dot, vector } from '../../model/test/words.ts'
 import type { Seen } from '../src/watchers.ts'
 import { Watchers, type WatchersInit } from '../src/watchers.ts'
-import { Cluster } from './cluster.ts'
 
 const RAN: Usage = { instructions: 20, steps: 1_024, memory: 100 }
 const BUSY: ClientResponse = { ok: false, failure: { code: 'READ_QUORUM_UNMET', message: 'too few' } }
@@ -148,8 +148,7 @@ describe('watchers of an object', () => {
 
 describe('a watcher among nodes of the first release, which know no notices', () => {
   it('sees a write some seconds later', () => {
-    // The nodes of this cluster do not tell each other which program they run.
-    const cluster = new Cluster('ABCD')
+    const cluster = new Cluster('ABCD', { firstRelease: true })
     const { context } = cluster.put('A', 'k', 'x') as { context: Shown['context'] } & ClientResponse
     cluster.watch('D', 'k')
     cluster.settle()

@@ -66,21 +66,21 @@ describe('an exchange', () => {
     for (let at = 0; at < 3_000; at++) homes.hold('A', `key ${at}`, record('{a1} a1=x'))
     homes.start()
     homes.pass(10 * MINUTE)
-    assert.equal(homes.disk('B').keys().length, 3_000)
+    assert.equal(homes.keys('B').length, 3_000)
   })
 
   it('that breaks off is continued by the next one, which finds what still differs', () => {
     const homes = new Homes('AB', { quorum: { n: 2, r: 1, w: 1 } })
     for (let at = 0; at < 600; at++) homes.hold('A', `key ${at}`, record('{a1} a1=x'))
     homes.start()
-    homes.pass(10 * MINUTE, () => homes.disk('B').keys().length > 200)
+    homes.pass(10 * MINUTE, () => homes.keys('B').length > 200)
     homes.kill('B')
-    const before = homes.disk('B').keys().length
+    const before = homes.keys('B').length
     assert.ok(before < 600, `${before} copies are there`)
     homes.traffic.clear()
     homes.restart('B')
     homes.pass(10 * MINUTE)
-    assert.equal(homes.disk('B').keys().length, 600)
+    assert.equal(homes.keys('B').length, 600)
     const moved = homes.traffic.get('record')?.messages ?? 0
     assert.ok(moved <= 600 - before + 32, `${moved} copies were read again`)
   })
@@ -93,8 +93,8 @@ describe('an exchange', () => {
       const homes = new Homes('AB', { quorum: { n: 2, r: 1, w: 1 } })
       for (let at = 0; at < 500; at++) homes.hold('A', `key ${at}`, record('{a1} a1=x'))
       homes.start()
-      homes.pass(MINUTE, () => homes.disk('B').keys().length > 0)
-      const before = homes.disk('B').keys().length
+      homes.pass(MINUTE, () => homes.keys('B').length > 0)
+      const before = homes.keys('B').length
       for (let step = 0; step < 20; step++) {
         for (const home of 'AB')
           for (let at = 0; at < requests; at++)
@@ -104,7 +104,7 @@ describe('an exchange', () => {
         homes.settle()
         homes.pass(50)
       }
-      const moved = homes.disk('B').keys().length - before
+      const moved = homes.keys('B').length - before
       assert.ok(moved >= least && moved <= most, `${moved} copies in a second`)
     })
 })

@@ -55,17 +55,17 @@ describe('leased copies', () => {
       assert.equal(show(homes.held('E', KEY)), '{a1} a1=x', `round ${round}`)
     }
     homes.pass(10 * MINUTE)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
     for (const home of 'BCD') assert.equal(show(homes.held(home, KEY)), '{a1} a1=x')
   })
 
   it('survive when the homes lose the object, and bring it back', () => {
     const homes = begun()
     give(homes, 'E')
-    for (const home of 'BCD') homes.disk(home).store({ key: KEY, hints: [], unhints: [], forgotten: true })
+    for (const home of 'BCD') homes.disk(home).write({ key: KEY, hints: [], unhints: [], forgotten: true })
     homes.pass(60 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, KEY)), '{a1} a1=x', home)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
   })
 
   it('go after a restart of the node, which forgets its leases, once all homes have the object', () => {
@@ -75,7 +75,7 @@ describe('leased copies', () => {
     homes.restart('E')
     homes.core('E').background(homes.now).rangesChanged(placed('BCD')('E'), homes.now)
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
   })
 
   it('learn of a deletion at once', () => {
@@ -92,7 +92,7 @@ describe('leased copies', () => {
     for (const node of 'EF') assert.equal(homes.held(node, KEY).siblings[0]?.kind, 'tombstone', node)
     assert.deepEqual(homes.core('B').copies(homes.now).holders(KEY), [])
     homes.pass(5 * MINUTE)
-    for (const node of 'EF') assert.deepEqual(homes.disk(node).keys(), [], node)
+    for (const node of 'EF') assert.deepEqual(homes.keys(node), [], node)
   })
 
   it('never undo a deletion that they have missed', () => {
@@ -110,7 +110,7 @@ describe('leased copies', () => {
     assert.equal(show(homes.held('E', KEY)), '{a1} a1=x')
     homes.bend = (_, message) => message
     homes.pass(60 * MINUTE)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
     for (const home of 'BCD') assert.equal(homes.held(home, KEY).siblings[0]?.kind, 'tombstone', home)
   })
 
@@ -118,9 +118,9 @@ describe('leased copies', () => {
     const homes = new Homes('BCDEF', { quorum: NRW })
     for (const node of 'BCDE') homes.hold(node, KEY, record('{a1} a1=x'))
     const disk = homes.disk('E')
-    const store = disk.store.bind(disk)
-    disk.store = (change) => {
-      store(change)
+    const write = disk.write.bind(disk)
+    disk.write = (change) => {
+      write(change)
       const lease = { type: 'lease', id: 7, key: KEY, forMs: MINUTE, bytes: 10 } as const
       if (change.forgotten) homes.core('E').receive('B', lease, homes.now)
     }
@@ -131,7 +131,7 @@ describe('leased copies', () => {
     }
     homes.start(placed('BCD'))
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
     assert.deepEqual(digests, [0])
   })
 
@@ -169,7 +169,7 @@ describe('the limits of leased copies', () => {
     homes.bend = (_, message) => (message.type === 'lease' ? { ...message, bytes: 10 } : message)
     assert.deepEqual(give(homes, 'E'), [{ node: 'E' }])
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
   })
 
   it('are zero at a node that leaves the ring, so its leased copies go, too', () => {
@@ -177,7 +177,7 @@ describe('the limits of leased copies', () => {
     give(homes, 'E')
     homes.core('E').vacate(homes.now)
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('E').keys(), [])
+    assert.deepEqual(homes.keys('E'), [])
     assert.equal(lease(homes, 'B', 'other', 10), 'STOPPING')
   })
 })

@@ -7,17 +7,14 @@
 //   homes.start()
 //   homes.pass(60_000)
 //   homes.held('B', 'k')                            → the same record
+
 import {
   type Actor,
-  compareBits64,
   digestOf,
-  EMPTY_RECORD,
   encodeMessage,
   type Failure,
   goneSince,
   holdingsOf,
-  type IndexEntry,
-  inRegion,
   isApart,
   isNothing,
   type Key,
@@ -25,15 +22,13 @@ import {
   type NodeId,
   type ObjectRecord,
   ownQuorum,
-  positionOf,
   type Range,
-  type Ranges,
-  regionStart
+  type Ranges
 } from '@halley/model'
-import type { Collected, Listing, Page, ReplicationEffect, UptimeRecord } from '../src/effects.ts'
+import { PerfectDisk } from '../../../test/support/world.ts'
+import type { Collected, ReplicationEffect } from '../src/effects.ts'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '../src/options.ts'
 import type { CopyCount } from '../src/repair/count-copies.ts'
-import type { Copy, Store } from '../src/replica/copy.ts'
 import { Replication } from '../src/replication.ts'
 
 /** Bytes and messages by type. */
@@ -99,6 +94,11 @@ export class Homes {
 
   disk(name: NodeId): Disk {
     return (this.#homes.get(name) as Home).disk
+  }
+
+  /** The keys that have a copy on the node's disk. */
+  keys(name: NodeId): Key[] {
+    return [...this.disk(name).keys()]
   }
 
   held(name: NodeId, key: Key): ObjectRecord {
@@ -193,7 +193,7 @@ export class Homes {
     const core = this.core(name)
     const background = core.background(this.now)
     background.rangesChanged(ranges?.(name) ?? everything(this.list), this.now)
-    background.take({ type: 'storage.indexed', entries: this.disk(name).entries(), last: true })
+    background.take({ type: 'storage.indexed', entries: this.disk(name).index.entries(), last: true })
   }
 
   #up(): NodeId[] {
@@ -212,18 +212,18 @@ export class Homes {
     switch (effect.type) {
       case 'storage.load':
         return later((core) => {
-          const mark = disk.damaged.get(effect.key)
+          const mark = disk.isDamaged(effect.key) ? disk.index.markOf(effect.key) : undefined
           if (mark === undefined) core.loaded(effect.key, disk.copy(effect.key), this.now)
           else core.unloaded(effect.key, DAMAGED, this.now, { mark })
         })
       case 'storage.store':
         return later((core) => {
-          disk.store(effect.store)
+          disk.write(effect.store)
           core.written(effect.id, this.now)
         })
       case 'storage.list':
         return later((core) => {
-          const page = disk.page(effect.listing)
+          const page = disk.index.page(effect.listing)
           core.background(this.now).take({ type: 'storage.listed', id: effect.id, page })
         })
       case 'operator.repaired':
@@ -273,18 +273,12 @@ export function everything(homes: readonly NodeId[]): Ranges {
 
 const DAMAGED: Failure = { code: 'STORAGE_FAILED', message: 'the copy is damaged' }
 
-/** A disk in memory, with its index. */
-export class Disk {
-  epoch = 0
-  uptime: UptimeRecord | undefined
-  /** Copies that cannot be read until they are written again. */
-  readonly damaged = new Map<Key, IndexEntry>()
+/** The simulator's disk, on which a test can place copies without a core. */
+export class Disk extends PerfectDisk {
   readonly #n: number
-  readonly #copies = new Map<Key, Copy>()
-  readonly #entries = new Map<string, IndexEntry>()
-  #sorted: IndexEntry[] | undefined
 
   constructor(n: number) {
+    super()
     this.#n = n
   }
 
@@ -300,83 +294,8 @@ export class Disk {
       ...(isApart(record, 0) ? { apart: true as const } : {}),
       held: holdingsOf(record, null)
     }
-    this.store({ key, record, hints: [], unhints: [], index })
+    this.write({ key, record, hints: [], unhints: [], index })
   }
-
-  damage(key: Key): void {
-    const entry = this.entries().find((one) => one.key === key)
-    if (entry === undefined) throw new Error(`there is no copy of ${key}`)
-    this.damaged.set(key, entry)
-  }
-
-  copy(key: Key): Copy {
-    return this.#copies.get(key) ?? { record: EMPTY_RECORD, local: null }
-  }
-
-  keys(): Key[] {
-    return [...this.#copies.keys()]
-  }
-
-  store({ key, record, local, index, unindex, forgotten, epoch }: Store): void {
-    const before = this.copy(key)
-    this.damaged.delete(key)
-    const mark = index === undefined ? before.mark : { n: index.n, epoch: index.epoch }
-    if (forgotten) this.#copies.delete(key)
-    else
-      this.#copies.set(key, {
-        record: record ?? before.record,
-        local: local === undefined ? before.local : local,
-        ...(mark === undefined ? {} : { mark })
-      })
-    if (unindex !== undefined && this.#entries.delete(`${unindex} ${key}`)) this.#sorted = undefined
-    if (index !== undefined) {
-      this.#entries.set(`${index.n} ${key}`, { ...index, key, position: positionOf(key) })
-      this.#sorted = undefined
-    }
-    this.epoch = Math.max(this.epoch, epoch ?? 0)
-  }
-
-  entries(): readonly IndexEntry[] {
-    this.#sorted ??= [...this.#entries.values()].sort(
-      (a, b) => a.n - b.n || compareBits64(a.position, b.position)
-    )
-    return this.#sorted
-  }
-
-  page({ n, regions, after, most, goneBy }: Listing): Page {
-    const entries = this.entries()
-    const keys: IndexEntry[] = []
-    for (const region of regions) {
-      const start = { n, position: { high: regionStart(region), low: 0 } }
-      const behind = after === undefined ? undefined : { n, position: positionOf(after) }
-      for (let at = firstAt(entries, start, behind); at < entries.length; at++) {
-        const entry = entries[at] as IndexEntry
-        if (entry.n !== n || !inRegion(region, entry.position)) break
-        if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
-        if (keys.length >= most) return { keys, more: entry.key }
-      }
-    }
-    return { keys }
-  }
-}
-
-type Place = Pick<IndexEntry, 'n' | 'position'>
-
-/** The first entry that is not before `start`, and lies behind `behind`. */
-function firstAt(entries: readonly IndexEntry[], start: Place, behind: Place | undefined): number {
-  let [low, high] = [0, entries.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    const entry = entries[middle] as IndexEntry
-    const isBefore = compare(entry, start) < 0 || (behind !== undefined && compare(entry, behind) <= 0)
-    if (isBefore) low = middle + 1
-    else high = middle
-  }
-  return low
-}
-
-function compare(a: Place, b: Place): number {
-  return a.n - b.n || compareBits64(a.position, b.position)
 }
 
 /** Sixteen hex digits of a name: for A to F, its letter. */

@@ -15,8 +15,8 @@ describe('leftovers', () => {
   it('are dropped with their index entries once all homes have them', () => {
     const homes = withLeftover('{a1} a1=x', ['{a1} a1=x', '{a1} a1=x', '{a1} a1=x'])
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), [])
-    assert.equal(homes.disk('A').entries().length, 0)
+    assert.deepEqual(homes.keys('A'), [])
+    assert.equal(homes.disk('A').index.entries().length, 0)
     assert.equal(homes.core('A').vacate(homes.now), 0)
     assert.equal(homes.disk('A').epoch, 1)
   })
@@ -24,7 +24,7 @@ describe('leftovers', () => {
   it('are first sent to a home that lacks something of them', () => {
     const homes = withLeftover('{a1 b1} a1=x b1=y', ['{b1} b1=y', '{} ', '{b2} b2=z'])
     homes.pass(10 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{a1 b2} a1=x b2=z')
   })
 
@@ -34,7 +34,7 @@ describe('leftovers', () => {
       vectorGraceMs: 600_000
     })
     homes.pass(10 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{b1 c1} c1=y')
   })
 
@@ -42,10 +42,10 @@ describe('leftovers', () => {
     const homes = withLeftover('{a1} a1=x', ['{a1} a1=x', '{a1} a1=x', '{} '])
     homes.kill('D')
     homes.pass(10 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), ['k'])
+    assert.deepEqual(homes.keys('A'), ['k'])
     homes.restart('D')
     homes.pass(10 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
     assert.equal(show(homes.held('D', 'k')), '{a1} a1=x')
   })
 
@@ -54,7 +54,7 @@ describe('leftovers', () => {
     homes.kill('D')
     homes.pass(10 * MINUTE)
     for (const home of 'BC') assert.equal(show(homes.held(home, 'k')), '{a1} a1=x')
-    assert.deepEqual(homes.disk('A').keys(), ['k'])
+    assert.deepEqual(homes.keys('A'), ['k'])
   })
 
   it('stay while a hint is kept for a home', () => {
@@ -64,10 +64,10 @@ describe('leftovers', () => {
       from === 'B' && message.type === 'stored' ? { type: 'failed', id: message.id, failure } : message
     homes.core('A').hinted('B', 'k', homes.now)
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), ['k'])
+    assert.deepEqual(homes.keys('A'), ['k'])
     homes.bend = (_, message) => message
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
   })
 
   it('stay if a home does not count itself a home, because each of two nodes could rely on the other', () => {
@@ -76,7 +76,7 @@ describe('leftovers', () => {
     homes.list = [...'BCDA']
     homes.start(() => ({ complete: true, of: () => [] }))
     homes.pass(10 * MINUTE)
-    for (const name of 'ABCD') assert.deepEqual(homes.disk(name).keys(), ['k'], name)
+    for (const name of 'ABCD') assert.deepEqual(homes.keys(name), ['k'], name)
   })
 
   it('stay until a home has them that joined while the others were asked', () => {
@@ -89,7 +89,7 @@ describe('leftovers', () => {
       homes.core('A').placementMoved()
       return message
     }
-    homes.pass(5 * MINUTE, () => homes.disk('A').keys().length === 0)
+    homes.pass(5 * MINUTE, () => homes.keys('A').length === 0)
     assert.equal(show(homes.held('D', 'k')), '{a1} a1=x')
   })
 
@@ -100,7 +100,7 @@ describe('leftovers', () => {
       return message
     }
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('A').keys(), ['k'])
+    assert.deepEqual(homes.keys('A'), ['k'])
   })
 
   it('a node that is a home of nothing hands over all its copies', () => {
@@ -110,8 +110,8 @@ describe('leftovers', () => {
     homes.start(placed('BCD'))
     assert.equal(homes.core('A').vacate(homes.now), 300)
     homes.pass(5 * MINUTE, () => homes.core('A').vacate(homes.now) === 0)
-    assert.deepEqual(homes.disk('A').keys(), [])
-    assert.equal(homes.disk('C').keys().length, 300)
+    assert.deepEqual(homes.keys('A'), [])
+    assert.equal(homes.keys('C').length, 300)
   })
 
   it('a node that leaves the ring takes in no copies, and goes on answering reads', () => {
@@ -128,7 +128,7 @@ describe('leftovers', () => {
     homes.core('A').receive('B', { type: 'read', id: 2, key: 'k' }, homes.now)
     homes.pass(1_000)
     assert.ok(said.includes('STOPPING') && said.includes('record'), said.join(' '))
-    assert.deepEqual(homes.disk('A').keys(), ['k'])
+    assert.deepEqual(homes.keys('A'), ['k'])
   })
 })
 
@@ -136,14 +136,14 @@ describe('copies that are older than the grace time', () => {
   it('are dropped if homes that are older do not know them: their deletion is forgotten', () => {
     const homes = old(['{} ', '{} ', '{} '], -1)
     homes.pass(10 * MINUTE)
-    for (const home of 'ABCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'ABCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('are sent to homes that joined later, because these prove no deletion', () => {
     const homes = old(['{} ', '{} ', '{} '], 1)
     homes.pass(10 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{a1} a1=x', home)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
   })
 
   it('are sent if one home knows the key', () => {
@@ -156,11 +156,11 @@ describe('copies that are older than the grace time', () => {
     const homes = old(['{} ', '{} '], -1, TWO)
     homes.kill('C')
     homes.pass(10 * MINUTE)
-    assert.deepEqual(homes.disk('B').keys(), [])
+    assert.deepEqual(homes.keys('B'), [])
     homes.restart('C')
     homes.start(placed('BC'))
     homes.pass(10 * MINUTE)
-    for (const home of 'ABC') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'ABC') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('are sent to a home that joined later while another one is down, because the two could not prove a deletion', () => {
@@ -168,7 +168,7 @@ describe('copies that are older than the grace time', () => {
     homes.kill('C')
     homes.pass(10 * MINUTE)
     assert.equal(show(homes.held('B', 'k')), '{a1} a1=x')
-    assert.deepEqual(homes.disk('A').keys(), ['k'])
+    assert.deepEqual(homes.keys('A'), ['k'])
   })
 
   it('first learn what a home knows more, because it may be about to forget that', () => {
@@ -182,7 +182,7 @@ describe('copies that are older than the grace time', () => {
     const homes = old(['{} ', '{} ', '{} '], -1)
     homes.core('A').hinted('B', 'k', homes.now)
     homes.pass(10 * MINUTE)
-    for (const home of 'ABCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'ABCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('are handed over by their hints if one is kept for every home, because no home ever got the copy', () => {
@@ -190,7 +190,7 @@ describe('copies that are older than the grace time', () => {
     for (const home of 'BCD') homes.core('A').hinted(home, 'k', homes.now)
     homes.pass(10 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{a1} a1=x', home)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
   })
 })
 
@@ -204,14 +204,14 @@ describe('tombstones and expired objects', () => {
     homes.pass(GRACE / 2 - 1)
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), DELETED)
     homes.pass(GRACE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).entries(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.disk(home).index.entries(), [], home)
   })
 
   it('are first told to a home that slept through the deletion', () => {
     const homes = spent([DELETED, DELETED, '{a1} a1=x'])
     homes.start(placed('BCD'))
     homes.pass(3 * GRACE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('stay while a home is down, and reach it when it is back', () => {
@@ -222,7 +222,7 @@ describe('tombstones and expired objects', () => {
     assert.equal(show(homes.held('B', 'k')), DELETED)
     homes.restart('D')
     homes.pass(3 * GRACE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('are not taken in again by a node that has purged them', () => {
@@ -231,7 +231,7 @@ describe('tombstones and expired objects', () => {
     homes.start(placed('BCD'))
     homes.forge('C', 'B', { type: 'write', id: 1, key: 'k', record: record(DELETED) })
     homes.pass(MINUTE)
-    assert.deepEqual(homes.disk('B').keys(), [])
+    assert.deepEqual(homes.keys('B'), [])
   })
 
   it('are purged after they have expired, too', () => {
@@ -239,7 +239,7 @@ describe('tombstones and expired objects', () => {
     const homes = spent([expired, expired, expired])
     homes.start(placed('BCD'))
     homes.pass(3 * GRACE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 })
 
@@ -247,7 +247,7 @@ describe('a node that was away for longer than the grace time', () => {
   it('drops an object if homes that were there all the time do not know it', () => {
     const homes = returned('{a1} a1=x', { since: 1, seenAt: GRACE })
     homes.pass(30 * MINUTE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('neither answers with such an object nor sends it on before the others have said what they know', () => {
@@ -297,9 +297,9 @@ describe('a node that was away for longer than the grace time', () => {
     read()
     assert.deepEqual(said.splice(0), ['{a1} a1=x'])
     homes.pass(5 * MINUTE)
-    assert.deepEqual(homes.disk('B').keys(), [])
+    assert.deepEqual(homes.keys('B'), [])
     read()
-    assert.deepEqual([said, homes.disk('A').keys()], [['{}'], []])
+    assert.deepEqual([said, homes.keys('A')], [['{}'], []])
   })
 
   it('drops the object if the others know the key anew, and none of its versions', () => {
@@ -325,20 +325,20 @@ describe('a node that was away for longer than the grace time', () => {
   it('drops the object even if it was written after the last note of being there', () => {
     const homes = returned('{a1} a1=x', { since: 1, seenAt: GRACE }, '{} ', GRACE + GRACE / 20)
     homes.pass(30 * MINUTE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('drops the object if the others joined after that note and were there when it was written', () => {
     const homes = returned('{a1} a1=x', { since: GRACE + 1, seenAt: 0 }, '{} ', GRACE + GRACE / 20)
     homes.pass(30 * MINUTE)
-    for (const home of 'BCD') assert.deepEqual(homes.disk(home).keys(), [], home)
+    for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
   it('does not send an old leftover to homes that know the key anew', () => {
     const homes = old(['{b7} b7=y', '{b7} b7=y', '{b7} b7=y'], -1)
     homes.pass(30 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{b7} b7=y', home)
-    assert.deepEqual(homes.disk('A').keys(), [])
+    assert.deepEqual(homes.keys('A'), [])
   })
 
   it('keeps objects that were written after its absence', () => {
@@ -368,10 +368,10 @@ describe('a node that was away for longer than the grace time', () => {
       homes.forge('B', 'D', { type: 'write', id: 1, key: 'k', record: record('{a1} a1=x') })
     homes.now += 3 * GRACE
     give()
-    assert.deepEqual(homes.disk('D').keys(), [])
+    assert.deepEqual(homes.keys('D'), [])
     homes.pass(MINUTE)
     give()
-    assert.deepEqual(homes.disk('D').keys(), ['k'])
+    assert.deepEqual(homes.keys('D'), ['k'])
   })
 
   it('ignores answers to questions from before it stood still', () => {

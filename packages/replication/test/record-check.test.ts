@@ -14,6 +14,10 @@ function homesWithCopies(checkEveryMs: number): Homes {
   return homes
 }
 
+function damagedAtA(homes: Homes): number {
+  return KEYS.filter((key) => homes.disk('A').isDamaged(key)).length
+}
+
 function counted(homes: Homes, name: 'copiesChecked' | 'copiesDamaged'): number {
   return homes.core('A').counts.all()[name]
 }
@@ -22,26 +26,26 @@ describe('the check of stored copies', () => {
   it('reads each copy once in its time, and finds damaged ones, which the other homes fill again', () => {
     const homes = homesWithCopies(CHECK)
     const damaged = KEYS.filter((_, at) => at % 40 === 0)
-    for (const key of damaged) homes.disk('A').damage(key)
+    for (const key of damaged) homes.disk('A').corrupt(key)
     homes.start()
     homes.pass(CHECK + MINUTE)
     assert.equal(counted(homes, 'copiesDamaged'), damaged.length)
     assert.ok(counted(homes, 'copiesChecked') >= KEYS.length)
     assert.ok(counted(homes, 'copiesChecked') <= KEYS.length * 1.2)
-    assert.equal(homes.disk('A').damaged.size, 0)
+    assert.equal(damagedAtA(homes), 0)
     for (const key of KEYS) assert.equal(show(homes.held('A', key)), '{a1} a1=x', key)
   })
 
   it('gets round although the node is restarted again and again', () => {
     const homes = homesWithCopies(CHECK)
-    for (const key of KEYS) homes.disk('A').damage(key)
+    for (const key of KEYS) homes.disk('A').corrupt(key)
     homes.start()
-    for (let starts = 0; starts < 60 && homes.disk('A').damaged.size > 0; starts++) {
+    for (let starts = 0; starts < 60 && damagedAtA(homes) > 0; starts++) {
       homes.pass(CHECK / 5)
       homes.kill('A')
       homes.restart('A')
     }
-    assert.equal(homes.disk('A').damaged.size, 0)
+    assert.equal(damagedAtA(homes), 0)
   })
 
   it('gives way to requests', () => {

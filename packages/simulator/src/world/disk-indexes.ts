@@ -12,6 +12,7 @@ import {
   positionOf,
   readIndexEntry,
   readWake,
+  regionStart,
   type Wake,
   wakeKey
 } from '@halley/model'
@@ -55,16 +56,34 @@ export class KeyIndex {
   }
 
   page({ n, regions, after, most, goneBy }: Listing): KeyPage {
+    const entries = this.entries()
     const behind = after === undefined ? undefined : positionOf(after)
     const keys: IndexEntry[] = []
-    for (const entry of this.entries()) {
-      if (entry.n !== n || (behind !== undefined && compareBits64(entry.position, behind) <= 0)) continue
-      if (!regions.some((region) => inRegion(region, entry.position))) continue
-      if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
-      if (keys.length >= most) return { keys, more: entry.key }
+    for (const region of regions) {
+      const start = { high: regionStart(region), low: 0 }
+      const isBefore = ({ position }: IndexEntry) =>
+        compareBits64(position, start) < 0 || (behind !== undefined && compareBits64(position, behind) <= 0)
+      const first = partitionPoint(entries, (entry) => (entry.n === n ? isBefore(entry) : entry.n < n))
+      for (let at = first; at < entries.length; at++) {
+        const entry = entries[at] as IndexEntry
+        if (entry.n !== n || !inRegion(region, entry.position)) break
+        if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
+        if (keys.length >= most) return { keys, more: entry.key }
+      }
     }
     return { keys }
   }
+}
+
+/** Binary search for the first item that is not before the one sought. */
+function partitionPoint<T>(sorted: readonly T[], isBefore: (item: T) => boolean): number {
+  let [low, high] = [0, sorted.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (isBefore(sorted[middle] as T)) low = middle + 1
+    else high = middle
+  }
+  return low
 }
 
 type TimerListing = Pick<Extract<Effect, { type: 'storage.wakes' }>, 'after' | 'most'>
