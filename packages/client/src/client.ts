@@ -35,7 +35,7 @@ export interface ClientOptions {
   readonly token?: string
   /** Signs all requests, so that handlers know who is calling: see `createUser`. Default: nobody. */
   readonly user?: User
-  /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node names. */
+  /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node reports. */
   readonly cluster?: string
   /** Milliseconds for a request, with all its attempts. Default: 10,000. */
   readonly timeoutMs?: number
@@ -44,7 +44,7 @@ export interface ClientOptions {
 /** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
 const SIGNED_MS = 240_000
 
-/** A node that names no cluster is asked again after this many milliseconds: it may have been updated. */
+/** A node that reports no cluster name is asked again after this many milliseconds, because it may have been updated. */
 const UNNAMED_MS = 60_000
 
 /** @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address */
@@ -200,8 +200,7 @@ export class Client {
    * For values without code. The handlers of an object make such changes themselves.
    * @param change gets all concurrent versions as its second argument, if there are several, and returns one value for them
    * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
-   * not
-   * known whether the value was written
+   * not known whether the value was written
    */
   update<T = Value>(
     key: string,
@@ -294,7 +293,10 @@ export class Client {
     return foundOrNot(await ask())
   }
 
-  /** Undefined if the node names none: it runs an earlier version, or has only just started. */
+  /**
+   * The cluster names to sign for (the claim `aud`). Undefined if the node reports none: it runs an earlier version, or has only just
+   * started.
+   */
   #namesOfCluster(): Promise<Claims['aud']> {
     if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
     const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
@@ -331,7 +333,7 @@ function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
   return { ...rest, found, ...last, ...(all && { siblings: all }), context }
 }
 
-/** As JSON. */
+/** The payload in its JSON form, if there is one. */
 function payloadOf({ payload }: { readonly payload?: unknown }): unknown {
   return payload === undefined ? undefined : toJson(payload, 'the payload', 'payload')
 }

@@ -1,5 +1,6 @@
-// The driver executes the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are
-// in the cores, which the simulator runs as well. Effects that need more than a line are in adapters/.
+// The driver executes the node's effects in the real world, and feeds the results back as inputs. It decides nothing: all decisions are in
+// the cores, the deterministic state machines behind packages/node, which the simulator runs as well. Effects that need more than a line
+// are in adapters/.
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Caller,

@@ -1,5 +1,5 @@
-// What a handler receives and what it yields, with encoded values. The sandbox's contract (sandbox/src/contract.ts) has the same meaning
-// with decoded values; packages/halley translates.
+// The input and the outcome of a handler, with encoded values. The sandbox's contract (sandbox/src/contract.ts) has the same types with
+// decoded values; packages/halley translates between the two.
 import type { Caller, EncodedValue, Failure, Key, Millis, NodeId, Tick, Timer, Usage } from '@halley/model'
 
 /** One run of a handler. `load` runs none: it checks the code, and yields the state that the object begins with. */
@@ -22,7 +22,7 @@ export interface Invocation {
   readonly neighbors?: readonly NodeId[]
   /** For `timer`. */
   readonly timer?: Tick
-  /** The object's state; for `merge`, that of the latest version. Absent: the code's own data are the state. */
+  /** The object's state; for `merge`, that of the latest version. Absent: the state is the data that the code itself declares. */
   readonly state?: EncodedValue
   readonly local?: EncodedValue
   /** The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because only the coordinator's `local` is valid. */

@@ -1,8 +1,8 @@
 // The quorum reads that this node coordinates: asks the replicas, hands the merged record to the objects core, repairs stale homes.
 // Which nodes are asked, and when the answers suffice, is decided in quorum-read.ts.
 //
-// An origin that forwards a get sends its own versions of the object along. If this node has them all, the origin's copy would add nothing,
-// so it counts as read.
+// When a get is forwarded, its origin (the client's node) sends its own versions of the object along. If this node has them all, the
+// origin's copy would add nothing, so it counts as read.
 import {
   type Cancel,
   type Deadline,
@@ -73,7 +73,7 @@ interface Read {
   cancelLateness: Cancel
 }
 
-/** One narrow read in this many asks all homes nevertheless. That finds stale homes, and shows how fast each home answers. */
+/** A narrow read asks only R homes. One in this many asks all of them, which finds stale homes and shows how fast each home answers. */
 const ALL_HOMES_EVERY = 16
 
 /** A replica is late after this many milliseconds, until there are enough answers to estimate its latency. */
@@ -121,7 +121,7 @@ export class Reads {
     if (read.origin === undefined) locate()
   }
 
-  /** Answers like `read`, with a record that a read would find. */
+  /** Answers like `read`, but asks no other node: `known` is already what a quorum read would find. */
   know(turn: number, key: Key, known: ObjectRecord): void {
     const { replica, preferences, now, emit } = this.#init
     const copied = ({ record: own, local }: Copy, list: PreferenceList): void => {

@@ -1,8 +1,9 @@
 // Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one, but does not know how many there are.
 //
-// The key space is divided into 4,096 cells. For each cell, the hash trees of its homes say how many copies they have. The fullest home has
-// all objects of the cell, so the difference to another home's count is missing there. A home that is down misses everything. Where two
-// homes have equally many copies but different sums, at least one copy is out of date, and counts as missing.
+// The key space is divided into 4,096 cells. For each cell, the hash tree of each home has a sum: the number of copies there, and a hash of
+// them (replica/hash-tree.ts). The fullest home has all objects of the cell, so the difference to another home's count is missing there. A
+// home that is down misses everything. Where two homes have equally many copies but different sums, at least one copy is out of date, and
+// counts as missing.
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
@@ -50,10 +51,10 @@ export interface CountCopiesInit {
 /** The prefix of a cell, in bits. The ring has as many partitions, unless an operator chose another number. */
 const CELL_BITS = 12
 
-/** Other nodes are asked for regions of 16 cells, so that they answer with the sums of these. */
+/** Other nodes are asked about regions of 16 cells, because the answer has the sums of a region's 16 parts. */
 const ASKED_BITS = 8
 
-/** Objects with `n` copies at the same homes. */
+/** A key range with its homes, for the objects with N = `n`. */
 interface Part extends Range {
   readonly n: number
 }

@@ -98,8 +98,7 @@ export const merged: Checker = (story, plan) => {
  *
  * - A cart merges its versions when it is read. This needs one successful read if handlers have hardly any budget.
  * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. This does not
- *   hold for a put
- *   from before the members of a ring knew each other.
+ *   hold for a put from before the members of a ring knew each other.
  */
 export const single: Checker = (story, plan) =>
   plan.keys

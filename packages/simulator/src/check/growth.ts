@@ -5,11 +5,9 @@
 //
 // - The copy was damaged.
 // - Vectors drop old entries. An entry may be dropped if it is neither new nor among the latest ones, and if its actor has no version in
-//   the
-//   record.
+//   the record.
 // - After an absence longer than the grace time, a node discards a copy of which the homes know no version. The same store may contain the
-//   copy that
-//   they have instead.
+//   copy that they have instead.
 import type { ObjectRecord, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'

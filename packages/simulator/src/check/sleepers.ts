@@ -19,7 +19,7 @@ const NOTICE_MS = 5_000
 export class Absences {
   /** Nodes that were away, and all that joined after the first one left, or shortly before. They cannot tell what was deleted. */
   readonly absentees: ReadonlySet<NodeId>
-  /** Nodes that were awake, and heard from nobody. */
+  /** Nodes that were running, but heard from no other node. */
   readonly cutOff: ReadonlySet<NodeId>
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis

@@ -143,7 +143,7 @@ function drawRoom(prng: Prng): Partial<NodeOptions> {
   ])
 }
 
-/** Nodes that know the whole ring, instead of asking the overlay. */
+/** Options for ring placement, in which nodes know all members instead of asking the overlay. */
 function drawRing(prng: Prng): Pick<NodeOptions, 'placement' | 'partitions' | 'gossipEveryMs' | 'strict'> {
   return {
     placement: 'ring',
