@@ -22,8 +22,8 @@ export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>)
 
 /**
  * The objects in the data folders of one or several nodes, which must not be running. Where the nodes differ, their versions are merged.
- * @param keys only these objects; none means all
  * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything readable has been yielded.
+ * @param keys only these objects; none means all
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, CORRUPT_VALUE, …
  */
 export async function* readCopies(

@@ -1,15 +1,15 @@
 // Runs the timers of objects when they are due. A node may hold a million timers. They are on the disk, in the order of time
 // (model/stored/wake-entry.ts). In memory are only the next ones, with one deadline for the first.
 //
-//   read from the disk, or stored ──► waiting ──► due ──► looking ──► this home acts?   ──► running ──► done
+//   read from the disk, or stored ──► waiting ──► due ──► looking ──► this home acts? ────► running ──► done
 //                                      ▲   ▲                                 │                 │
 //                                      │   └── not yet: waits until then ◄───┘                 │
 //                                      └────── the object was not written: tries again ◄───────┘
 //
 // There are two kinds of timers:
-//   primary   runs once for the object, at the first home that is up (precedence.ts), as an event of the object. What the event writes says when
-//             the timer is due next, and reaches all homes. If the timer is still due in a home's own copy after `timerPatienceMs` for each
-//             home before it, that home takes over.
+//   primary   runs once for the object, at the first home that is up (precedence.ts), as an event of the object. What the event writes
+//             says when the timer is due next, and reaches all homes. If the timer is still due in a home's own copy after
+//             `timerPatienceMs` for each home before it, that home takes over.
 //   replica   runs at every home, for that home alone.
 //
 // What is in memory. All waiting timers up to a horizon are in memory. Those beyond it are read later, a page at a time. If too many are
