@@ -2,7 +2,7 @@
 //
 //   connections/    accept sockets, and enforce the limits on connections and memory
 //   adapters/       turn a request into a Call:    fastify.ts        any HTTP request
-//                                                  fast-path.ts      a repeated simple get, at half the cost
+//                                                  fast-path.ts      a repeated simple get
 //                                                  socket-session.ts a message on a WebSocket
 //   admission/      admit.ts decides whether the request may run: stopping, Host and Origin, token, right
 //   routes/         check the Call (parsing/), ask the node, and return an Answer or throw (errors/)

@@ -5,71 +5,71 @@ import { CODE_BYTES, KEY_BYTES, PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES } 
 const KiB = 1024
 
 export const GATEWAY_LIMITS = {
-  /** Largest body, in bytes: the largest value with each byte written as a JSON escape (`\u001f`), and 64 KiB. */
+  /** Maximum size of a body: the largest value with every byte written as a JSON escape (`\u001f`), plus 64 KiB. */
   bodyBytes: 6 * 1024 * KiB + 64 * KiB,
   /**
-   * Largest request line and headers together, in bytes: a key and a payload with each byte percent-encoded, a context
+   * Maximum size of the request line and headers together: a key and a payload with every byte percent-encoded, a context
    * of 16 KiB, and 40 KiB for the rest.
    */
   headerBytes: 256 * KiB,
-  /** Open connections, unless the operator chooses another number. Each may hold one body in memory. */
+  /** Default number of open connections. Each may hold one body in memory. */
   connections: 1_024,
-  /** Time without a request after which a connection is closed if another client needs its place, in milliseconds. */
+  /** A connection that has been idle for this long is closed if another client needs its seat. */
   idleMs: 1_000,
-  /** Further connections, which have yet to show a token or to be told that there is no room (connections.ts). */
+  /** Additional connections that have yet to present a token, or to be told that there is no seat (connections.ts). */
   lobby: 4_096,
-  /** Time for a new connection to show a token, in milliseconds: four round trips with TLS, and a lost packet or two. */
+  /** Time for a new connection to present a token: four round trips with TLS, and a lost packet or two. */
   strangerMs: 5_000,
-  /** Bytes that it may send until then: a TLS handshake takes 2 KiB, and a browser's headers with cookies up to 8 KiB. */
+  /** Bytes that a connection may send before its token: a TLS handshake takes 2 KiB, and a browser's headers with cookies up to 8 KiB. */
   strangerBytes: 16 * KiB,
-  /** Bytes beyond that, for all such connections together: sixteen of the longest URLs. */
+  /** A reserve beyond that, shared by all connections without a token: sixteen of the longest URLs. */
   strangersReserveBytes: 4 * KiB * KiB,
-  /** Interval at which such connections are checked, in milliseconds. */
+  /** How often connections without a token are checked. */
   strangerPollMs: 50,
-  /** Bytes that the requests and unread answers of all clients may hold: some 180 of the largest binary values. */
+  /** Memory for the requests and unread answers of all clients: about 180 of the largest binary values. */
   memoryBytes: 256 * KiB * KiB,
-  /** An HTTP body or answer below this size is not counted: a connection has only one at a time. */
+  /** An HTTP body or answer below this size is not charged, because a connection has only one at a time. */
   unchargedBytes: 16 * KiB,
-  /** Least time between two log lines about connections that were ended for the same kind of reason, in milliseconds. */
+  /** Minimum interval between two log lines about the same kind of closed connection. */
   noticeMs: 10_000,
-  /** Interval at which tokens and certificates are read again, in milliseconds. */
+  /** How often tokens and certificates are reloaded. */
   reloadMs: 2_000,
-  /** A certificate that expires within this time is a warning, in milliseconds. Let's Encrypt's clients renew theirs 30 days ahead. */
+  /** A certificate that expires within this time causes a warning. Clients of Let's Encrypt renew 30 days ahead. */
   expiryWarningMs: 14 * 24 * 3_600_000,
-  /** Time for a client to send all headers, in milliseconds. */
+  /** Time for a client to send all headers. */
   headersMs: 10_000,
-  /** Time for a client to send the whole request, in milliseconds. */
+  /** Time for a client to send the whole request. */
   requestMs: 30_000,
-  /** Bytes that are still read of a request that was answered early (early-answers.ts). */
+  /** Bytes that are drained from a request that was answered early (early-answers.ts). */
   drainBytes: 256 * KiB * KiB,
-  /** Such a connection is closed when nothing arrives for this long, in milliseconds. */
+  /** Draining stops when nothing arrives for this long. */
   drainIdleMs: 5_000,
-  /** Such a connection is closed after this time in any case, in milliseconds. */
+  /** Draining stops after this time in any case. */
   drainMs: 30_000,
-  /** Interval at which the server looks for clients that exceed `headersMs` or `requestMs`, in milliseconds. */
+  /** How often the server looks for clients that exceed `headersMs` or `requestMs`. */
   slowCheckMs: 1_000,
   /**
-   * Time that an idle connection is kept, in milliseconds. Proxies keep theirs for a minute. The gateway keeps them longer, so that no
-   * proxy sends a request into a connection that is just being closed. When connections run short, idle ones are closed earlier.
+   * How long an idle connection is kept. Proxies keep theirs for a minute. The gateway waits longer, so that a proxy does not send a
+   * request on a connection that is being closed. When seats run short, idle connections are closed earlier.
    */
   keepAliveMs: 72_000,
   /** Requests in flight on one connection. */
   socketRequests: 1_024,
-  /** Bytes of answers that wait for a client of a WebSocket to read them. It is cut off if there are more. */
+  /** Bytes of unread answers on a WebSocket. A client with more is disconnected. */
   socketBufferBytes: 64 * KiB * KiB,
-  /** Interval at which WebSockets are checked, in milliseconds: shorter than the minute after which proxies close a silent connection. */
+  /** How often WebSockets are checked. Proxies close a silent connection after a minute. */
   socketCheckMs: 30_000,
-  /** Time for a client to confirm that its WebSocket is closed, in milliseconds. */
+  /** Time for a client to acknowledge that its WebSocket is closed. */
   socketCloseMs: 1_000,
-  /** Interval at which a client that watches an object gets a sign of life, in milliseconds. Many proxies wait for a minute. */
+  /** Interval between the heartbeats of a watch. Many proxies time out after a minute. */
   heartbeatMs: 15_000,
-  /** The shortest such interval that a client may ask for, in milliseconds. */
+  /** The shortest heartbeat interval that a client may ask for. */
   leastHeartbeatMs: 1_000,
-  /** Time after which a client that watches is disconnected if it does not read what it is sent, in milliseconds. */
+  /** A watching client that reads nothing for this long is disconnected. */
   unreadMs: 60_000,
-  /** Least time after which such a client connects again, in milliseconds. The longest is twice as long. */
+  /** Minimum delay before a watching client reconnects. The maximum is twice this. */
   retryMs: 1_000,
-  /** Time for open requests to finish when the gateway stops, in milliseconds: longer than a node takes for any request. */
+  /** Time for requests in flight to finish when the gateway stops. It exceeds the node's request timeout. */
   graceMs: 10_000
 } as const
 

@@ -1,9 +1,9 @@
-// Starts the gateway: the HTTP interface of a node. The gateway decides nothing about objects. It checks each request, calls the
-// HalleyNode, and turns the result or the error into an HTTP answer.
+// Starts the gateway, the HTTP interface of a node. The gateway decides nothing about objects: it checks each request, calls the
+// HalleyNode, and turns the result or the error into an answer. call.ts shows the way of a request.
 //
 //   const gateway = await startGateway(node, { host: '127.0.0.1', port: 7070, tokens: '/etc/halley/tokens' })
 //   …
-//   await gateway.stop()      // open requests finish; the node goes on running
+//   await gateway.stop()      // requests in flight finish; the node keeps running
 import type { Server as HttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { Quota } from '@halley/model'
@@ -35,36 +35,36 @@ import { RouteTable } from './routes/table.ts'
 export interface GatewayOptions extends Address {
   /** Host names that clients may use for this gateway, besides `host` and the addresses of this machine. Default: none. */
   readonly names?: readonly string[]
-  /** File of the tokens that clients need (tokens.ts). Default: none, and every client may do everything. */
+  /** The file of tokens (tokens.ts). Default: none, and every client may do everything. */
   readonly tokens?: string
-  /** Files in PEM with a certificate and its private key, which may be the same file. Default: none, and the gateway serves HTTP without TLS. */
+  /** PEM files with a certificate and its private key, which may be the same file. Default: none, which means plain HTTP. */
   readonly tls?: { readonly cert: string; readonly key: string }
-  /** An address that serves everything. The other one then serves only objects and the health of the node. Default: none. */
+  /** An address for operators, which serves everything. The main address then serves only objects and health checks. Default: none. */
   readonly admin?: Address
   /** Addresses, or ranges such as 10.0.0.0/8, of proxies whose `X-Forwarded-For` is trusted. Default: none. */
   readonly proxies?: readonly string[]
   /** Origins of the web pages that may send requests, such as `https://app.example`; `*` for all. Default: none but the gateway itself. */
   readonly origins?: readonly string[]
-  /** Clients that may be connected at once. Default: 1,024. */
+  /** Maximum number of connected clients. Default: 1,024. */
   readonly connections?: number
-  /** Called with what the operator should know, as a line for the log. Default: prints to standard error. */
+  /** Receives log lines for the operator. Default: prints to standard error. */
   readonly onNotice?: (line: string) => void
-  /** Called with faults of the gateway or the node. The client only sees INTERNAL. Default: prints to standard error. */
+  /** Receives unexpected errors of the gateway or the node. The client only sees INTERNAL. Default: prints to standard error. */
   readonly onFault?: (fault: unknown) => void
 }
 
 export interface Gateway {
   /** `http://127.0.0.1:7070` */
   readonly url: string
-  /** The same for `admin`. */
+  /** The URL of the `admin` address. */
   readonly adminUrl?: string
-  /** The URL that everybody may use from other machines, if there is one: without tokens, and beyond loopback. */
+  /** Present if other machines can use the gateway without a token: the URL at which they can. */
   readonly openUrl?: string
   /** Reads the tokens and the certificate again. This also happens every few seconds. */
   reload(): Promise<void>
-  /** Adds figures to `/metrics`: what the process counts besides the node. */
+  /** Adds metrics from other parts of the process to `/metrics`. */
   show(figures: readonly Figure[]): void
-  /** Refuses new requests, lets open ones finish, and closes all connections. Idempotent. */
+  /** Refuses new requests, lets those in flight finish, and closes all connections. Idempotent. */
   stop(): Promise<void>
 }
 
@@ -153,8 +153,8 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
     throw error
   }
   const protocol = certificate === undefined ? 'http' : 'https'
-  const [url = '', adminUrl] = apps.map((app) => urlOf(protocol, addressOf(app)))
-  const openApp = tokens === undefined ? apps.find((app) => !isLoopback(addressOf(app))) : undefined
+  const [url = '', adminUrl] = apps.map((app) => toUrl(protocol, boundAddress(app)))
+  const openApp = tokens === undefined ? apps.find((app) => !isLoopback(boundAddress(app))) : undefined
   http.open = openApp !== undefined
 
   const endHour = hour.begin()
@@ -180,7 +180,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   return {
     url,
     ...(adminUrl === undefined ? {} : { adminUrl }),
-    ...(openApp === undefined ? {} : { openUrl: urlOf(protocol, addressOf(openApp)) }),
+    ...(openApp === undefined ? {} : { openUrl: toUrl(protocol, boundAddress(openApp)) }),
     reload,
     show: metrics.show,
     stop: () => {
@@ -201,7 +201,7 @@ async function readFiles({ tokens, tls }: GatewayOptions, notice: (line: string)
   }
 }
 
-function addressOf({ server }: FastifyInstance): AddressInfo {
+function boundAddress({ server }: FastifyInstance): AddressInfo {
   return server.address() as AddressInfo
 }
 
@@ -209,6 +209,6 @@ function isLoopback({ address }: AddressInfo): boolean {
   return address.startsWith('127.') || address === '::1'
 }
 
-function urlOf(protocol: 'http' | 'https', { address, family, port }: AddressInfo): string {
+function toUrl(protocol: 'http' | 'https', { address, family, port }: AddressInfo): string {
   return `${protocol}://${family === 'IPv6' ? `[${address}]` : address}:${port}`
 }

@@ -110,7 +110,7 @@ test('connections that fail at any point are counted, share one log line, and le
   assert.deepEqual([notices.length, faults], [1, []])
 })
 
-test('pipelined requests are served one at a time, and only so many may wait', async (t) => {
+test('pipelined requests are served one at a time, and only a limited number may wait', async (t) => {
   const { gateway, node, raw, notices } = await served(t)
   const open = { now: 0, most: 0 }
   node.getting = async () => {

@@ -8,7 +8,7 @@ import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { GOT, WRITTEN } from './fake-node.ts'
 import { bearer, connected, fileOf, opened, served } from './served.ts'
 
-/** A gateway with the tokens `kept` and `lost`, whose watches and gets go on until they are ended. */
+/** A gateway with the tokens `kept` and `lost`, whose watches and gets continue until they are ended. */
 async function guarded(t: TestContext) {
   const tokens = await fileOf(t, 'operate kept\noperate lost')
   const serving = await served(t, {}, { tokens })
@@ -88,7 +88,7 @@ for (const [how, text, code] of [
   })
 }
 
-test('an idle WebSocket ends with its token, and the others go on', async (t) => {
+test('an idle WebSocket ends with its token, and the others continue', async (t) => {
   const { gateway, change } = await guarded(t)
   const [kept, lost] = [await opened(gateway.url), await opened(gateway.url)]
   await kept.ask({ token: 'kept', id: 1, path: '/healthz' })

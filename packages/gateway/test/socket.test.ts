@@ -90,10 +90,10 @@ test('an id may not be used twice at a time', async (t) => {
   node.getting = () => promise.then(() => ABSENT)
   send({ id: 1, path: '/v1/objects/k' })
   send({ id: 1, path: '/v1/objects/k' })
-  assert.match((await next()).body.error.message, /the request 1 is still under way/)
+  assert.match((await next()).body.error.message, /the request 1 is still in flight/)
 })
 
-test('a client may have many requests under way, but not any number', async (t) => {
+test('a client may have many requests in flight, but not any number', async (t) => {
   const { gateway, node } = await served(t)
   const { send, next } = await opened(gateway.url)
   const { promise, resolve } = Promise.withResolvers<void>()
@@ -147,7 +147,7 @@ test('a write that its client gave up is aborted, or not begun', async (t) => {
   while (signals[1]?.aborted !== true) await after(1)
 })
 
-test('a stop answers what is under way, and refuses the rest', async (t) => {
+test('a stop answers what is in flight, and refuses the rest', async (t) => {
   const { gateway, node } = await served(t)
   const { send, next, closed } = await opened(gateway.url)
   const idle = await opened(gateway.url)

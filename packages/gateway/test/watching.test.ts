@@ -35,7 +35,7 @@ async function open(t: TestContext, url: string, headers: Record<string, string>
   const [response] = (await once(asking, 'response')) as [IncomingMessage]
   response.setEncoding('utf8')
   let text = ''
-  // Several pieces may come before `next` goes on.
+  // Several pieces may come before `next` resumes.
   response.on('data', (more) => {
     text += more
   })

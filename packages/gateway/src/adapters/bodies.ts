@@ -1,4 +1,4 @@
-// Decodes the bodies of requests to text. Two types are accepted: JSON, and the code of an object as plain JavaScript.
+// Decodes the bodies of HTTP requests to text. Two types are accepted: JSON, and an object's code as JavaScript.
 import { decodeText } from '@halley/model'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Body } from '../call.ts'
@@ -11,7 +11,7 @@ const TYPES = {
 } as const
 
 export function decodeBodies(app: FastifyInstance): void {
-  // Fastify refuses a Content-Type with spaces around `=`, or with an odd parameter that changes nothing. Only the charset matters here.
+  // Fastify rejects a Content-Type with spaces around `=`, or with a harmless malformed parameter. Only the charset matters here.
   app.addHook('onRequest', ({ headers }, _, done) => {
     const [type = '', ...parameters] = headers['content-type']?.split(';') ?? []
     if (parameters.length > 0) {
@@ -54,8 +54,8 @@ function decodeBody(request: FastifyRequest, bytes: Buffer): string {
 }
 
 /**
- * The standard name of a Unicode encoding; undefined for any other encoding. All labels of UTF-8 and UTF-16 are known
- * (https://encoding.spec.whatwg.org/#names-and-labels). ASCII counts as UTF-8, of which it is a part.
+ * The standard name of a Unicode encoding, or undefined for any other encoding. All labels of UTF-8 and UTF-16 are recognized
+ * (https://encoding.spec.whatwg.org/#names-and-labels). ASCII counts as UTF-8, of which it is a subset.
  */
 function unicodeEncoding(charset: string): string | undefined {
   if (/^(?:utf-?8|(?:us-)?ascii)$/i.test(charset)) return 'utf-8'

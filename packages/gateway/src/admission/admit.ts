@@ -63,7 +63,10 @@ export function admit(
 /** @throws GatewayError ADMIN_ONLY */
 export function checkPublic({ isPublic }: Gate, needed: Right | 'none'): void {
   if (isPublic && (needed === 'monitor' || needed === 'operate'))
-    throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
+    throw new GatewayError(
+      'ADMIN_ONLY',
+      'this address serves only objects; use the address given with --http-admin'
+    )
 }
 
 /** Keeps an HTTP connection open only while its token is valid, and ends a request that loses its right before it is answered. */

@@ -8,7 +8,7 @@ export interface Certificate {
   readonly expiresAt: number
 }
 
-/** @param pem a certificate, those of its authorities, and its private key @throws Error */
+/** @param pem a certificate, its chain, and its private key @throws Error */
 export function parseCertificate(pem: string): Certificate {
   if (!/BEGIN (?:TRUSTED )?CERTIFICATE/.test(pem)) throw new Error('there is no certificate in PEM')
   if (!/BEGIN [A-Z ]*PRIVATE KEY/.test(pem))

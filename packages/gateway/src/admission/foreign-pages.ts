@@ -1,25 +1,25 @@
-// Refuses requests that foreign web pages make from the operator's browser. Such a page can reach a node that only the operator can reach:
-// by a cross-site request, or by having its own host name resolve to the node's address (DNS rebinding).
+// Refuses requests that foreign web pages send from the operator's browser. Such a page can reach a node that is otherwise private, either
+// with a cross-site request or by pointing its own host name at the node's address (DNS rebinding).
 //
-// Three headers, which pages cannot forge, are checked:
+// Three headers are checked, none of which a page can forge:
 //
-//   Host              Must be a name of this machine, the address that the connection came in on, or a name given by the operator.
-//                     With DNS rebinding it is the name of the foreign page.
+//   Host              Must be a name of this machine, the address that the connection arrived at, or a name given by the operator.
+//                     Under DNS rebinding it is the name of the foreign page.
 //   Origin            Must be absent, or this gateway itself.
-//   Sec-Fetch-Site    Must not name another site. Browsers send it also with requests that have no Origin, such as images and links.
+//   Sec-Fetch-Site    Must not indicate another site. Browsers also send it with requests that have no Origin, such as images and links.
 //                     Those matter too, because a get runs handlers.
 //
-// If the gateway has tokens, which foreign pages do not know, any host name is accepted. A named proxy may also use a name that no page
-// can rebind: an IP address, or a name without a dot, such as the upstream of nginx. Its X-Forwarded-Host is checked like its Host. In both
-// cases the Origin may differ from the Host, and the gateway's own pages are known by Sec-Fetch-Site or by a name given by the operator.
+// Exceptions:
 //
-// Pages of the origins that the operator allows are served, and told so in the headers of CORS, without which a browser hides the answer
-// from its page.
+// - If the gateway requires tokens, any Host is accepted, because a foreign page has no token.
+// - A listed proxy may use a Host that cannot be rebound: an IP address, or a name without a dot, such as an nginx upstream. Its
+//   X-Forwarded-Host is checked in the same way.
+// - In both cases the Origin may differ from the Host. The gateway then recognizes its own pages by Sec-Fetch-Site, or by a name given by
+//   the operator.
+// - Pages from the origins that the operator allows are served, with CORS headers.
+// - Any page may link to the console.
 //
-// Everybody may link to the console.
-//
-// This does not keep out other programs, which can send any header. Tokens do (tokens.ts).
-
+// None of this keeps out other programs, which can send any header. Tokens do (tokens.ts).
 import type { IncomingMessage } from 'node:http'
 import { isIPv4, type Socket } from 'node:net'
 import { bareText } from '@halley/model'
@@ -31,7 +31,7 @@ import { type IsProxy, normalizeHost } from './proxies.ts'
 interface Trusted {
   /** Host names that clients may use, besides those of this machine; each may have a port, or be a URL. */
   readonly names: readonly string[]
-  /** Of the pages that are served, such as https://app.example; `*` for all. */
+  /** The origins whose pages are served, such as https://app.example; `*` for all. */
   readonly origins: readonly string[]
   readonly hasTokens: boolean
   readonly isProxy: IsProxy
@@ -52,9 +52,9 @@ export type CheckPage = (
 export function pageChecker({ names, origins, hasTokens, isProxy }: Trusted): CheckPage {
   const allowed = new Set(origins)
   const known = new Set(['localhost', ...names.map(nameInOption)])
-  // A name that cannot be read, such as an empty one, allows nothing.
+  // A name that cannot be parsed, such as an empty one, allows nothing.
   known.delete(undefined)
-  /** The Host that each connection last gave, if it was allowed. Its next requests nearly always have the same. */
+  /** Cache of the last allowed Host of each connection. Later requests nearly always repeat it. */
   const hosts = new WeakMap<Socket, string>()
   return (request, about, setHeader) => {
     const isForAllPages = about?.isForAllPages === true
@@ -77,7 +77,7 @@ export function pageChecker({ names, origins, hasTokens, isProxy }: Trusted): Ch
       return allowOrigin(request, origin, setHeader)
     if (origin !== undefined && hostOfOrigin(origin) !== host?.toLowerCase()) {
       const name = normalizeHost(hostOfOrigin(origin) ?? '')
-      // A rebound page is of the same origin, too. With HTTPS it would need a certificate that the proxy does not have.
+      // A rebound page also counts as same-origin. Over HTTPS it would need a certificate that the proxy does not have.
       const isSafe = hasTokens || origin.startsWith('https:') || cannotBeRebound(name)
       const isOwnPage = known.has(name) || (site === 'same-origin' && isSafe)
       if (!(hasTokens || isProxied) || !isOwnPage) throw foreignPage(origin, isProxied)
@@ -90,7 +90,7 @@ export function pageChecker({ names, origins, hasTokens, isProxy }: Trusted): Ch
   }
 }
 
-/** Whether the name is none that a stranger can register in the DNS. */
+/** Whether it is impossible for an attacker to register the name in the DNS. */
 function cannotBeRebound(name: string | undefined): boolean {
   return name !== undefined && (isIPv4(name) || !name.includes('.'))
 }
@@ -130,7 +130,7 @@ function isOwnName(
   return name === normalizeHost(socket.localAddress ?? '')
 }
 
-/** `http://localhost:7070` → `localhost:7070`. Undefined for `null` and for what is no URL. */
+/** `http://localhost:7070` → `localhost:7070`. Undefined for `null` and for anything that is not a URL. */
 function hostOfOrigin(origin: string): string | undefined {
   return URL.parse(origin)?.host
 }

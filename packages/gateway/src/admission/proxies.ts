@@ -2,7 +2,7 @@
 // client can send `X-Forwarded-For`.
 import { BlockList, isIP, isIPv4, isIPv6 } from 'node:net'
 
-/** Whether an address is that of a named proxy. */
+/** Whether an address belongs to a listed proxy. */
 export type IsProxy = (address: string | undefined) => boolean
 
 /** @param named addresses, and ranges such as 10.0.0.0/8 */
@@ -32,16 +32,16 @@ export function clientAddress(given = ''): string | undefined {
  * `FD00:0::5` → `fd00::5`, `::ffff:127.0.0.1` → `127.0.0.1`. Undefined if the text is neither.
  */
 export function normalizeHost(host: string): string | undefined {
-  // The zone of a link-local address, such as `%eth0`, means something on one machine only.
+  // The zone of a link-local address, such as `%eth0`, is only meaningful on one machine.
   const address = host.replace(/^\[(.*)\](?::\d*)?$/, '$1').replace(/%[\w.-]+$/, '')
   if (isIPv6(address))
     return parsedHost(`[${address}]`)
       ?.slice(1, -1)
-      .replace(IPV4_MAPPED, (_, high: string, low: string) => ipv4Of(high, low))
+      .replace(IPV4_MAPPED, (_, high: string, low: string) => toIpv4(high, low))
   return /^[^\s/?#@\\[\]%]+$/.test(host) ? parsedHost(host)?.replace(/\.$/, '') : undefined
 }
 
-/** URL.parse writes each host in one way, whatever its spelling. */
+/** URL.parse normalizes the spelling of a host. */
 function parsedHost(host: string): string | undefined {
   return URL.parse(`http://${host}`)?.hostname
 }
@@ -49,6 +49,6 @@ function parsedHost(host: string): string | undefined {
 /** An IPv4 address as an IPv6 socket shows it. */
 const IPV4_MAPPED = /^::ffff:([\da-f]+):([\da-f]+)$/
 
-function ipv4Of(high: string, low: string): string {
+function toIpv4(high: string, low: string): string {
   return parsedHost(`0x${high}${low.padStart(4, '0')}`) ?? ''
 }

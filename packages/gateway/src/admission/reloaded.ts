@@ -1,14 +1,14 @@
-// Files that the gateway reads again while it runs, so that tokens and certificates change without a restart.
+// Files that the gateway reloads while it runs, so that tokens and certificates can change without a restart.
 //
-// The contents are compared, not the times of the files: a mounted secret may change without a newer time. Contents that cannot be used are
-// logged once and remain a warning, and the last good ones stay in use.
+// Contents are compared instead of modification times, because a mounted secret can change without a newer time. If the new contents are
+// invalid, the last valid ones stay in use. The problem is logged once, and remains a warning until it is fixed.
 import { readFile, stat } from 'node:fs/promises'
 import { decodeText } from '@halley/model'
 import { GatewayError } from '../errors/errors.ts'
 
 export interface Reloaded<T> {
   readonly current: T
-  /** Why the files are not in use as they are now. Undefined if they are. */
+  /** Why the current contents of the files are not in use. Undefined if they are. */
   readonly problem: string | undefined
   /** Reads the files again. @returns whether `current` is new */
   reload(): Promise<boolean>
@@ -17,10 +17,10 @@ export interface Reloaded<T> {
 type Code = 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
 
 /**
- * @param code of the error if the files cannot be read, or `parse` throws
- * @param parse gets the texts of all files, one after the other, and whether it has refused the same at the last reload: then the files
- *   were not just caught while they were being written
- * @param notice is called with a line for the log
+ * @param code the error code if the files cannot be read, or if `parse` throws
+ * @param parse receives the concatenated files. `isSettled` is true if it rejected the same text at the last reload, which means that
+ *   the files were not merely caught halfway through a write.
+ * @param notice receives log lines
  * @throws GatewayError
  */
 export async function readReloaded<T>(
@@ -32,7 +32,7 @@ export async function readReloaded<T>(
   // A certificate and its key may be in the same file.
   const each = [...new Set(files)]
   const names = each.join(' and ')
-  const readers = await Promise.all(each.map((file) => readerOf(code, file)))
+  const readers = await Promise.all(each.map((file) => createReader(code, file)))
   const read = async () => (await Promise.all(readers.map((reader) => reader()))).join('\n')
   let refused: string | undefined
   const use = (text: string) => {
@@ -76,16 +76,16 @@ export async function readReloaded<T>(
   }
 }
 
-/** A pipe can be read only once, so its text is kept. */
-async function readerOf(code: Code, file: string): Promise<() => Promise<string>> {
-  // `textOf` says why a file cannot be read.
+/** A pipe can be read only once, so its text is cached. */
+async function createReader(code: Code, file: string): Promise<() => Promise<string>> {
+  // If this fails, `readText` reports why.
   const found = await stat(file).catch(() => undefined)
-  if (found?.isFile()) return () => textOf(code, file)
-  const text = await textOf(code, file)
+  if (found?.isFile()) return () => readText(code, file)
+  const text = await readText(code, file)
   return async () => text
 }
 
-async function textOf(code: Code, file: string): Promise<string> {
+async function readText(code: Code, file: string): Promise<string> {
   let why = 'it is not text'
   try {
     const text = decodeText(await readFile(file))

@@ -1,28 +1,28 @@
-// Tokens: who may do what. The operator keeps them in a file, one in a line, behind the right that they give:
+// Tokens and their rights. The operator keeps them in a file, where each line has a right and a token:
 //
 //   monitor  fcde2b2edba56bf408601fb7      # Prometheus
 //   read     2c26b46b68ffc68ff99b453c
 //   write    486ea46224d1bb4fb680f34f      # the shop
 //   operate  9f86d081884c7d659a2feaa0
 //
-// Each right includes those before it. A client sends its token as `Authorization: Bearer TOKEN`. No message shows a line of the file.
+// Each right includes those above it. A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.
 import { createHmac, randomBytes } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { GatewayError } from '../errors/errors.ts'
 
-/** From the least to the greatest. Each route says which one it needs. */
+/** From weakest to strongest. Each route states which one it needs. */
 export const RIGHTS = ['monitor', 'read', 'write', 'operate'] as const
 export type Right = (typeof RIGHTS)[number]
 
-/** The right that a token gives; undefined if it is unknown. */
+/** Looks up the right that a token grants. Undefined if the token is unknown. */
 export type Tokens = (token: string) => Right | undefined
 
 /**
- * @param mayBeEmpty a text without tokens then locks everybody out
- * @throws Error if the text has no tokens, or a line that cannot be understood
+ * @param mayBeEmpty accept a text without tokens, which locks everybody out
+ * @throws Error if the text has no tokens, or has a malformed line
  */
 export function parseTokens(text: string, mayBeEmpty = false): Tokens {
-  // The tokens are found by a hash with a secret of this process, so the time that it takes tells nothing about them.
+  // Tokens are looked up by their HMAC under a random secret, which prevents timing attacks.
   const secret = randomBytes(32)
   const hashOf = (token: string) => createHmac('sha256', secret).update(token).digest('base64')
   const rights = new Map<string, Right>()
@@ -33,7 +33,7 @@ export function parseTokens(text: string, mayBeEmpty = false): Tokens {
     const right = RIGHTS.find((one) => one === name.toLowerCase())
     const token = typed.replace(/^["']|["']$/g, '')
     if (right === undefined || !/^[!-~]+$/.test(token))
-      throw new Error(`line ${at + 1} is not a right (${RIGHTS.join(', ')}) and a token behind it`)
+      throw new Error(`line ${at + 1} is not a right (${RIGHTS.join(', ')}) followed by a token`)
     const hash = hashOf(token)
     if (rights.has(hash)) throw new Error(`line ${at + 1} repeats a token`)
     rights.set(hash, right)

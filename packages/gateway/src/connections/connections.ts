@@ -1,15 +1,16 @@
-// The connections of one HTTP address, from the moment they are accepted, and the limits that they share.
+// Tracks the connections of one HTTP address from the moment they are accepted, and enforces the limits that they share. Limits apply per
+// source: an IPv4 address or an IPv6 /64.
 //
-//   accepted ──▶ lobby ── has a token, if tokens are required, and there is room ──▶ seated
+//   accepted ──▶ lobby ── has a token, if tokens are required, and a seat is available ──▶ seated
 //
-// Seats (`--http-connections`). Only a seated connection is served objects. If all seats are taken, a newcomer gets that of a connection
-// that has been idle for a second, or else one of the source that has the most. Otherwise its answer is CONNECTIONS_FULL. Requests that
-// monitor or operate the node are served in the lobby, so they get through while the node is busy.
+// Seats (`--http-connections`). Requests for objects need a seat. If all are taken, a new client gets the seat of a connection that has
+// been idle for a second, or else one from the source with the most seats. Failing that, it gets CONNECTIONS_FULL. Requests that monitor
+// or operate the node are served in the lobby, so they get through while the node is busy.
 //
-// The lobby. When it is full, the source that has the most connections there loses its oldest one.
+// The lobby. When it is full, the source with the most connections in it loses its oldest one.
 //
-// Memory. Requests and unread answers are charged to their source. Near the limit, its further requests are refused. Beyond the limit, the
-// source that holds the most loses its largest connection.
+// Memory. Requests and unread answers are charged to their source. Near the limit, further requests from that source are refused. Above
+// the limit, the source that holds the most loses its largest connection.
 import type { ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { Server as TlsServer } from 'node:tls'
@@ -24,7 +25,7 @@ import type { Incidents } from './incidents.ts'
 import { type Stranger, Strangers } from './strangers.ts'
 
 export interface ConnectionCounts {
-  /** Those that are open. */
+  /** Open connections. */
   connections: number
   readonly allowed: number
   /** Clients that were refused since the start. */
@@ -32,7 +33,7 @@ export interface ConnectionCounts {
 }
 
 export interface ConnectionOptions {
-  /** Is kept up to date. */
+  /** Updated in place. */
   readonly counts: ConnectionCounts
   readonly needsToken: boolean
   readonly isProxy: IsProxy
@@ -46,15 +47,15 @@ export interface ConnectionOptions {
 }
 
 export interface Connection extends Stranger {
-  /** Whether it comes from a named proxy. Its source is then the client of its latest request. */
+  /** Whether it comes from a listed proxy. Its source is then the client of its latest request. */
   readonly isProxied: boolean
-  /** When it connected, or got its last answer. */
+  /** When it connected, or received its last answer. */
   lastMs: number
-  /** Memory that it holds. */
+  /** The memory that is charged to it. */
   bytes: number
   isSeated: boolean
   isClosed: boolean
-  /** Ends whatever its token no longer allows. */
+  /** Ends the requests that its token no longer allows. */
   recheck?: (() => void) | undefined
 }
 
@@ -65,7 +66,7 @@ export class Connections {
   readonly #seated = new Holdings<Connection>()
   readonly #lobby = new Holdings<Connection>()
   readonly #strangers = new Strangers<Connection>((connection, why) => this.drop(connection, why))
-  #isNoticed = false
+  #hasLoggedFull = false
 
   constructor(server: Server, options: ConnectionOptions) {
     this.#options = options
@@ -82,7 +83,7 @@ export class Connections {
     return this.#bySocket.get(socket) as Connection
   }
 
-  /** Ends whatever the tokens no longer allow. */
+  /** Ends the requests that the tokens no longer allow. */
   recheck(): void {
     for (const connection of this.#all) connection.recheck?.()
   }
@@ -101,7 +102,7 @@ export class Connections {
     this.#strangers.delete(connection)
     const { counts } = this.#options
     counts.connections = this.#all.size
-    if (counts.connections < counts.allowed / 2) this.#isNoticed = false
+    if (counts.connections < counts.allowed / 2) this.#hasLoggedFull = false
   }
 
   /** Closes a connection to enforce a limit. */
@@ -110,11 +111,11 @@ export class Connections {
     this.close(connection)
   }
 
-  /** Counts and logs an error that ends a connection. A client that merely went away is no error. */
+  /** Counts and logs an error that ends a connection. A client that merely disconnects is not an error. */
   report({ source, isClosed }: Pick<Connection, 'source' | 'isClosed'>, error: unknown): void {
     const { code = '', reason, message = String(error) } = Object(error)
     if (isClosed || ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code)) return
-    // The message may quote the client.
+    // The message may contain text from the client.
     const why = JSON.stringify(String(reason ?? message).slice(0, 200))
     this.#options.errors.add(`a connection from ${source} ended with an error: ${why}`)
   }
@@ -138,12 +139,12 @@ export class Connections {
     connection.source = source
   }
 
-  /** The client has shown a valid token. */
+  /** Records that the client has presented a valid token. */
   trust(connection: Connection): void {
     this.#strangers.delete(connection)
   }
 
-  /** The connection has no valid token any more, and a few seconds to show one. */
+  /** Records that the connection has no valid token. It has a few seconds to present one. */
   distrust(connection: Connection): void {
     if (!connection.isClosed && this.isTrusted(connection)) this.#strangers.add(connection)
   }
@@ -158,7 +159,7 @@ export class Connections {
     const { counts, notice } = this.#options
     const { allowed } = counts
     const largest = this.#seated.largest()
-    // With a difference of one, two sources would take the seat from each other in turn.
+    // With a difference of only one, two sources would keep taking the seat from each other.
     if (largest.size > this.#seated.countOf(connection.source) + 1) {
       const leastBusy = greatest(largest, ({ requests }) => -requests) as Connection
       this.drop(leastBusy, `it has ${largest.size} of ${allowed} connections, and another address needs one`)
@@ -166,11 +167,11 @@ export class Connections {
       return
     }
     counts.refused++
-    if (!this.#isNoticed)
+    if (!this.#hasLoggedFull)
       notice(
         `all ${allowed} HTTP connections are in use: further clients are refused, unless --http-connections allows more`
       )
-    this.#isNoticed = true
+    this.#hasLoggedFull = true
     const message = `this node serves ${allowed} connections at once, and all are in use`
     throw new GatewayError('CONNECTIONS_FULL', message, { allowed, retryAfterMs: 1_000 })
   }
@@ -194,7 +195,7 @@ export class Connections {
 
   // ── memory ──
 
-  /** Charges memory to a connection, which may close it or another one. A negative amount is given back. */
+  /** Charges memory to a connection, which may close it or another one. A negative amount releases memory. */
   hold(connection: Connection, bytes: number): void {
     if (connection.isClosed) return
     const { memory } = this.#options
@@ -255,25 +256,25 @@ export class Connections {
     socket.once('close', () => this.close(connection))
   }
 
-  // Node.js does not say which TCP socket is below a TLS socket, but both have the same endpoints.
+  // Node.js does not expose the TCP socket under a TLS socket, but both have the same endpoints.
   #followHandshakes(server: TlsServer): void {
-    const shaking = new Map<string, Connection>()
+    const handshakes = new Map<string, Connection>()
     const endpointsOf = (socket: Socket) =>
       `${socket.remoteAddress} ${socket.remotePort} ${socket.localAddress}`
     server.on('connection', (tcp: Socket) => {
       const [endpoints, connection] = [endpointsOf(tcp), this.of(tcp)]
-      shaking.set(endpoints, connection)
-      tcp.once('close', () => shaking.get(endpoints) === connection && shaking.delete(endpoints))
+      handshakes.set(endpoints, connection)
+      tcp.once('close', () => handshakes.get(endpoints) === connection && handshakes.delete(endpoints))
     })
     server.prependListener('secureConnection', (socket) => {
-      const connection = shaking.get(endpointsOf(socket))
+      const connection = handshakes.get(endpointsOf(socket))
       // A socket that was reset has no endpoints.
       if (connection === undefined) socket.destroy()
       else this.#follow(socket, connection)
     })
     // By now the socket is closed, and may have lost its endpoints.
     server.prependListener('tlsClientError', (error, socket) => {
-      this.report(shaking.get(endpointsOf(socket)) ?? { source: sourceAt(), isClosed: false }, error)
+      this.report(handshakes.get(endpointsOf(socket)) ?? { source: sourceAt(), isClosed: false }, error)
     })
   }
 

@@ -1,8 +1,8 @@
-// Delivers answers to requests that are still being sent, such as an error for a body that is too large or for an unknown path.
+// Delivers answers to requests that are still being sent, such as the error for an oversized body or an unknown path.
 //
-// The rule: the answer is sent at once, and the connection is closed only after the rest of the request was read and dropped.
-// The reason: if a server closes a connection on which data still arrives, the client's system discards the answer (RFC 9112, 9.6).
-// The exception: a client that sends too much, or for too long (the drain limits of GATEWAY_LIMITS), is cut off.
+// The answer is sent at once, but the connection is closed only after the rest of the request has been read and discarded (drained). If a
+// server closes a connection on which data is still arriving, the client's TCP stack discards the answer (RFC 9112, section 9.6).
+// A client that exceeds the drain limits of GATEWAY_LIMITS is disconnected anyway.
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
@@ -20,7 +20,7 @@ export function deliverEarlyAnswers(app: FastifyInstance, connections: Connectio
   })
   app.addHook('onSend', ({ raw: request }, reply, payload, done) => {
     const { 'content-length': length = '0', 'transfer-encoding': coding } = request.headers
-    // Node.js says that a request is complete a moment after its headers, also if it has no body.
+    // Node.js marks a request as complete only a moment after its headers, even if it has no body.
     const hasBody = length !== '0' || coding !== undefined
     if (request.complete || !hasBody || payload instanceof Readable) return done()
     const body = (payload ?? '') as string | Buffer
@@ -39,7 +39,7 @@ async function* answerThenDrain(
   await drained(request, request.socket)
 }
 
-/** Reads and drops the rest of a request. Resolves at its end, or when a drain limit is reached. */
+/** Reads and discards the rest of a request. Resolves at its end, or when a drain limit is reached. */
 export function drained(source: Readable, socket: Socket): Promise<void> {
   // The HTTP server closes a connection when its socket times out.
   socket.setTimeout(GATEWAY_LIMITS.drainIdleMs)

@@ -1,20 +1,20 @@
-// Groups things by the source that holds them, so that one can be taken back from the source that has the most.
+// Groups items by the source that holds them, so that one can be taken from the source with the most.
 import type { Source } from '@halley/model'
 
 export class Holdings<T> {
   readonly #bySource = new Map<Source, Set<T>>()
   size = 0
 
-  add(source: Source, thing: T): void {
-    this.#bySource.set(source, (this.#bySource.get(source) ?? new Set<T>()).add(thing))
+  add(source: Source, item: T): void {
+    this.#bySource.set(source, (this.#bySource.get(source) ?? new Set<T>()).add(item))
     this.size++
   }
 
   /** @returns whether the source had it */
-  delete(source: Source, thing: T): boolean {
-    const things = this.#bySource.get(source)
-    if (things?.delete(thing) !== true) return false
-    if (things.size === 0) this.#bySource.delete(source)
+  delete(source: Source, item: T): boolean {
+    const items = this.#bySource.get(source)
+    if (items?.delete(item) !== true) return false
+    if (items.size === 0) this.#bySource.delete(source)
     this.size--
     return true
   }
@@ -23,15 +23,15 @@ export class Holdings<T> {
     return this.#bySource.get(source)?.size ?? 0
   }
 
-  /** The things of the source that has the most, oldest first. */
+  /** The items of the source that has the most, oldest first. */
   largest(): ReadonlySet<T> {
     return greatest(this.#bySource.values(), ({ size }) => size) ?? new Set()
   }
 }
 
-/** The first of the things with the greatest measure. */
-export function greatest<T>(things: Iterable<T>, measure: (thing: T) => number): T | undefined {
+/** The item with the greatest measure; the first one if there is a tie. */
+export function greatest<T>(items: Iterable<T>, measure: (item: T) => number): T | undefined {
   let found: T | undefined
-  for (const thing of things) if (found === undefined || measure(thing) > measure(found)) found = thing
+  for (const item of items) if (found === undefined || measure(item) > measure(found)) found = item
   return found
 }

@@ -1,12 +1,12 @@
-// Serves the requests of an HTTP connection one after the other. A client may send many without waiting (RFC 9112, 9.3.2). Node.js would
-// begin them all at once, and keep every answer in memory until the client has read those before it.
+// Serves the requests of an HTTP connection one at a time. A client may pipeline many (RFC 9112, section 9.3.2). Node.js would start them
+// all at once, and keep every answer in memory until the client has read the earlier ones.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { steadyMs } from '@halley/clock'
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { Connection, Connections } from './connections.ts'
 
-/** What Node.js keeps for a request that waits, besides its headers. */
+/** The memory that Node.js uses for a queued request, in addition to its headers. */
 const REQUEST_BYTES = 4_096
 
 export function serveInOrder(app: FastifyInstance, connections: Connections, serve: RequestListener): void {
@@ -25,7 +25,7 @@ export function serveInOrder(app: FastifyInstance, connections: Connections, ser
       connection.requests--
       connection.lastMs = steadyMs()
     })
-    // A response gets its socket when those before it have been sent.
+    // A response gets its socket once the earlier responses have been sent.
     if (response.socket !== null) return begin(connection, request, response)
     const { socketRequests, strangerBytes } = GATEWAY_LIMITS
     const allowed = connections.isTrusted(connection) ? socketRequests : strangerBytes / REQUEST_BYTES

@@ -16,7 +16,7 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
       held += length
       connections.hold(connection, length)
     }
-    // A listener for `data` starts the flow, so it waits until the route reads the body.
+    // A `data` listener would start the stream, so it is only added once fastify reads the body.
     raw.once('resume', () => raw.on('data', count))
     reply.raw.once('close', () => {
       raw.off('data', count)

@@ -1,5 +1,5 @@
-// Creates the HTTP or HTTPS server with its limits. It also answers what never becomes a request: bytes that are not HTTP, headers that are
-// too large, and requests that do not arrive in time.
+// Creates the HTTP or HTTPS server with its limits. It also answers input that never becomes a request: bytes that are not HTTP, oversized
+// headers, and requests that do not arrive in time.
 import { lookup } from 'node:dns/promises'
 import { STATUS_CODES, setMaxIdleHTTPParsers } from 'node:http'
 import { type AddressInfo, createServer as createListener, type Socket } from 'node:net'
@@ -16,7 +16,7 @@ import { Upgradable } from './upgrades.ts'
 export interface Address {
   /** Name or IP address to listen on. */
   readonly host: string
-  /** TCP port; 0 takes a free one. */
+  /** TCP port; 0 picks a free one. */
   readonly port: number
 }
 
@@ -27,7 +27,7 @@ export function createServer(
   certificate?: SecureContextOptions
 ): FastifyInstance {
   const { bodyBytes, headerBytes, headersMs, requestMs, slowCheckMs, keepAliveMs } = GATEWAY_LIMITS
-  // Node.js would keep 1,000 parsers for later connections, each with the unfinished headers of its last one.
+  // By default Node.js pools 1,000 parsers, each of which retains the unfinished headers of its last connection.
   setMaxIdleHTTPParsers(32)
   const http = {
     maxHeaderSize: headerBytes,
@@ -40,7 +40,7 @@ export function createServer(
     requestTimeout: requestMs,
     keepAliveTimeout: keepAliveMs,
     forceCloseConnections: 'idle',
-    // The gateway answers requests during a stop itself, with the error STOPPING.
+    // During a shutdown, the gateway answers requests itself, with the error STOPPING.
     return503OnClosing: false,
     ...(certificate === undefined
       ? { http }
@@ -59,7 +59,7 @@ export function createServer(
 /** @throws GatewayError PORT_IN_USE, LISTEN_FAILED */
 export async function listen(app: FastifyInstance, { host, port }: Address): Promise<void> {
   try {
-    // For `localhost`, fastify would start a second server at the address of the other family, with none of the gateway's limits.
+    // For `localhost`, fastify would start a second server for the other address family, with none of the gateway's limits.
     const [first, ...others] = host === 'localhost' ? await lookup(host, { all: true }) : []
     await app.listen({ host: first?.address ?? host, port })
     await Promise.all(others.map(({ address }) => listenAlso(app, address)))
@@ -74,7 +74,7 @@ export async function listen(app: FastifyInstance, { host, port }: Address): Pro
   }
 }
 
-/** Hands the connections of another address to the server. The address is optional: a machine may name ::1 and have no IPv6. */
+/** Passes connections from a second address to the server. A failure is ignored: `localhost` may resolve to ::1 without IPv6. */
 function listenAlso({ server }: FastifyInstance, host: string): Promise<void> {
   const { port } = server.address() as AddressInfo
   const listener = createListener({ noDelay: true }, (socket) => server.emit('connection', socket))
@@ -82,18 +82,18 @@ function listenAlso({ server }: FastifyInstance, host: string): Promise<void> {
   return new Promise((resolve) => listener.on('error', () => resolve()).listen({ host, port }, resolve))
 }
 
-/** Ends connections that fail below the level of requests. If the client can still read, it is told why. */
+/** Ends connections that fail before they yield a request. If the client can still read, it is told why. */
 export function answerClientErrors(
   app: FastifyInstance,
   connections: Connections,
   onFault: (fault: unknown) => void
 ): void {
   app.server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-    // A socket whose TLS handshake failed has none.
+    // A socket whose TLS handshake failed has no Connection.
     const connection: Connection | undefined = connections.of(socket)
     if (connection === undefined) return void socket.destroy()
     const fromParser = error.code?.startsWith('HPE_') === true || error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-    // A connection gets one answer. Whatever arrives after it is dropped.
+    // A connection gets one such answer. Later input is discarded.
     if (connection.isDraining) {
       if (!fromParser || socket.readableEnded) connections.close(connection)
     } else if (fromParser && socket.writable) {

@@ -1,32 +1,31 @@
-// Limits connections that have not shown a token yet, at a gateway that requires one: each gets a few seconds and a few kilobytes, for
-// the TLS handshake and the headers together.
+// Limits strangers: connections that have not yet presented a token to a gateway that requires one. Each gets a few seconds and a few
+// kilobytes for the TLS handshake and the headers together.
 //
-// The token of a get comes after its URL, which may hold a payload of 64 KiB. So strangers share a small reserve for what exceeds their
-// allowance. Node.js does not report the reads of a TLS handshake, so the sockets are also polled while there are strangers.
-
+// The token of a get comes after its URL, which may hold a payload of 64 KiB, so strangers share a small reserve beyond their allowance.
+// Node.js does not report reads during a TLS handshake, so the sockets of strangers are also polled.
 import type { Socket } from 'node:net'
 import { Quota, type Source } from '@halley/model'
 import { GATEWAY_LIMITS } from '../limits.ts'
 
 /** The part of a connection that these limits look at. */
 export interface Stranger {
-  /** The socket below TLS. */
+  /** The TCP socket, even if TLS runs over it. */
   readonly tcp: Socket
   source: Source
   /** Requests in flight. */
   requests: number
-  /** The rest of its request is read and discarded (early-answers.ts). */
+  /** True while the rest of its request is being discarded (early-answers.ts). */
   isDraining?: boolean
-  /** Tells the client that its time to show a token is over, and closes the connection. Absent: it cannot be told. */
+  /** Tells the client that its time to present a token is up, and closes the connection. Absent if the client cannot be told. */
   dismiss?: () => void
 }
 
 interface Account {
-  /** For how long it has been polled. A pause of this process does not count against a client whose token has arrived meanwhile. */
+  /** Counted in polls, so that a pause of this process is not held against a client whose token arrived meanwhile. */
   waitedMs: number
-  /** Bytes that it may have sent without the reserve. */
+  /** Total bytes that the connection may send without using the reserve. */
   readonly allowance: number
-  /** What it has of the reserve, and who is charged for that. */
+  /** Bytes taken from the reserve, which are charged to `source`. */
   reserved: number
   readonly source: Source
 }
@@ -70,7 +69,7 @@ export class Strangers<Connection extends Stranger> {
   #measure(connection: Connection): void {
     const account = this.#accounts.get(connection) as Account
     const more = connection.tcp.bytesRead - account.allowance - account.reserved
-    // A refused body is discarded, so it needs no reserve. A client with a wrong token still gets its answer to the largest valid one.
+    // A refused body is discarded, so it needs no reserve. A client with a wrong token gets its answer even after the largest valid body.
     if (more <= (connection.isDraining ? GATEWAY_LIMITS.bodyBytes : 0)) return
     if (!connection.isDraining && this.#reserve.admits(account.source)) {
       this.#reserve.add(account.source, more)
@@ -82,12 +81,12 @@ export class Strangers<Connection extends Stranger> {
     const { strangerMs, strangerPollMs, requestMs } = GATEWAY_LIMITS
     for (const [connection, account] of this.#accounts) {
       const { tcp, isDraining, requests, dismiss } = connection
-      // The console needs no token, and takes a while on a slow line.
+      // The console needs no token, and takes a while on a slow link.
       const isDownloading = requests > 0 && !isDraining
       account.waitedMs += strangerPollMs
       if (account.waitedMs < (isDownloading ? requestMs : strangerMs)) this.#measure(connection)
       else if (dismiss !== undefined) dismiss()
-      // Browsers open connections in advance, so a silent one is no incident.
+      // Browsers open connections in advance, so a silent one is not an incident.
       else if (tcp.bytesRead === 0) tcp.destroy()
       else this.#drop(connection, 'it showed no token in time')
     }

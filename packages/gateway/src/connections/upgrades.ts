@@ -1,11 +1,11 @@
-// Tells requests that open a WebSocket from all others. The server, its hooks and the WebSocket adapter need this.
+// Distinguishes requests that open a WebSocket from all others.
 import { IncomingMessage } from 'node:http'
 
 export const SOCKET_PATH = '/v1/socket'
 
 /**
- * A request that knows whether it opens a WebSocket here. Node.js would otherwise hand over every request with an `Upgrade` header, and
- * some clients send one with each request, to ask for HTTP/2. Those are answered as usual.
+ * A request that counts as an upgrade only if it opens a WebSocket at SOCKET_PATH. Node.js would otherwise treat every request with an
+ * `Upgrade` header as one, and some clients always send that header to ask for HTTP/2.
  */
 export class Upgradable extends IncomingMessage {
   declare private isAsked: boolean

@@ -1,6 +1,6 @@
-// Turns a thrown error into the HTTP answer: a status, and `{ error: { code, message, …details } }`.
+// Turns a thrown error into an answer: a status, and `{ error: { code, message, …details } }`.
 //
-// The client never sees a stack. An error of an unknown kind is a fault of the node: it is reported to the operator, and the client gets
+// The client never sees a stack trace. An error of an unknown class is a bug: it is reported to the operator, and the client gets
 // INTERNAL without details.
 import { type ErrorDetails, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
@@ -15,7 +15,7 @@ export interface ErrorAnswer extends Answer {
   }
 }
 
-/** @param report is called with each fault of the node */
+/** @param report receives each unexpected error */
 export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): ErrorAnswer {
   const error = knownError(thrown)
   if (error === undefined) {
@@ -49,7 +49,7 @@ function knownError(thrown: unknown): HalleyError | GatewayError | ModelError | 
   return fromFramework(thrown)
 }
 
-// Errors of fastify and of Node's HTTP parser, as errors of the gateway. Both identify their errors by `code`.
+// Translates the errors of fastify and of Node's HTTP parser, both of which identify them by `code`.
 function fromFramework(thrown: unknown): GatewayError | undefined {
   const { code, statusCode } = thrown as { code?: unknown; statusCode?: unknown }
   switch (code) {

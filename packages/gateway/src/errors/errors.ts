@@ -11,7 +11,7 @@ export const GATEWAY_ERRORS = {
   HOST_FOREIGN: {
     means: 'the Host header names neither this machine nor a name given with `--http-host`; details: host',
     advice:
-      'Ask for the address of the node, or start it with `--tokens`, or with `--http-host` and that name, also behind a proxy.',
+      'Use the node’s IP address, or start it with `--tokens`, or with `--http-host` and that name. This also applies behind a proxy.',
     retry: false
   },
   ORIGIN_FOREIGN: {
@@ -33,13 +33,12 @@ export const GATEWAY_ERRORS = {
   },
   ADMIN_ONLY: {
     means: 'the node was started with `--http-admin`, and serves this request only there',
-    advice: 'Ask the address that `--http-admin` names.',
+    advice: 'Use the address given with `--http-admin`.',
     retry: false
   },
   CONNECTIONS_FULL: {
     means: 'too many clients are connected to the node; details: allowed, retryAfterMs',
-    advice:
-      'Keep connections and use them again, ask other nodes, or start the node with `--http-connections`.',
+    advice: 'Reuse connections, use other nodes, or start the node with `--http-connections`.',
     retry: true
   },
   METHOD_NOT_ALLOWED: {
@@ -49,7 +48,7 @@ export const GATEWAY_ERRORS = {
   },
   URL_INVALID: {
     means: 'the path or the query has a malformed percent-encoding',
-    advice: 'Encode the key with `encodeURIComponent`, or what your language has for it.',
+    advice: 'Encode the key with `encodeURIComponent`, or your language’s equivalent.',
     retry: false
   },
   JSON_INVALID: {
@@ -89,30 +88,29 @@ export const GATEWAY_ERRORS = {
     retry: false
   },
   INTERNAL: {
-    means: 'a fault of the node',
+    means: 'an unexpected error in the node',
     advice: 'The log of the node says more. Please report it.',
     retry: false
   },
   PORT_IN_USE: {
     means: 'another process listens on the HTTP address; details: address',
-    advice: 'Choose another address with `--http`; port 0 takes a free one.',
+    advice: 'Choose another address with `--http`; port 0 picks a free one.',
     retry: false
   },
   TOKENS_INVALID: {
     means: 'the file of `--tokens` cannot be read, or has a line without a right and a token; details: file',
-    advice: 'Write a right and a token in each line, such as `read 2c26b46b68ffc68f`.',
+    advice: 'Write a right and a token on each line, such as `read 2c26b46b68ffc68f`.',
     retry: false
   },
   CERTIFICATE_INVALID: {
     means:
-      'the files of `--tls-cert` and `--tls-key` cannot be read, or are no certificate with its private key; details: file',
-    advice:
-      'Give both in PEM, the certificate with those of its authorities, and the key without a passphrase.',
+      'the files of `--tls-cert` and `--tls-key` cannot be read, or do not contain a certificate and its private key; details: file',
+    advice: 'Give both in PEM, the certificate with its chain, and the key without a passphrase.',
     retry: false
   },
   LISTEN_FAILED: {
-    means: 'the HTTP address cannot be listened on; details: address',
-    advice: 'Choose an address of this machine, and a port that this user may take.',
+    means: 'the node cannot listen on the HTTP address; details: address',
+    advice: 'Choose an address of this machine, and a port that this user may bind.',
     retry: false
   }
 } as const

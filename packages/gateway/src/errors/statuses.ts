@@ -6,7 +6,7 @@ import type { GatewayErrorCode } from './errors.ts'
 /** Codes that the library adds to the model's. */
 type LibraryCode = 'CODE_TOO_LARGE' | 'COMPACTION_REFUSED'
 
-/** Codes of a gateway that does not start. They are never answered by HTTP. */
+/** Codes for a gateway that fails to start. They never appear in an HTTP answer. */
 type StartCode = 'PORT_IN_USE' | 'LISTEN_FAILED' | 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
 
 export const STATUSES = {
@@ -37,7 +37,7 @@ export const STATUSES = {
   MEMBER_UNKNOWN: 404,
   METHOD_NOT_ALLOWED: 405,
   REQUEST_SLOW: 408,
-  // The request does not fit the present state of the object, the ring or the disk. The client has to look at that state first.
+  // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
   CONFLICT: 409,
   COMPACTION_REFUSED: 409,
   RING_ABSENT: 409,
@@ -63,20 +63,20 @@ export const STATUSES = {
   STEPS_EXCEEDED: 422,
   MEMORY_EXCEEDED: 422,
   STACK_EXCEEDED: 422,
-  // The status that the draft for the header Idempotency-Key names.
+  // The IETF draft for Idempotency-Key specifies this status.
   IDEMPOTENCY_KEY_REUSED: 422,
-  // The node is overloaded, or the object has used up its budget for this minute. The same request is served later.
+  // The node is overloaded, or the object has used up its budget for this minute. A later retry can succeed.
   BUSY: 429,
   BUDGET_EXCEEDED: 429,
-  // This node has a fault, or read damaged bytes from its disk or from another node.
+  // This node has a bug, or has read corrupt bytes from its disk or from another node.
   INTERNAL: 500,
   SANDBOX_FAULT: 500,
   RECORD_INVALID: 500,
   MESSAGE_INVALID: 500,
   MEMBERSHIP_INVALID: 500,
-  // The node that coordinates the object runs an older version, which knows no conditions.
+  // The node that coordinates the object runs an older version, which does not support conditions.
   CONDITIONS_UNSUPPORTED: 501,
-  // The request cannot be served at present: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on
+  // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on
   // instructions and steps stop an endless loop much earlier. A handler runs out of time only on a machine that was stalled.
   WALL_CLOCK_EXCEEDED: 503,
   READ_QUORUM_UNMET: 503,

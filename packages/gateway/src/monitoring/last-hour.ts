@@ -1,4 +1,4 @@
-// The figures of the last hour, for the console and for whoever has no Prometheus: a sample of each ten seconds, in memory.
+// Keeps the last hour of metrics in memory, for the console and for operators without Prometheus: one sample every ten seconds.
 import { steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import { KEY_SPACES } from '../routes/key-spaces.ts'
@@ -8,11 +8,11 @@ const SAMPLES = 360
 
 export const COLUMNS = {
   at: 'end of the ten seconds, in milliseconds since 1970',
-  requests: 'gets, puts and deletes by HTTP and WebSocket, in a second',
-  failed: 'those of them that the node could not serve: status 429 and from 500 on',
-  medianMs: 'milliseconds within which half of them had their answer; `null` if there were none',
-  slowMs: 'the same for 99 % of them',
-  runs: 'runs of handlers, in a second',
+  requests: 'gets, puts and deletes over HTTP and WebSockets, per second',
+  failed: 'those of them that the node could not serve: status 429, or 500 and above',
+  medianMs: 'their median latency in milliseconds; `null` if there were none',
+  slowMs: 'their p99 latency',
+  runs: 'handler runs per second',
   handlerShare: 'share of a core that they took, 0 to 1',
   cpuShare: 'share of a core that the whole process took; above 1 if it used several',
   memoryBytes: 'memory of the process',
@@ -21,12 +21,12 @@ export const COLUMNS = {
 
 type Sample = { readonly [N in keyof typeof COLUMNS]: number | null }
 
-/** Each bucket of durations reaches a quarter further than the one before, from 0.1 ms to half a minute. */
+/** Each latency bucket ends 25 % above the previous one, from 0.1 ms to half a minute. */
 const GROWTH = 1.25
 const SHORTEST_MS = 0.1
 const BUCKETS = 57
 
-/** What only grows. */
+/** Cumulative counters. */
 interface Totals {
   readonly atMs: number
   readonly runs: number
@@ -46,13 +46,13 @@ export class LastHour {
     this.#before = this.#totals(nowMs)
   }
 
-  /** Takes a sample now, and then every ten seconds. Returns a function that ends this. */
+  /** Takes a sample every ten seconds. @returns a function that stops the sampling */
   begin(): () => void {
     const timer = setInterval(() => this.take(steadyMs(), wallMs()), EVERY_MS).unref()
     return () => clearInterval(timer)
   }
 
-  /** Notes an answered request. @param route its pattern */
+  /** Records an answered request. @param route its pattern */
   answered(route: string, status: number, seconds: number): void {
     if (!KEY_SPACES.some(({ object }) => object === route)) return
     const bucket = Math.ceil(Math.log((seconds * 1_000) / SHORTEST_MS) / Math.log(GROWTH))
@@ -69,8 +69,8 @@ export class LastHour {
       at,
       requests: rounded(count / seconds),
       failed: rounded(this.#failed / seconds),
-      medianMs: this.#within(0.5, count),
-      slowMs: this.#within(0.99, count),
+      medianMs: this.#percentile(0.5, count),
+      slowMs: this.#percentile(0.99, count),
       runs: rounded((now.runs - before.runs) / seconds),
       handlerShare: rounded((now.handlerSeconds - before.handlerSeconds) / seconds),
       cpuShare: rounded((now.cpuSeconds - before.cpuSeconds) / seconds),
@@ -83,14 +83,14 @@ export class LastHour {
     this.#before = now
   }
 
-  /** A list for each figure. */
+  /** One list of samples for each metric. */
   columns(): Readonly<Record<string, readonly (number | null)[]>> {
     const names = Object.keys(COLUMNS) as (keyof Sample)[]
     return Object.fromEntries(names.map((name) => [name, this.#samples.map((sample) => sample[name])]))
   }
 
-  /** The end of the bucket in which this share of the requests is reached. */
-  #within(share: number, count: number): number | null {
+  /** A latency percentile, as the upper bound of its bucket. @param share 0.99 for p99 */
+  #percentile(share: number, count: number): number | null {
     if (count === 0) return null
     let left = Math.ceil(share * count)
     const bucket = this.#durations.findIndex((inBucket) => {
@@ -112,7 +112,7 @@ export class LastHour {
   }
 }
 
-/** Three digits are enough for a drawing, and the answer is half as long. */
-function rounded(figure: number): number {
-  return Number(figure.toPrecision(3))
+/** Three digits are enough for a plot, and halve the size of the answer. */
+function rounded(value: number): number {
+  return Number(value.toPrecision(3))
 }

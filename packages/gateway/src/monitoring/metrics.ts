@@ -1,4 +1,4 @@
-// The metrics of a node for Prometheus. The node's own figures are read at each scrape. The gateway adds how long its requests took.
+// A node's metrics for Prometheus. The node's own values are read at each scrape. The gateway adds request latencies and errors.
 //
 // Each gateway has a registry of its own, so that several nodes can run in one process.
 import { COUNTERS, type CounterName, type HalleyNode, TIMING_BOUNDS } from 'halley'
@@ -6,11 +6,11 @@ import { Counter, collectDefaultMetrics, Gauge, type Metric, Registry } from 'pr
 import manifest from '../../package.json' with { type: 'json' }
 import type { LastHour } from './last-hour.ts'
 
-/** A figure that the process counts besides the node. Its metric is `halley_NAME`, or `halley_NAME_total` for a counter. */
+/** A metric from another part of the process. It is exposed as `halley_NAME`, or `halley_NAME_total` for a counter. */
 export interface Figure {
   readonly name: string
   readonly help: string
-  /** A counter only grows, from 0 on. */
+  /** A counter starts at 0 and only increases. */
   readonly kind: 'counter' | 'gauge'
   read(): number
 }
@@ -22,17 +22,17 @@ export interface Metrics {
   answered(route: string, method: string, status: number, seconds: number): void
   /** Records an error answer. */
   failed(code: string): void
-  /** Adds figures to the text. */
+  /** Registers more metrics. */
   show(figures: readonly Figure[]): void
 }
 
-/** @param hour is told of each answer, too */
+/** @param hour also records each answer */
 export function createMetrics(node: HalleyNode, hour: LastHour): Metrics {
   const registry = new Registry()
   const figures = new Figures(registry)
-  // All figures of one scrape come from one status.
+  // All values in one scrape come from the same status.
   let status = node.status()
-  // By default, the delay of the event loop is measured a hundred times a second. That costs an idle node a quarter of a percent of a core.
+  // By default, event loop lag is sampled 100 times a second, which costs an idle node 0.25 % of a core.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 200 })
   addBuildInfo(registry)
   for (const [name, help] of Object.entries(COUNTERS) as [CounterName, string][])
@@ -120,7 +120,7 @@ class Figures {
   }
 }
 
-// The program cannot find out its commit, so whoever builds the node passes it in the environment.
+// The node cannot determine its own commit, so the build passes it in the environment.
 function addBuildInfo(registry: Registry): void {
   const { HALLEY_COMMIT: commit = '' } = process.env
   const labels = { version: manifest.version, node_version: process.versions.node, ...(commit && { commit }) }
@@ -146,12 +146,12 @@ function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']
   )
   figures.gauge(
     'halley_relayed_connections',
-    'connections that this node relays at present; `--relay` limits them',
+    'connections that this node relays now; `--relay` limits them',
     () => read().reach?.relaying.relayed ?? 0
   )
   figures.counter(
     'halley_relayed_bytes_total',
-    'bytes that this node relayed; `--relay-bytes` limits them in a second',
+    'bytes that this node relayed; `--relay-bytes` limits them per second',
     () => read().reach?.relaying.relayedBytes ?? 0
   )
   figures.counter(
@@ -177,17 +177,17 @@ function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']
   )
   figures.gauge(
     'halley_objects_over_budget',
-    'objects whose handlers are refused at present, because the object used up its budget',
+    'objects whose handlers are refused now, because the object used up its budget',
     () => read().budgets.objectsOverBudget
   )
   figures.gauge(
     'halley_owners_over_budget',
-    'owners whose objects’ handlers are refused at present, because the owner used up its budget',
+    'owners whose objects’ handlers are refused now, because the owner used up its budget',
     () => read().budgets.ownersOverBudget
   )
   figures.gauge(
     'halley_handler_share_used_ratio',
-    'how much of this node’s CPU share for handlers is used up at present, 0 to 1; above 1 it is overdrawn',
+    'how much of this node’s CPU share for handlers is used up now, 0 to 1; above 1 it is overdrawn',
     () => read().budgets.shareUsed
   )
   figures.gauge(
@@ -220,7 +220,7 @@ function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']
   figures.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
   figures.gauges(
     'halley_load',
-    'operations under way, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), questions to other nodes, events of objects (turns); also the hints that it keeps, and clients that wait for changes (watchers)',
+    'operations in flight, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), RPCs to other nodes, events of objects (turns); also the hints that it keeps, and clients that wait for changes (watchers)',
     'kind',
     () => ({ ...read().load })
   )
@@ -239,7 +239,7 @@ function addTimings(registry: Registry, node: HalleyNode): void {
 /** Durations with the same labels. */
 interface Series {
   readonly labels: Readonly<Record<string, string | number>>
-  /** How many there are up to each bound but above the one before. The last bucket has those above all bounds. */
+  /** The count in each bucket, not cumulative. The last bucket holds durations above all bounds. */
   readonly buckets: readonly number[]
   readonly seconds: number
 }
@@ -247,7 +247,7 @@ interface Series {
 /** From one network hop on loopback to the request timeout of a node. */
 const DURATION_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
-/** How long requests took. A histogram of `prom-client` would sort and join the labels of each request, which takes a microsecond. */
+/** Request latencies. A `prom-client` histogram would sort and join the labels for each request, which takes a microsecond. */
 class Durations {
   readonly series: { readonly labels: Labels; readonly buckets: number[]; seconds: number }[] = []
 
@@ -268,7 +268,7 @@ class Durations {
 
 type Labels = Readonly<{ route: string; method: string; status: number }>
 
-/** Adds a histogram that is filled elsewhere, so only its values are handed over. */
+/** Registers a histogram whose buckets are filled elsewhere. */
 function addHistogram(
   registry: Registry,
   name: string,
@@ -294,6 +294,7 @@ function addHistogram(
       ]
     })
   const get = async () => ({ name, help, type: 'histogram', aggregator: 'sum', values: values() })
+  // prom-client has no type for a custom metric. Its registry only needs `name` and `get`.
   registry.registerMetric({ name, get } as unknown as Metric)
 }
 
@@ -339,7 +340,7 @@ function addRing(figures: Figures, node: HalleyNode): void {
   )
   figures.counter(
     'halley_gossip_rounds_total',
-    'rounds of gossip that this node began',
+    'rounds of gossip that this node started',
     () => node.ring()?.gossipRounds ?? 0
   )
 }

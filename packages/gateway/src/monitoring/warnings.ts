@@ -1,5 +1,5 @@
-// Warnings that only the gateway can give, because they concern its tokens and its certificate. They join those of the node in the log,
-// in `status`, in `health`, and so in the console.
+// Warnings about the gateway's tokens and certificate. They appear beside the node's own warnings in the log, `status`, `health` and the
+// console.
 import { wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import type { Certificate } from '../admission/certificate.ts'
@@ -10,8 +10,8 @@ import type { Figure } from './metrics.ts'
 type Current = () => Certificate | undefined
 
 export class Warnings {
-  /** A node keeps its secret for as long as it runs. */
-  readonly #ofSecret: string | undefined
+  /** Computed once, because a node's secret does not change while it runs. */
+  readonly #secretWarning: string | undefined
   readonly #tokens: Reloaded<unknown> | undefined
   readonly #certificate: Reloaded<Certificate> | undefined
   #logged: readonly string[] = []
@@ -21,19 +21,19 @@ export class Warnings {
     tokens: Reloaded<unknown> | undefined,
     certificate: Reloaded<Certificate> | undefined
   ) {
-    this.#ofSecret = tokens === undefined ? undefined : secretWarning(node)
+    this.#secretWarning = tokens === undefined ? undefined : secretWarning(node)
     this.#tokens = tokens
     this.#certificate = certificate
   }
 
-  /** Without the problems of the files, which reloaded.ts logs itself. */
+  /** Excludes problems with the files, which reloaded.ts logs itself. */
   get #own(): string[] {
-    return [this.#ofSecret, expiryWarning(this.#certificate?.current)].filter(
+    return [this.#secretWarning, expiryWarning(this.#certificate?.current)].filter(
       (warning) => warning !== undefined
     )
   }
 
-  /** Logs those that are new since the last call. */
+  /** Logs the warnings that are new since the last call. */
   log(notice: (line: string) => void): void {
     const own = this.#own
     for (const warning of own) if (!this.#logged.includes(warning)) notice(warning)

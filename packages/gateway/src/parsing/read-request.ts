@@ -1,4 +1,4 @@
-// Parses and checks HTTP requests: the key in the path, the query, the headers and the body become the options of the library.
+// Validates a Call, and turns its key, query, headers and body into the library's options.
 //
 //   PUT /v1/objects/caf%C3%A9          Halley-Context: owA…            {"value": {"a": 1}, "w": 3, "ttl": "8h"}
 //   PUT /v1/objects/lock               If-None-Match: *                 {"value": "mine"}
@@ -57,12 +57,12 @@ export function readWatch(call: Call): WatchOptions {
   }
 }
 
-/** The parameter `after` of a request for logs: the number of the last line that the client has. @throws ModelError REQUEST_INVALID */
+/** The `after` parameter for logs: the number of the last line that the client has. @throws ModelError REQUEST_INVALID */
 export function readAfter(call: Call): number {
   const { after = '0' } = readQuery(call)
   const number = /^\d{1,16}$/.test(after) ? Number(after) : Number.NaN
   if (Number.isSafeInteger(number)) return number
-  throw invalid('"after" has to be the "seq" of a line that was answered before')
+  throw invalid('"after" has to be the "seq" of a line from an earlier answer')
 }
 
 export function readDelete(call: Call): DeleteOptions {
@@ -97,7 +97,7 @@ export function readPut(call: Call): PutOptions {
   }
 }
 
-/** Whether the query says that the value replaces all that is there. @throws ModelError REQUEST_INVALID if it cannot */
+/** Whether the query asks for a `set`, which replaces all versions. @throws ModelError REQUEST_INVALID if the other options forbid it */
 export function isSet(call: Call, { code, context }: PutOptions, value: Value | undefined): value is Value {
   if (!isTrue(readQuery(call), 'set')) return false
   if (value !== undefined && code === undefined && context === undefined) return true
@@ -108,7 +108,7 @@ export function readDeploy(call: Call): DeployOptions {
   const query = readQuery(call)
   const { body } = call
   const { code, signature } =
-    body?.type === 'code' ? { code: body.text } : body === undefined ? {} : propertiesOf(call, body)
+    body?.type === 'code' ? { code: body.text } : body === undefined ? {} : checkProperties(call, body)
   if (!isString(code)) throw invalid('the body is the code as text/javascript, or JSON such as {"code": "…"}')
   return {
     code,
@@ -130,7 +130,7 @@ function isTrue(query: Record<string, string>, name: string): boolean {
 }
 
 function readPutJson(call: Call, body: Body): PutOptions {
-  const { code, signature, value, n, r, w, ttl } = propertiesOf(
+  const { code, signature, value, n, r, w, ttl } = checkProperties(
     call,
     body,
     '; to store a value, wrap it: {"value": …}'
@@ -152,7 +152,7 @@ function readPutJson(call: Call, body: Body): PutOptions {
 }
 
 /**
- * The properties of a JSON body, which may only be those that the route describes.
+ * The properties of a JSON body. Only those in the route's description are allowed.
  *
  * The body is required, even if it is `{}`. A foreign web page can make the operator's browser send a POST without a body to any address,
  * but not one with a JSON body.
@@ -162,10 +162,10 @@ export function readProperties(call: Call, wanted: string): Record<string, unkno
   readQuery(call)
   const { body } = call
   if (body === undefined || body.type === 'code') throw invalid(wanted)
-  return propertiesOf(call, body)
+  return checkProperties(call, body)
 }
 
-function propertiesOf(call: Call, body: Body, advice = ''): Record<string, unknown> {
+function checkProperties(call: Call, body: Body, advice = ''): Record<string, unknown> {
   const json = body.type === 'parsed' ? body.json : parseStrictJson(body.text, 'the body')
   if (typeof json !== 'object' || json === null || Array.isArray(json))
     throw invalid(`the body is JSON, but not an object${advice}`)
@@ -186,7 +186,7 @@ export function parseStrictJson(text: string, what: string): unknown {
   }
 }
 
-/** The parameters of the query. Each may occur once, and only those are allowed that the route describes. */
+/** The query parameters. Only those in the route's description are allowed, each at most once. */
 export function readQuery(call: Call): Record<string, string> {
   const found: Record<string, string> = {}
   if (call.query === '') return found
@@ -212,7 +212,7 @@ function decodeQuery(text: string): string {
   }
 }
 
-/** The options that every request passes to the node. */
+/** The options that tell handlers who the client is. */
 function callerOptions({ address, headers }: Call): { address?: string; proof?: string } {
   const proof = headers[PROOF_HEADER]
   return { ...(address === undefined ? {} : { address }), ...(typeof proof === 'string' ? { proof } : {}) }
@@ -227,17 +227,17 @@ function conditionOptions(
   call: Call,
   query: Record<string, string>
 ): Pick<DeleteOptions, 'ifMatch' | 'ifNoneMatch'> {
-  const [match, noneMatch] = [headerOf(call, 'if-match'), headerOf(call, 'if-none-match')]
+  const [match, noneMatch] = [decodeHeader(call, 'if-match'), decodeHeader(call, 'if-none-match')]
   if ((match && query.ifMatch) || (noneMatch && query.ifNoneMatch))
     throw invalid('the query and a header give the same condition; send only one of them')
   // A weak tag never satisfies If-Match, but it can fail If-None-Match (RFC 9110, section 13.1).
-  const ifMatch = contextsOf(call, query.ifMatch ?? match, ({ weak }) => !weak)
-  const ifNoneMatch = contextsOf(call, query.ifNoneMatch ?? noneMatch)
+  const ifMatch = readContexts(call, query.ifMatch ?? match, ({ weak }) => !weak)
+  const ifNoneMatch = readContexts(call, query.ifNoneMatch ?? noneMatch)
   return { ...(ifMatch && { ifMatch }), ...(ifNoneMatch && { ifNoneMatch }) }
 }
 
-// The contexts that the tags of a condition were made from. A tag that is no context of this key can match no version, so it is dropped.
-function contextsOf(
+// The contexts in the tags of a condition. A tag that is not a context of this key cannot match any version, so it is dropped.
+function readContexts(
   call: Call,
   text: string | undefined,
   isCompared: (tag: Tag) => boolean = () => true
@@ -266,14 +266,14 @@ function isContext(key: string, text: string): boolean {
 
 /** Whether If-None-Match says that the client already has the answer with this tag. */
 export function hasTag(call: Call, tag: string): boolean {
-  const header = headerOf(call, 'if-none-match')
+  const header = decodeHeader(call, 'if-none-match')
   if (header === undefined) return false
   const tags = parseTags(header)
   return tags === '*' || tags.some(({ text }) => text === tag)
 }
 
 /** Node.js decodes headers as Latin-1, but shells send UTF-8. */
-function headerOf({ headers }: Call, name: 'if-match' | 'if-none-match'): string | undefined {
+function decodeHeader({ headers }: Call, name: 'if-match' | 'if-none-match'): string | undefined {
   const text = headers[name]
   return text === undefined ? undefined : Buffer.from(text, 'latin1').toString()
 }

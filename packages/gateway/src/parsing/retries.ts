@@ -1,9 +1,9 @@
-// Reads the headers by which a client names a request for retries (packages/node/src/request/repeats.ts).
+// Reads the headers that make a retry idempotent (packages/node/src/request/repeats.ts).
 import { LruMap, ModelError, sha256 } from '@halley/model'
 import type { GetOptions } from 'halley'
 import type { Call } from '../call.ts'
 
-/** The scope for each value of the header Authorization. A hash would take a tenth of the time of a get. */
+/** Cache of the scope for each Authorization header. Hashing every time would add a tenth to the cost of a get. */
 const scopes = new LruMap<string, string>(256)
 
 /** Longer values are not cached. */
@@ -18,9 +18,9 @@ export function retryOptions({
     if (elapsed === undefined) return {}
     throw new ModelError('REQUEST_INVALID', 'the header Halley-Elapsed needs an Idempotency-Key')
   }
-  // The draft standard puts the key in quotes, and most clients do not.
+  // The IETF draft puts the key in quotes, but most clients do not.
   const idempotencyKey = /^"(.*)"$/.exec(key)?.[1] ?? key
-  const idempotencyScope = authorization === undefined ? '' : scopeOf(authorization)
+  const idempotencyScope = authorization === undefined ? '' : tokenScope(authorization)
   if (elapsed === undefined) return { idempotencyKey, idempotencyScope }
   if (typeof elapsed === 'string' && /^\d{1,15}$/.test(elapsed))
     return { idempotencyKey, idempotencyScope, elapsedMs: Number(elapsed) }
@@ -30,8 +30,8 @@ export function retryOptions({
   )
 }
 
-/** Each token has ids of its own, at all gateways. Only a digest of it travels to other nodes. */
-function scopeOf(authorization: string): string {
+/** Each token has its own namespace of idempotency keys, the same at all gateways. Other nodes only see a digest of the token. */
+function tokenScope(authorization: string): string {
   const known = scopes.get(authorization)
   if (known !== undefined) return known
   const scope = sha256(`scope of ${authorization.replace(/^Bearer +/i, '').trim()}`).slice(0, 24)

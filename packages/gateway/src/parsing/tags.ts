@@ -4,8 +4,8 @@
 //   ETag: "AaqqqqqqqqqqAg.1b2c3d4e-2"      the same with two concurrent versions: the number changes when one of them expires
 //   If-None-Match: W/"x", "y"              a list of tags, or * for any object
 //
-// The quotes in a header may be missing or of any kind. People also type tags by hand: some shells remove the quotes, and some editors
-// replace them by typographic ones. That is safe, because no context contains a quote or a comma.
+// The quotes may be missing or of any kind, because people type tags by hand: some shells strip the quotes, and some editors replace
+// them with curly ones. Accepting this is safe, because no context contains a quote or a comma.
 
 export interface Tag {
   readonly text: string
@@ -36,7 +36,7 @@ const TAG = /(?:^|,)[\s,]*(W\/)?(?:"([^"]*)"(?=\s*(?:,|$))|([^,]*))/gi
 
 const QUOTES = ' \t\\"\'`“”„‟‘’‚«»'
 
-// This is no regular expression, because that would take quadratic time for a long run of quotes.
+// A regular expression would take quadratic time on a long run of quotes.
 function withoutQuotes(text: string): string {
   let [from, to] = [0, text.length]
   while (from < to && QUOTES.includes(text.charAt(from))) from++

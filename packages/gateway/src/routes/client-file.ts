@@ -1,4 +1,4 @@
-// Serves the client for web pages (packages/client) in one file, so that a page can use it without installing anything.
+// Serves the client (packages/client) as one file, so that a web page can use it without installing anything.
 import { readFile } from 'node:fs/promises'
 import type { Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
@@ -9,9 +9,9 @@ import type { RouteDescription } from './description.ts'
 const FILE = new URL('../../../client/src/index.ts', import.meta.url)
 
 const CLIENT: RouteDescription = {
-  does: 'Answers the [client](client.md) as a JavaScript module for web pages.',
+  does: 'Serves the [client](client.md) as a JavaScript module for web pages.',
   right: 'none',
-  // So the client can tell a page that its origin is not allowed. A browser would only say that the module cannot be loaded.
+  // This lets the client tell a page that its origin is not allowed. A browser would only report that the module failed to load.
   isForAllPages: true,
   statuses: { 200: 'the client', 404: 'the node runs from its sources, where the client is not one file' },
   example: 'http://127.0.0.1:7070/client.js'

@@ -1,4 +1,4 @@
-// Serves the console (packages/console): a page, and the files that it loads. It asks the node by the routes that everybody has.
+// Serves the console (packages/console): a page, and the files that it loads. The console uses the same routes as any other client.
 import { readdir, readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -7,11 +7,11 @@ import { GatewayError } from '../errors/errors.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
-/** packages/cli/bin/bundle.js makes the files, compressed, and replaces this URL. */
+/** packages/cli/bin/bundle.js builds and compresses the files, and replaces this URL. */
 const FOLDER = new URL('../../../console/dist/', import.meta.url)
 
 const PAGE: RouteDescription = {
-  does: 'Answers the [console](console.md), a web page.',
+  does: 'Serves the [console](console.md), a web page.',
   right: 'none',
   isForAllPages: true,
   statuses: { 200: 'the page', 404: 'the node runs from its sources, where the console is not built' },
@@ -19,7 +19,7 @@ const PAGE: RouteDescription = {
 }
 
 const FILE: RouteDescription = {
-  does: 'Answers a file that the console needs. Its name changes with its contents.',
+  does: 'Serves a file that the console needs. Its name changes with its contents.',
   right: 'none',
   statuses: { 200: 'the file', 404: 'there is none with this name' },
   example: 'http://127.0.0.1:7070/console/main.js'
@@ -33,10 +33,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.wasm': 'application/wasm'
 }
 
-/**
- * The page shows what anybody has written. Should it ever take some of that for HTML, the browser still runs nothing, and asks no other
- * host.
- */
+/** The page displays untrusted data. If it ever treats some as HTML, the browser still runs no script and contacts no other host. */
 const POLICY = [
   "default-src 'none'",
   // The sandbox is WebAssembly.

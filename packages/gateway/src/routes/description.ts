@@ -3,28 +3,28 @@
 import type { Right } from '../admission/tokens.ts'
 import type { STATUSES } from '../errors/statuses.ts'
 
-/** What each name means. */
+/** Maps names to their documentation. */
 type Texts = Readonly<Record<string, string>>
 
 export interface RouteDescription {
   readonly does: string
-  /** What the token of the client has to allow. */
+  /** The right that the client's token must grant. */
   readonly right: Right | 'none'
-  /** The answer does not end by itself, so a WebSocket cannot carry it as one message. */
+  /** The answer is a stream that does not end by itself. */
   readonly isEndless?: true
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true
-  /** Parameters of the query. */
+  /** Query parameters. */
   readonly query?: Texts
   readonly headers?: Texts
   /** Properties of a JSON body. */
   readonly body?: Texts
-  /** What each status without an error means. */
+  /** The meaning of each status that is not an error. */
   readonly statuses: Readonly<Record<number, string>>
   readonly answerHeaders?: Texts
   /** Properties of the JSON in the answer. */
   readonly answer?: Texts
-  /** Error codes, or groups of them, besides those of any request. */
+  /** Error codes, or groups of them, in addition to those of any request. */
   readonly errors?: readonly (keyof typeof ERRORS_OF | AnsweredCode)[]
   /** The arguments of `curl`. */
   readonly example: string

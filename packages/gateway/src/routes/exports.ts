@@ -1,5 +1,5 @@
-// The routes /v1/export and /v1/import, which carry all objects out of a network and back, and /v1/copy, which copies one node. All go past
-// the handlers, which may keep clients from seeing or changing an object. So they need the right to operate the node.
+// The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
+// protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
 import { fromJson, ModelError, parseKey } from '@halley/model'
 import { type ExportedObject, type ExportedVersion, exportLine, type HalleyNode } from 'halley'
@@ -25,7 +25,7 @@ const EXPORT: RouteDescription = {
   does: 'Shows the objects of the whole network, a page at a time. [`halley export`](backup.md) gets all pages.',
   right: 'operate',
   query: {
-    next: 'the `next` of the page before',
+    next: 'the `next` of the previous page',
     key: 'only this object'
   },
   statuses: { 200: 'always' },
@@ -33,14 +33,14 @@ const EXPORT: RouteDescription = {
     objects: 'of each: `key`, and the properties that `POST /v1/import` takes',
     unread: 'keys that are missing, because a copy could not be read',
     silent: 'nodes that did not answer, so that objects may be missing',
-    next: 'present if there is a further page'
+    next: 'present if there is another page'
   },
   errors: ['KEY_INVALID', 'NO_REPLICA'],
   example: 'http://127.0.0.1:7070/v1/export'
 }
 
 const IMPORT: RouteDescription = {
-  does: 'Stores an object from an export in place of what is there. No handler runs.',
+  does: 'Stores an object from an export in place of the current one. No handler runs.',
   right: 'operate',
   query: { ifNoneMatch: '`*`: only if there is no object' },
   body: {
@@ -65,11 +65,11 @@ const IMPORT: RouteDescription = {
   example: `-X POST http://127.0.0.1:7070/v1/import -H 'content-type: application/json' -d '{"key": "colour", "value": "blue"}'`
 }
 
-/** Concurrent versions take as much as four of the largest objects. */
+/** With concurrent versions, an object can be four times the maximum size. */
 const BODY_BYTES = 4 * GATEWAY_LIMITS.bodyBytes
 
 const COPY: RouteDescription = {
-  does: 'Copies the database of this node, while it is in use. [`halley backup`](backup.md) makes a data folder of the answer.',
+  does: 'Copies the database of this node, while it is in use. [`halley backup`](backup.md) turns the answer into a data folder.',
   right: 'operate',
   statuses: { 200: 'the copy follows, as `application/octet-stream`' },
   example: 'http://127.0.0.1:7070/v1/copy --output copy'

@@ -1,6 +1,5 @@
-// The routes for load balancers and monitors: whether the process lives, and whether it should get requests. Also tells clients when to try
-// again.
-
+// The routes for load balancers, monitors and connecting clients: whether the process is alive, whether it should get requests, and
+// whether objects have all their copies.
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
 import type { Warnings } from '../monitoring/warnings.ts'
@@ -16,7 +15,7 @@ const ALIVE: RouteDescription = {
 }
 
 const READY: RouteDescription = {
-  does: 'Says whether a load balancer should send requests to this node: enough nodes are up for its quorums, its disk takes writes, and it is not about to stop or to leave.',
+  does: 'Says whether a load balancer should send requests to this node: enough nodes are up for its quorums, its disk accepts writes, and it is not about to stop or to leave.',
   right: 'none',
   statuses: { 200: 'yes', 503: 'no' },
   answer: { ready: '`true` or `false`', reasons: 'why not, a sentence each' },
@@ -41,7 +40,7 @@ const COPIES: RouteDescription = {
     summary: 'whether objects lack copies, in one sentence',
     copies:
       'number of `objects`; how many are `short` of one copy, of two, and so on; the share of the keys that is `unknown`, because nodes did not answer; `repairedInMs`, if copies are being repaired; `refusing`: `node` and `cause` of other nodes that refuse writes, if there are any',
-    beforeStop: 'why no further node may be stopped now, a sentence each; empty if one may',
+    beforeStop: 'why no other node may be stopped now, a sentence each; empty if one may',
     warnings: 'as in `GET /v1/status`'
   },
   example: 'http://127.0.0.1:7070/v1/health'

@@ -1,6 +1,5 @@
-// The route /v1/keys: lists the keys that this node has copies of. It needs the right to operate the node, because clients may keep an
-// object secret by a key that nobody can guess.
-
+// The route that lists the keys stored at this node. It needs the right `operate`, because clients may keep an object secret by giving it
+// a key that nobody can guess.
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
 import { readQuery } from '../parsing/read-request.ts'
@@ -11,14 +10,14 @@ const KEYS: RouteDescription = {
   right: 'operate',
   query: {
     prefix: 'only keys that begin with this text. Default: all',
-    after: 'only keys behind this one: the `next` of the page before. Default: from the first one on',
-    limit: 'most keys of the page, 1 to 1,000. Default: 100'
+    after: 'only keys after this one: the `next` of the previous page. Default: from the start',
+    limit: 'maximum number of keys on the page, 1 to 1,000. Default: 100'
   },
   statuses: { 200: 'always' },
   answer: {
     keys: 'of each, in the order of their UTF-8 bytes: `key`, the number of concurrent `versions`, and of the latest one `stateBytes`, `codeHash` (absent if it has no code) and `writtenAt`',
     unread: 'keys whose copies at this node are damaged',
-    next: 'present if there may be further keys, even if this page has none'
+    next: 'present if there may be more keys, even if this page has none'
   },
   errors: ['KEY_INVALID'],
   example: "'http://127.0.0.1:7070/v1/keys?prefix=col'"

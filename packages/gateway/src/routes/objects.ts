@@ -40,10 +40,9 @@ const PROOF =
   'signed by the user of the client ([client.md](client.md#users)), for the handlers’ `caller.user`'
 // The command line sends its conditions in the query. An old node refuses unknown parameters, but would ignore an unknown header and write.
 const CONDITIONS = {
-  ifMatch:
-    'the same as the header `If-Match`. A node of an old version refuses this parameter, but ignores the header',
+  ifMatch: 'the same as the header `If-Match`. An old node refuses this parameter, but ignores the header',
   ifNoneMatch:
-    'the same as the header `If-None-Match`. A node of an old version refuses this parameter, but ignores the header'
+    'the same as the header `If-None-Match`. An old node refuses this parameter, but ignores the header'
 }
 const CONDITION_HEADERS = {
   'If-Match':
@@ -55,7 +54,7 @@ const RETRY_HEADERS = {
   'Idempotency-Key':
     'a random id, such as a UUID: a [retry](client.md#retries) with the same id gets the first answer',
   'Halley-Elapsed':
-    'with that id: milliseconds since the first attempt, `0` for that one. A retry that says so is not carried out if an earlier attempt may have been'
+    'with that id: milliseconds since the first attempt, `0` for that one. A retry with this header is not run if an earlier attempt may have been'
 }
 const ANSWER_HEADERS = {
   'Halley-Context':
@@ -68,7 +67,7 @@ const WORK = {
 }
 const WRITTEN = {
   versions: 'names of the new versions; empty if the object stayed as it was',
-  value: 'what a handler gave to `comet.answer`; absent if nothing',
+  value: 'what a handler passed to `comet.answer`; absent if nothing',
   ...WORK
 }
 const STANDING = {
@@ -127,7 +126,7 @@ const PUT: RouteDescription = {
 }
 
 const DEPLOY: RouteDescription = {
-  does: 'Gives an object new code, and keeps its state ([objects.md](objects.md#new-code)). If there is no object, it is made. The body is the code as `text/javascript`, or JSON with the properties below.',
+  does: 'Gives an object new code, and keeps its state ([objects.md](objects.md#new-code)). If there is no object, it is created. The body is the code as `text/javascript`, or JSON with the properties below.',
   right: 'operate',
   query: {
     dryRun: '`true`: write nothing, and answer with the state that the object would have as `value`',
@@ -162,7 +161,7 @@ const DEPLOY: RouteDescription = {
 }
 
 const GET: RouteDescription = {
-  does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: of such an object it tells only that it exists, and its context.',
+  does: 'Gets an object. The answer is the result of its `onGet`, or its state if it has none. HEAD never runs `onGet`: for such an object it only reports that it exists, and its context.',
   right: 'read',
   query: {
     payload: PAYLOAD,
@@ -225,7 +224,7 @@ const LOGS: RouteDescription = {
   does: 'Shows what the handlers of an object logged at this node. Other nodes are not asked.',
   right: 'read',
   query: { after: 'only lines with a larger `seq`. Default: 0, all lines that are kept' },
-  statuses: { 200: 'always, also if there are no lines or no object' },
+  statuses: { 200: 'always, even if there are no lines or no object' },
   answer: {
     node: 'id of this node',
     lines:

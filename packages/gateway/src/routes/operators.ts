@@ -1,5 +1,4 @@
-// The routes for operators, which only read: status, peers, hints, lookup and metrics.
-
+// The read-only routes for operators: status, peers, hints, lookup, metrics, and the last hour.
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
 import type { ConnectionCounts } from '../connections/connections.ts'
@@ -26,12 +25,12 @@ const STATUS: RouteDescription = {
       'network coordinates of the node ([copies.md](copies.md#how-far-away-nodes-are)); absent until a round trip was measured',
     clockAheadMs:
       'milliseconds by which its clock is ahead of those of most nodes, negative if it is behind; absent if the difference is below a minute',
-    warnings: 'what an operator should know at present, a sentence each, such as a disk that refuses writes',
+    warnings: 'what an operator should know now, a sentence each, such as a disk that refuses writes',
     copies: 'how many objects lack copies, as counted last: see [`GET /v1/health`](#get-v1health)',
     disk: '`databaseBytes`, the size of the database, and `freeBytes`, the space that is left; absent if the database is in memory',
     records: 'number of records stored at this node',
     uptimeMs: 'milliseconds since the start',
-    load: 'number of operations under way, by kind: see [`halley_load`](metrics.md#halley_load)',
+    load: 'number of operations in flight, by kind: see [`halley_load`](metrics.md#halley_load)',
     budgets: 'how much of their budgets the objects use ([operating.md](operating.md#budgets))',
     counters: 'counters since the start: see [metrics.md](metrics.md)',
     http: 'the HTTP address: its open `connections`, how many are `allowed`, the clients that were `refused`, and whether it is `open` to everybody who reaches it, because it has no tokens and is not on loopback'
@@ -66,14 +65,14 @@ const HINTS: RouteDescription = {
 const LOOKUP: RouteDescription = {
   does: 'Lists the nodes that are responsible for a key.',
   right: 'monitor',
-  statuses: { 200: 'always, also if there is no object under the key' },
+  statuses: { 200: 'always, even if there is no object under the key' },
   answer: { key: 'the key of the request', nodes: 'their ids, in the order of preference' },
   errors: ['a key'],
   example: 'http://127.0.0.1:7070/v1/lookup/colour'
 }
 
 const METRICS: RouteDescription = {
-  does: 'Answers all metrics in the format of Prometheus: see [metrics.md](metrics.md).',
+  does: 'Serves all metrics in the format of Prometheus: see [metrics.md](metrics.md).',
   right: 'monitor',
   statuses: { 200: 'always' },
   example: 'http://127.0.0.1:7070/metrics'

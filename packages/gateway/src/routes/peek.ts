@@ -1,20 +1,21 @@
 // Reads an object for a HEAD request, without running its onGet.
 //
-// A run that counts would use up what the object hands out, although nobody receives it. A run that does not count would give the answer
-// away for free: its length and its status tell whether a guessed password is right. So HEAD shows no more of such an object than
-// `inspect` does. Every get here is pinned to code without an onGet, in case the object is replaced meanwhile.
+// Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and
+// discarding the effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows
+// no more of such an object than `inspect` does. Every get here is pinned to code without an onGet, in case the object is replaced
+// meanwhile.
 import { wallMs } from '@halley/clock'
 import { NO_CODE_PIN } from '@halley/model'
 import { type GetOptions, type GetResult, HalleyError, type HalleyNode } from 'halley'
 
-/** An object whose answer only a get can have. */
+/** An object with an onGet, whose value HEAD does not reveal. */
 interface Withheld {
   readonly isWithheld: true
   readonly found: boolean
   readonly context: string
 }
 
-/** @throws HalleyError PIN_MISMATCH, and what a get throws */
+/** @throws HalleyError PIN_MISMATCH, and whatever a get throws */
 export async function peek(
   node: Pick<HalleyNode, 'get' | 'inspect'>,
   key: string,

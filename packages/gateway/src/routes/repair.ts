@@ -1,5 +1,5 @@
-// The routes for the upkeep of a node. /v1/repair repairs the copies of one key, or of all that the node holds, at once; without it,
-// anti-entropy repairs them later. /v1/compact makes the database smaller.
+// The maintenance routes. /v1/repair immediately repairs the copies of one key, or of all keys at this node, which anti-entropy would
+// otherwise do later. /v1/compact shrinks the database.
 import { ModelError, parseKey } from '@halley/model'
 import type { HalleyNode } from 'halley'
 import type { Call, Route } from '../call.ts'
@@ -26,7 +26,7 @@ const REPAIR: RouteDescription = {
 }
 
 const COMPACT: RouteDescription = {
-  does: 'Gives the disk space of deleted objects back, while the node goes on serving. The disk needs room for a copy of the others. The answer comes at the end.',
+  does: 'Frees the disk space of deleted objects while the node keeps serving. The disk needs room for a copy of the remaining objects. The answer comes when it is done.',
   right: 'operate',
   statuses: { 200: 'the database is compact' },
   answer: { databaseBytes: 'size of the database', freedBytes: 'by how much it has shrunk' },

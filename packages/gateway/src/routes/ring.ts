@@ -1,4 +1,4 @@
-// The routes /v1/ring and /v1/leave: they show the ring as this node knows it, and take a member out of it for good.
+// The routes that show the ring as this node knows it, and that remove a member permanently.
 import { ModelError } from '@halley/model'
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
 import type { Call, Route } from '../call.ts'
@@ -30,7 +30,7 @@ const LEAVE: RouteDescription = {
   body: { member: 'id of the other member. Default: this node' },
   statuses: {
     200: 'the other member is removed',
-    202: 'this node has begun to leave: `GET /v1/ring` shows its progress, and in the end it stops'
+    202: 'this node has begun to leave: `GET /v1/ring` shows its progress, and the node stops when it is done'
   },
   answer: { member: 'id of the node that leaves', leaving: 'as in `GET /v1/ring`' },
   errors: ['a body', 'RING_ABSENT', 'MEMBER_UNKNOWN', 'LAST_MEMBER'],
@@ -75,7 +75,7 @@ function requireRing(node: HalleyNode): RingView {
   )
 }
 
-/** Rejects if the node refuses to leave, which it does at once. Otherwise resolves without waiting until the node has left. */
+/** Rejects if the node refuses to leave, which it does immediately. Otherwise resolves without waiting until the node has left. */
 function started(leaving: Promise<void>): Promise<void> {
   return Promise.race([leaving, new Promise<void>((resolve) => setImmediate(resolve))])
 }

@@ -8,7 +8,7 @@ import { tagOf } from '../parsing/tags.ts'
 import type { RouteDescription } from './description.ts'
 
 const WATCH: RouteDescription = {
-  does: 'Sends the present state of an object, and then each later one, as server-sent events (`text/event-stream`). [Watching](watching.md) has examples.',
+  does: 'Sends the current state of an object, and then each later one, as server-sent events (`text/event-stream`). [Watching](watching.md) has examples.',
   right: 'read',
   isEndless: true,
   query: { payload: `JSON of at most ${PAYLOAD_BYTES} bytes, which \`onGet\` reads as \`caller.payload\`` },
@@ -16,19 +16,19 @@ const WATCH: RouteDescription = {
     'Halley-Pin':
       'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise there is an event `error` with `PIN_MISMATCH`',
     'Last-Event-ID':
-      'the `id` of the last event that the client has. It is not repeated if it is still the present state',
+      'the `id` of the last event that the client has. It is not repeated if it is still the current state',
     'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
     'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.leastHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
   },
   answerHeaders: { 'Halley-Heartbeat': 'the interval in use, in milliseconds' },
-  statuses: { 200: 'the events follow, until the client or the node goes' },
+  statuses: { 200: 'the events follow, until the client disconnects or the node stops' },
   answer: {
     found: 'whether there is an object. It may have been deleted, or have expired',
     value: 'the answer of the object',
     version: 'name of the version',
     siblings: 'if there are concurrent versions: `value` and `version` of each',
     context: 'for a PUT or DELETE that is to supersede these versions',
-    error: 'in an event `error`: why the object does not answer at present. The events go on'
+    error: 'in an event `error`: why the object does not answer right now. The events continue'
   },
   errors: ['a key', 'BUSY', 'JSON_INVALID'],
   example: '-N http://127.0.0.1:7070/v1/objects/colour/watch'
