@@ -59,14 +59,12 @@ export interface Answer {
   /** Names are in lower case. */
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** Sent as JSON. */
-  readonly body?: unknown
+  readonly body?: object | undefined
   /** Sent unchanged, with the `content-type` in `headers`. Only HTTP can carry it. */
   readonly content?: string | Buffer | Readable
   /** The states of a watched object. Each adapter streams them in its own format. */
   readonly changes?: AsyncGenerator<Change, void, void>
 }
-
-export const JSON_TYPE = 'application/json; charset=utf-8'
 
 export const CONTEXT_HEADER = 'halley-context'
 

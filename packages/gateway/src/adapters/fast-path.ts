@@ -10,7 +10,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
-import { type Answer, JSON_TYPE, type Route } from '../call.ts'
+import type { Answer, Route } from '../call.ts'
 import { REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
 import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
 
@@ -110,7 +110,7 @@ async function serve(
     const text = JSON.stringify(body)
     const head = ['cache-control', 'no-store', REQUEST_ID_HEADER, id]
     for (const name in own) head.push(name, own[name] as string)
-    head.push('content-type', JSON_TYPE)
+    head.push('content-type', 'application/json; charset=utf-8')
     if (isStopping()) head.push('connection', 'close')
     const seconds = defaultRetryAfter(status)
     if (seconds !== undefined && own?.['retry-after'] === undefined) head.push('retry-after', seconds)

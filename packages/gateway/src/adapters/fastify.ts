@@ -6,7 +6,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { admit } from '../admission/admit.ts'
 import { clientAddress } from '../admission/proxies.ts'
 import { Credential } from '../admission/tokens.ts'
-import { type Answer, type Body, type Call, JSON_TYPE, splitUrl } from '../call.ts'
+import { type Answer, type Body, type Call, type Route, splitUrl } from '../call.ts'
 import { deliverEarlyAnswers } from '../connections/early-answers.ts'
 import { chargeMemory } from '../connections/request-limits.ts'
 import { opensSocket } from '../connections/upgrades.ts'
@@ -30,14 +30,15 @@ export function serveHttp(app: FastifyInstance, endpoint: Endpoint, sockets: Soc
 
 function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
   app.setGenReqId(({ headers }) => chooseRequestId(headers, endpoint.nextId()))
-  app.addHook('onRequest', ({ id, raw, ip, headers, routeOptions }, reply, done) => {
+  app.addHook('onRequest', (request, reply, done) => {
+    const { id, raw, headers, routeOptions } = request
     // An object can change at any moment, so HTTP caches must not store answers. A client can still revalidate with the ETag.
     reply.header('cache-control', 'no-store')
     if (!endpoint.isStopping()) reply.header(REQUEST_ID_HEADER, id)
     const preflight = admit(endpoint, routeOptions.config.about, Credential.from(headers), {
       request: raw,
       response: reply.raw,
-      ip,
+      ip: () => request.ip,
       setHeader: (name, value) => reply.header(name, value)
     })
     if (preflight === undefined) done()
@@ -57,7 +58,19 @@ function dropAbandonedWrites(app: FastifyInstance): void {
 }
 
 function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
-  for (const { method, path, about, answer, handlesHead, bodyBytes } of endpoint.routes.all)
+  const { connections } = endpoint
+  const serve = async ({ about, answer }: Route, request: FastifyRequest, reply: FastifyReply) => {
+    const call = toCall(request, reply, about)
+    if (opensSocket(request.raw)) {
+      readQuery(call)
+      return sockets.open(reply, call)
+    }
+    const answered = await answer(call)
+    const { changes } = answered
+    send(reply, changes ? await asEventStream(changes, request.raw, endpoint) : answered)
+  }
+  for (const route of endpoint.routes.all) {
+    const { method, path, about, handlesHead, bodyBytes } = route
     app.route({
       method: handlesHead ? [method, 'HEAD'] : method,
       url: path,
@@ -65,17 +78,14 @@ function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets)
       // A HEAD request for an endless answer would never finish.
       exposeHeadRoute: !about.isEndless,
       ...(bodyBytes === undefined ? {} : { bodyLimit: bodyBytes }),
-      handler: async (request, reply) => {
-        const call = toCall(request, reply, about)
-        if (opensSocket(request.raw)) {
-          readQuery(call)
-          return sockets.open(reply, call)
-        }
-        const answered = await answer(call)
-        const { changes } = answered
-        return send(reply, changes ? await asEventStream(changes, request.raw, endpoint) : answered)
+      // An `async` handler would have to wait until the reply has been sent, which is expensive.
+      handler: (request, reply) => {
+        serve(route, request, reply)
+          .catch((error) => fail(reply, error, endpoint, sockets))
+          .catch((error) => connections.fail(connections.of(request.socket), error))
       }
     })
+  }
 }
 
 function toCall(request: FastifyRequest, reply: FastifyReply, about: RouteDescription): Call {
@@ -93,17 +103,23 @@ function toCall(request: FastifyRequest, reply: FastifyReply, about: RouteDescri
   }
 }
 
-function send(reply: FastifyReply, { status, headers = {}, body, content }: Answer): FastifyReply {
-  reply.code(status).headers(headers)
-  return body === undefined ? reply.send(content) : reply.type(JSON_TYPE).send(JSON.stringify(body))
+function send(reply: FastifyReply, { status, headers = {}, body, content }: Answer): void {
+  reply
+    .code(status)
+    .headers(headers)
+    .send(body ?? content)
 }
 
-function answerErrors(app: FastifyInstance, { routes, failed }: Endpoint, sockets: Sockets): void {
-  app.setErrorHandler((error, request, reply) =>
-    opensSocket(request.raw) ? sockets.refuse(reply, failed(error)) : send(reply, failed(error))
-  )
+function fail(reply: FastifyReply, error: unknown, { failed }: Endpoint, sockets: Sockets): void {
+  if (opensSocket(reply.request.raw)) sockets.refuse(reply, failed(error))
+  else send(reply, failed(error))
+}
+
+/** Answers the errors that occur before a route runs. */
+function answerErrors(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
+  app.setErrorHandler((error, _, reply) => fail(reply, error, endpoint, sockets))
   app.setNotFoundHandler(({ method, url }, reply) => {
-    const error = routes.missing(method, splitUrl(url).path)
+    const error = endpoint.routes.missing(method, splitUrl(url).path)
     if (error.details.allowed !== undefined) reply.header('allow', error.details.allowed)
     throw error
   })

@@ -51,8 +51,8 @@ export class Sockets {
     }, GATEWAY_LIMITS.socketCheckMs).unref()
   }
 
-  open(reply: FastifyReply, { id, address }: Call): FastifyReply {
-    return this.#upgrade(reply, (socket, transport) => {
+  open(reply: FastifyReply, { id, address }: Call): void {
+    this.#upgrade(reply, (socket, transport) => {
       const session = new Session(socket, transport, { id, address }, this.#endpoint)
       this.#sessions.add(session)
       socket.once('close', () => this.#sessions.delete(session))
@@ -60,8 +60,8 @@ export class Sockets {
   }
 
   /** Browsers hide an HTTP refusal from the page, so the WebSocket is opened, and then closed with the error. */
-  refuse(reply: FastifyReply, error: ErrorAnswer): FastifyReply {
-    return this.#upgrade(reply, (socket, transport) => closeWithError(socket, transport, error))
+  refuse(reply: FastifyReply, error: ErrorAnswer): void {
+    this.#upgrade(reply, (socket, transport) => closeWithError(socket, transport, error))
   }
 
   /** Closes each WebSocket as soon as its requests are answered. */
@@ -70,7 +70,7 @@ export class Sockets {
     for (const session of this.#sessions) session.closeIfDue()
   }
 
-  #upgrade(reply: FastifyReply, use: (socket: WebSocket, transport: Socket) => void): FastifyReply {
+  #upgrade(reply: FastifyReply, use: (socket: WebSocket, transport: Socket) => void): void {
     const { raw } = reply.request
     reply.hijack()
     reply.raw.detachSocket(raw.socket)
@@ -81,6 +81,5 @@ export class Sockets {
       socket.on('error', (error) => connections.report(connection, error))
       use(socket, raw.socket)
     })
-    return reply
   }
 }

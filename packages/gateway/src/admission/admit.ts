@@ -24,8 +24,8 @@ export interface Gate {
 interface Unchecked {
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  /** The client's address. Behind a proxy it comes from X-Forwarded-For. */
-  readonly ip: string | undefined
+  /** The client's address. Behind a proxy it has to be parsed from X-Forwarded-For. */
+  readonly ip: () => string | undefined
   /** Adds a header to the answer, even if the request is refused. */
   readonly setHeader: SetHeader
 }
@@ -63,10 +63,7 @@ export function admit(
 /** @throws GatewayError ADMIN_ONLY */
 export function checkPublic({ isPublic }: Gate, needed: Right | 'none'): void {
   if (isPublic && (needed === 'monitor' || needed === 'operate'))
-    throw new GatewayError(
-      'ADMIN_ONLY',
-      'this address serves only objects; use the address given with --http-admin'
-    )
+    throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
 }
 
 /** Keeps an HTTP connection open only while its token is valid, and ends a request that loses its right before it is answered. */
@@ -114,7 +111,7 @@ function takeSeat(
   needed: Right | 'none'
 ): void {
   const connection = connections.of(request.socket)
-  if (connection.isProxied) connections.move(connection, sourceAt(ip))
+  if (connection.isProxied) connections.move(connection, sourceAt(ip()))
   if (connection.isSeated || !connections.isTrusted(connection) || connections.seatIfFree(connection)) return
   try {
     if (needed === 'read' || needed === 'write' || opensSocket(request)) connections.seat(connection)

@@ -33,7 +33,7 @@ export function parseTokens(text: string, mayBeEmpty = false): Tokens {
     const right = RIGHTS.find((one) => one === name.toLowerCase())
     const token = typed.replace(/^["']|["']$/g, '')
     if (right === undefined || !/^[!-~]+$/.test(token))
-      throw new Error(`line ${at + 1} is not a right (${RIGHTS.join(', ')}) followed by a token`)
+      throw new Error(`line ${at + 1} is not a right (${RIGHTS.join(', ')}) and a token behind it`)
     const hash = hashOf(token)
     if (rights.has(hash)) throw new Error(`line ${at + 1} repeats a token`)
     rights.set(hash, right)

@@ -146,12 +146,12 @@ function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']
   )
   figures.gauge(
     'halley_relayed_connections',
-    'connections that this node relays now; `--relay` limits them',
+    'connections that this node relays at present; `--relay` limits them',
     () => read().reach?.relaying.relayed ?? 0
   )
   figures.counter(
     'halley_relayed_bytes_total',
-    'bytes that this node relayed; `--relay-bytes` limits them per second',
+    'bytes that this node relayed; `--relay-bytes` limits them in a second',
     () => read().reach?.relaying.relayedBytes ?? 0
   )
   figures.counter(
@@ -177,17 +177,17 @@ function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']
   )
   figures.gauge(
     'halley_objects_over_budget',
-    'objects whose handlers are refused now, because the object used up its budget',
+    'objects whose handlers are refused at present, because the object used up its budget',
     () => read().budgets.objectsOverBudget
   )
   figures.gauge(
     'halley_owners_over_budget',
-    'owners whose objects’ handlers are refused now, because the owner used up its budget',
+    'owners whose objects’ handlers are refused at present, because the owner used up its budget',
     () => read().budgets.ownersOverBudget
   )
   figures.gauge(
     'halley_handler_share_used_ratio',
-    'how much of this node’s CPU share for handlers is used up now, 0 to 1; above 1 it is overdrawn',
+    'how much of this node’s CPU share for handlers is used up at present, 0 to 1; above 1 it is overdrawn',
     () => read().budgets.shareUsed
   )
   figures.gauge(
@@ -220,7 +220,7 @@ function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']
   figures.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
   figures.gauges(
     'halley_load',
-    'operations in flight, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), RPCs to other nodes, events of objects (turns); also the hints that it keeps, and clients that wait for changes (watchers)',
+    'operations under way, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), questions to other nodes, events of objects (turns); also the hints that it keeps, and clients that wait for changes (watchers)',
     'kind',
     () => ({ ...read().load })
   )
@@ -340,7 +340,7 @@ function addRing(figures: Figures, node: HalleyNode): void {
   )
   figures.counter(
     'halley_gossip_rounds_total',
-    'rounds of gossip that this node started',
+    'rounds of gossip that this node began',
     () => node.ring()?.gossipRounds ?? 0
   )
 }

@@ -36,16 +36,17 @@ export function readKey({ key }: Call): string {
   return parseKey(key)
 }
 
+// Gets are the hot path, so the options are assigned one by one, which is cheaper than spreading.
 export function readGet(call: Call): GetOptions {
   const query = readQuery(call)
-  return {
-    ...callerOptions(call),
-    ...requestIdOptions(call),
-    ...retryOptions(call),
-    ...pinOption(call),
-    ...payloadOption(query),
-    ...(query.wait === undefined ? {} : { wait: query.wait })
-  }
+  const { address, headers } = call
+  const { [PROOF_HEADER]: proof, [PIN_HEADER]: pin } = headers
+  const options: { -readonly [Name in keyof GetOptions]: GetOptions[Name] } = requestIdOptions(call)
+  if (address !== undefined) options.address = address
+  if (typeof proof === 'string') options.proof = proof
+  if (typeof pin === 'string') options.pin = pin
+  if (query.wait !== undefined) options.wait = query.wait
+  return Object.assign(options, retryOptions(call), payloadOption(query))
 }
 
 export function readWatch(call: Call): WatchOptions {
@@ -62,7 +63,7 @@ export function readAfter(call: Call): number {
   const { after = '0' } = readQuery(call)
   const number = /^\d{1,16}$/.test(after) ? Number(after) : Number.NaN
   if (Number.isSafeInteger(number)) return number
-  throw invalid('"after" has to be the "seq" of a line from an earlier answer')
+  throw invalid('"after" has to be the "seq" of a line that was answered before')
 }
 
 export function readDelete(call: Call): DeleteOptions {
