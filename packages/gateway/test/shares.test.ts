@@ -72,7 +72,7 @@ const HOGS: Record<string, (url: string) => Promise<unknown>> = {
   'unread answers on WebSockets': async (url) => {
     const { socket, send } = await opened(url, from('192.0.2.1'))
     socket.pause()
-    for (let id = 0; id < 4; id++) send({ id, path: '/v1/objects/k' })
+    for (let id = 0; id < 2; id++) send({ id, path: '/v1/objects/k' })
   }
 }
 
@@ -80,7 +80,8 @@ for (const [what, hog] of Object.entries(HOGS)) {
   test(`an address whose ${what} fill the memory loses connections, and others are served`, async (t) => {
     lower(t, 'memoryBytes', 12 * MB)
     const { gateway, node, ask, notices, faults } = await proxied(t)
-    const large = { ...GOT, value: 'x'.repeat(5 * MB) }
+    // Each character takes three bytes, and the limit is about bytes.
+    const large = { ...GOT, value: '語'.repeat(1.7 * MB) }
     node.getting = async () => large
     node.watching = async function* (signal) {
       while (!signal?.aborted) yield large

@@ -101,18 +101,19 @@ async function* metered(
   texts: AsyncIterable<string>,
   connections: Connections,
   socket: Socket
-): AsyncGenerator<string, void, void> {
+): AsyncGenerator<Buffer, void, void> {
   const connection = connections.of(socket)
   const drop = () => connections.drop(connection, 'it does not read the states that it watches')
   for await (const text of texts) {
+    const bytes = Buffer.from(text)
     const timer = setTimeout(drop, GATEWAY_LIMITS.unreadMs)
     // While this state waits, the previous one is still in the socket's buffer.
-    connections.hold(connection, 2 * text.length)
+    connections.hold(connection, 2 * bytes.length)
     try {
-      yield text
+      yield bytes
     } finally {
       clearTimeout(timer)
-      connections.hold(connection, -2 * text.length)
+      connections.hold(connection, -2 * bytes.length)
     }
   }
 }

@@ -115,8 +115,7 @@ async function serve(
     const seconds = defaultRetryAfter(status)
     if (seconds !== undefined && own?.['retry-after'] === undefined) head.push('retry-after', seconds)
     head.push('content-length', String(Buffer.byteLength(text)))
-    connections.holdFor(response, text.length)
-    response.writeHead(status, head).end(text)
+    response.writeHead(status, head).end(connections.holdFor(response, text))
   }
   try {
     const { about } = route

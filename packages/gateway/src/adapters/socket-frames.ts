@@ -92,12 +92,14 @@ export class Outbox {
     this.#queued = []
     this.#queuedCharacters = 0
     this.#onWritten = []
+    const frames = toFrames(this.#socket.protocol === PIECES_PROTOCOL ? texts.flatMap(toPieces) : texts)
     const done = () => {
-      this.#connections.hold(this.#connection, -characters)
+      this.#connections.hold(this.#connection, -frames.length)
       for (const resolve of waiting) resolve()
     }
-    const messages = this.#socket.protocol === PIECES_PROTOCOL ? texts.flatMap(toPieces) : texts
-    if (this.isOpen) this.#transport.write(toFrames(messages), done)
+    // A character takes up to three bytes.
+    this.#connections.hold(this.#connection, frames.length - characters)
+    if (this.isOpen) this.#transport.write(frames, done)
     else done()
   }
 }

@@ -208,12 +208,17 @@ export class Connections {
     }
   }
 
-  /** Charges memory until the response has been sent. */
-  holdFor(response: ServerResponse, bytes: number): void {
-    if (bytes < GATEWAY_LIMITS.unchargedBytes) return
-    const connection = this.of(response.req.socket)
-    this.hold(connection, bytes)
-    response.once('close', () => this.hold(connection, -bytes))
+  /**
+   * Charges the body of a response until it has been sent.
+   * @returns what to send. A long text is encoded here, because Node.js would keep both the text and its bytes until the client has read them.
+   */
+  holdFor(response: ServerResponse, text: string): string | Buffer {
+    if (text.length < GATEWAY_LIMITS.unchargedBytes) return text
+    const [connection, body] = [this.of(response.req.socket), Buffer.from(text)]
+    const { length } = body
+    this.hold(connection, length)
+    response.once('close', () => this.hold(connection, -length))
+    return body
   }
 
   /** @throws HalleyError BUSY if the source of the connection holds its share of the memory */

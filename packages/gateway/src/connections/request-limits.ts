@@ -25,8 +25,7 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
     done()
   })
   app.addHook('onSend', (_, reply, payload, done) => {
-    if (typeof payload === 'string') connections.holdFor(reply.raw, payload.length)
-    done()
+    done(null, typeof payload === 'string' ? connections.holdFor(reply.raw, payload) : payload)
   })
 }
 
