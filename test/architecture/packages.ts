@@ -26,6 +26,7 @@ export const PACKAGES: readonly Package[] = [
   inPackages('replication', 2, true),
   inPackages('membership', 2, true),
   inPackages('objects', 2, true),
+  inPackages('order', 2, true),
   inPackages('node', 3, true),
   inPackages('network', 4, false),
   inPackages('storage', 4, false),

@@ -113,6 +113,10 @@ export type Asked =
 
 /** Answers for the next calls; each may throw, or take its time. */
 export class FakeNode implements HalleyNode {
+  get ordered(): HalleyNode['ordered'] {
+    throw new Error('the fake has no ordered objects')
+  }
+
   readonly id = 'nodeA'
   readonly asked: Asked[] = []
   /** The names of the requests for logs, which `asked` lacks. */

@@ -2,7 +2,7 @@
 import type { Storable } from '@halley/aso'
 import type { Coordinate, InspectedResponse, ObjectLimits, Quorum, Usage, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
-import type { HintsState } from '@halley/node'
+import type { GroupView, HintsState } from '@halley/node'
 import type { RepairReport } from './adapters/operator-requests.ts'
 import type { HalleyError } from './errors.ts'
 import type { ExportedVersion, ExportPage } from './exports.ts'
@@ -15,6 +15,8 @@ export interface HalleyNode {
   readonly id: string
   /** Multiaddrs at which other nodes reach this one. */
   addresses(): string[]
+  /** The key space of [ordered objects](ordered.md). The methods of the node itself act on the always-writable ones. */
+  readonly ordered: OrderedObjects
   /**
    * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
    * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.
@@ -150,6 +152,47 @@ export interface HalleyNode {
   readonly departed: Promise<void>
   /** Stops the node. Everything acknowledged stays on the disk. Idempotent. */
   stop(): Promise<void>
+}
+
+/** The methods that both key spaces have. */
+export type ObjectStore = Pick<
+  HalleyNode,
+  | 'put'
+  | 'set'
+  | 'deploy'
+  | 'get'
+  | 'watch'
+  | 'delete'
+  | 'inspect'
+  | 'source'
+  | 'logs'
+  | 'keys'
+  | 'lookup'
+  | 'export'
+  | 'exportOne'
+  | 'import'
+>
+
+/**
+ * Objects whose events have one order, and whose requests take effect exactly once. `keys` lists those of the whole cluster, and `lookup`
+ * names the members of the key's group, its leader first. Any method may throw NO_MAJORITY.
+ */
+export interface OrderedObjects extends ObjectStore {
+  /** How the groups stand, as their members say now. There are none until the cluster's first ordered request. */
+  groups(): Promise<readonly GroupView[]>
+  /**
+   * Makes each group without a majority continue from its longest log that can be found. Writes that only the missing members had are lost.
+   * If no node knows of any groups, this one creates them. With `dryRun` it only says what it would do.
+   */
+  recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
+}
+
+/** See `halley recover`. */
+export interface Recovery {
+  /** There were no groups, and this node has created them. */
+  readonly founded: boolean
+  /** The groups that had no majority, as they stood before. One without a `survivor` begins empty. */
+  readonly groups: readonly GroupView[]
 }
 
 /**
@@ -303,6 +346,8 @@ export interface Answer {
   readonly context: string
   /** What handlers spent: instructions exactly; steps rounded up to a power of two, at least 1,024 if a handler ran. */
   readonly usage: Usage
+  /** For an ordered object: a number that grows with each change, also across deletions. It serves as a fencing token. */
+  readonly revision?: number
   /** The node that coordinated. */
   readonly coordinator: string
 }

@@ -7,6 +7,7 @@ import {
   FRAME_BYTES,
   formatPeerVersion,
   type ObjectLimits,
+  orderedKey,
   sandboxLimits,
   sha256
 } from '@halley/model'
@@ -21,12 +22,13 @@ import { type Input, Node } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
 import { AddressBook } from './adapters/address-book.ts'
-import { clusterOptions, clusterSettings } from './adapters/cluster.ts'
+import { beginningsOf, clusterOptions, clusterSettings, forgetMaker } from './adapters/cluster.ts'
 import { prepareDataFolder } from './adapters/data-folder.ts'
 import { epochOf, readUptime, VITAL_NOTES } from './adapters/disk.ts'
 import { dropLocals } from './adapters/disk-copied.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
+import { dropSeats, orderDisk } from './adapters/order-disk.ts'
 import { acquainted, checkStanding, portsInRing, ringStart } from './adapters/ring.ts'
 import { SandboxOnDemand } from './adapters/sandbox-on-demand.ts'
 import { isSigned } from './adapters/signatures.ts'
@@ -43,6 +45,7 @@ import { Health } from './health/health.ts'
 import { Logs } from './logs.ts'
 import { Operators } from './operators.ts'
 import { type CreateNodeOptions, nodeOptions, withAddressLists } from './options.ts'
+import { orderedObjects } from './ordered.ts'
 import { RunningNode } from './running-node.ts'
 import { OWN_VERSION } from './versions.ts'
 
@@ -87,6 +90,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     epoch: epochOf(storage),
     uptime: readUptime(storage),
     options: chosen,
+    disk: orderDisk(storage),
     verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
   const requests = new OperatorRequests()
@@ -121,6 +125,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     known,
     onKept: (kept) => {
       audience.kept = kept
+      driver.feed({ type: 'order.beginnings', ...beginningsOf(kept, identity.id) })
     },
     onFailure: () => counters.add('addressBookFailures')
   })
@@ -141,8 +146,17 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     })
   )
   const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits)
+  const feed = (input: Input): void => driver.feed(input)
+  const ordered = orderedObjects({
+    client: new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, orderedKey),
+    requests,
+    logs,
+    feed,
+    groups: () => node.groups
+  })
   return new RunningNode({
     client,
+    ordered,
     audience,
     network,
     node,
@@ -151,7 +165,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     requests,
     logs,
     health,
-    feed: (input) => driver.feed(input),
+    feed,
     quorum: chosen.quorum,
     limits: chosen.limits,
     close: () => closeAll(closers)
@@ -177,10 +191,22 @@ async function storageOf(
         vital: VITAL_NOTES,
         // A backup is taken from a running node, so it is never a moved folder.
         whenCopied: async (storage, isBackup) => {
-          if (isBackup || !moved) await dropLocals(storage, say)
+          if (moved && !isBackup) return
+          await dropLocals(storage, say)
+          await forgetMaker(storage, id)
+          if ((await dropSeats(storage)) > 0) say(SEATS_DROPPED)
         }
       })
 }
+
+const SEATS_DROPPED = {
+  level: 'warn',
+  event: 'seats-dropped',
+  message: 'this node gave up its seats in the groups of ordered objects, and joins them as a newcomer',
+  cause: 'the data folder is a backup or a copy, so it may have forgotten votes and writes',
+  remedy:
+    'If the other members are gone too, run "halley recover". To move a stopped node and keep its seats, start it with --moved the first time'
+} as const
 
 async function beginSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits): Promise<Sandbox> {
   // Loaded on demand, so that a node that runs no handlers never loads the sandbox.

@@ -20,6 +20,7 @@ import {
   type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
+  isOrdered,
   isPlainObject,
   type Key,
   type Millis,
@@ -59,7 +60,7 @@ import type {
   WriteResult
 } from './api.ts'
 import type { Counters } from './counters.ts'
-import { errorOf, HalleyError, publicError } from './errors.ts'
+import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './exports.ts'
 import { checkGuards } from './guards.ts'
 import type { RequestName } from './health/followed.ts'
@@ -103,6 +104,8 @@ export class Client {
   readonly #self: string
   readonly #quorum: Quorum
   readonly #limits: ObjectLimits
+  /** Checks a key, and marks it if it is that of an ordered object. */
+  readonly #key: (key: string) => Key
   readonly #counters: Pick<Counters, 'add'>
 
   /** @param quorum N, R and W for puts that name only some of them */
@@ -111,8 +114,10 @@ export class Client {
     self: string,
     quorum: Quorum,
     counters: Pick<Counters, 'add'>,
-    limits: ObjectLimits = OBJECT_LIMITS
+    limits: ObjectLimits = OBJECT_LIMITS,
+    inSpace = (key: Key): Key => key
   ) {
+    this.#key = (key) => inSpace(parseKey(key))
     this.#limits = limits
     this.#asked = asked
     this.#self = self
@@ -123,9 +128,9 @@ export class Client {
   async put(key: string, options: PutOptions): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() =>
-      putRequest(parseKey(key), options, this.#quorum, this.#limits, () => this.#asked.now())
+      putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#asked.now())
     )
-    return written(key, await this.#ask(request, options))
+    return written(request.key, await this.#ask(request, options))
   }
 
   async set(key: string, value: Value, options: SetOptions = {}): Promise<WriteResult> {
@@ -133,7 +138,7 @@ export class Client {
     const request = checked(() => {
       const { ttl, ...others } = options
       const terms = ttl === 'keep' ? others : options
-      const put = putRequest(parseKey(key), { ...terms, value }, this.#quorum, this.#limits, () =>
+      const put = putRequest(this.#key(key), { ...terms, value }, this.#quorum, this.#limits, () =>
         this.#asked.now()
       )
       return {
@@ -143,27 +148,27 @@ export class Client {
         over: 'set' as const
       }
     })
-    return written(key, await this.#ask(request, options))
+    return written(request.key, await this.#ask(request, options))
   }
 
   async deploy(key: string, { dryRun = false, ...options }: DeployOptions): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() => {
       checkCode(options.code, this.#limits)
-      const put = putRequest(parseKey(key), options, this.#quorum, this.#limits, () => this.#asked.now())
+      const put = putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#asked.now())
       return { conditions: {}, ...put, over: dryRun ? ('rehearse' as const) : ('deploy' as const) }
     })
-    return written(key, await this.#ask(request, options))
+    return written(request.key, await this.#ask(request, options))
   }
 
   async get(key: string, { payload, wait, pin, ...asked }: GetOptions = {}): Promise<GetResult> {
     this.#counters.add('gets')
     checkGuards(asked)
     const request = checked(() => {
-      return { op: 'get' as const, key: parseKey(key), ...payloadOf(payload), ...pinOf(pin) }
+      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin) }
     })
     const waitMs = wait === undefined ? undefined : checked(() => waitOf(wait))
-    return got(key, await this.#ask(request, asked, waitMs))
+    return got(request.key, await this.#ask(request, asked, waitMs))
   }
 
   watch(
@@ -173,7 +178,7 @@ export class Client {
     this.#counters.add('watches')
     checkGuards(others)
     const request = checked(() => {
-      return { op: 'get' as const, key: parseKey(key), ...payloadOf(payload), ...pinOf(pin) }
+      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin) }
     })
     const caller = {
       id: this.#self,
@@ -229,13 +234,13 @@ export class Client {
     const request = checked(() => {
       return {
         op: 'delete' as const,
-        key: parseKey(key),
+        key: this.#key(key),
         ...payloadOf(payload),
-        ...contextOf(key, context),
-        ...conditionsOf(key, options)
+        ...contextOf(this.#key(key), context),
+        ...conditionsOf(this.#key(key), options)
       }
     })
-    const result = written(key, await this.#ask(request, options))
+    const result = written(request.key, await this.#ask(request, options))
     return { ...result, found: result.versions.length > 0 }
   }
 
@@ -249,16 +254,21 @@ export class Client {
     const request = checked(() => {
       if (versions.length === 0) throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
       const record = recordOf(versions, this.#quorum, this.#asked.now())
-      return restoreRequest(parseKey(key), record, ifAbsent ? { noneMatch: '*' } : {})
+      return restoreRequest(this.#key(key), record, ifAbsent ? { noneMatch: '*' } : {})
     })
     if (request.restored?.siblings.length === 0)
-      return { versions: [], context: encodeContext(key, {}), usage: NO_USAGE, coordinator: this.#self }
-    return written(key, await this.#ask(request))
+      return {
+        versions: [],
+        context: encodeContext(request.key, {}),
+        usage: NO_USAGE,
+        coordinator: this.#self
+      }
+    return written(request.key, await this.#ask(request))
   }
 
   async inspect(key: string): Promise<Inspection> {
     this.#counters.add('inspections')
-    const response = await this.#ask(checked(() => ({ op: 'inspect' as const, key: parseKey(key) })))
+    const response = await this.#ask(checked(() => ({ op: 'inspect' as const, key: this.#key(key) })))
     if (response.op !== 'inspect') throw mismatch(response)
     const { coordinator, versions, replicas, quorum, spent, context } = response
     return {
@@ -268,13 +278,13 @@ export class Client {
       quorum,
       spent,
       limits: this.#limits,
-      context: encodeContext(key, context)
+      context: encodeContext(this.#key(key), context)
     }
   }
 
   async source(key: string): Promise<ObjectSource[]> {
     this.#counters.add('gets')
-    const response = await this.#ask(checked(() => ({ op: 'get', key: parseKey(key), source: true })))
+    const response = await this.#ask(checked(() => ({ op: 'get', key: this.#key(key), source: true })))
     if (response.op !== 'get') throw mismatch(response)
     return response.replies.map(({ value, dot }) => {
       const source = String(decodeValue(value, 'the source', PLAIN_VALUE_BYTES))
@@ -453,10 +463,16 @@ function pinOf(pin: string | undefined): { pin?: string } {
   return pin === undefined ? {} : { pin: parsePin(pin) }
 }
 
+/** The context of an ordered object has one entry, which is its revision. */
+function contextIn(key: Key, vector: VersionVector): Pick<GetResult, 'context' | 'revision'> {
+  const [revision] = isOrdered(key) ? Object.values(vector) : []
+  return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
+}
+
 function got(key: Key, response: Exclude<ClientResponse, FailedResponse>): GetResult {
   if (response.op !== 'get') throw mismatch(response)
   const { coordinator, usage, context } = response
-  const answer = { context: encodeContext(key, context), usage, coordinator }
+  const answer = { ...contextIn(key, context), usage, coordinator }
   const replies = response.replies.map(({ value, dot }) => ({
     value: decodeValue(value, 'the reply', PLAIN_VALUE_BYTES),
     version: showDot(dot)
@@ -472,7 +488,7 @@ function written(key: Key, response: Exclude<ClientResponse, FailedResponse>): W
     response
   return {
     versions: dots.map(showDot),
-    context: encodeContext(key, context),
+    ...contextIn(key, context),
     usage,
     coordinator,
     ...(signed === undefined ? {} : { signed }),
@@ -486,12 +502,4 @@ function written(key: Key, response: Exclude<ClientResponse, FailedResponse>): W
 // A peer's response belongs to another kind of request.
 function mismatch({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
   return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
-}
-
-function checked<T>(make: () => T): T {
-  try {
-    return make()
-  } catch (error) {
-    throw publicError(error)
-  }
 }

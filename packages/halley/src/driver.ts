@@ -29,6 +29,7 @@ import { feedIndex } from './adapters/disk-index.ts'
 import { type Running, run } from './adapters/evaluate.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
+import { orderEvent, writeOrder } from './adapters/order-disk.ts'
 import { faultLog } from './adapters/peer-faults.ts'
 import { STOPPING } from './errors.ts'
 import { Followed, isWaitedFor, type RequestName } from './health/followed.ts'
@@ -262,6 +263,11 @@ export class Driver {
         return this.#read(effect, storage, request)
       case 'storage.remember':
         return remember(storage, effect.uptime)
+      case 'order.write':
+        return this.#later(writeOrder(storage, effect))
+      case 'order.damaged':
+      case 'order.foreign':
+        return this.#init.say?.(orderEvent(effect))
       case 'storage.owe':
         return owe(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
@@ -271,6 +277,8 @@ export class Driver {
       case 'operator.repaired':
       case 'operator.counted':
       case 'operator.collected':
+      case 'operator.surveyed':
+      case 'operator.listed':
         return this.#init.requests.note(effect)
       case 'invariant.broken':
         return this.#init.say?.({

@@ -69,3 +69,12 @@ export function publicError(error: unknown): unknown {
   if (!(error instanceof CodedError) || !OWN_ERROR_NAMES.has(error.name)) return error
   return new HalleyError(error.code, error.message, error.details, error)
 }
+
+/** The result of `make`. What it throws becomes a HalleyError. */
+export function checked<T>(make: () => T): T {
+  try {
+    return make()
+  } catch (error) {
+    throw publicError(error)
+  }
+}

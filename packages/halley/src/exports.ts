@@ -47,6 +47,8 @@ export interface ExportedVersion {
 
 export interface ExportedObject {
   readonly key: string
+  /** The object is in the ordered key space. */
+  readonly ordered?: true
   /** Several, if there are concurrent ones. */
   readonly versions: readonly ExportedVersion[]
 }
@@ -63,9 +65,9 @@ export interface ExportPage {
 }
 
 /** The object as JSON, as `halley export` writes it in a line. */
-export function exportLine({ key, versions }: ExportedObject): object {
+export function exportLine({ versions, ...name }: ExportedObject): object {
   const shown = versions.map(({ value, ...version }) => ({ value: toJson(value), ...version }))
-  return shown.length === 1 ? { key, ...shown[0] } : { key, versions: shown }
+  return shown.length === 1 ? { ...name, ...shown[0] } : { ...name, versions: shown }
 }
 
 // ── pages ──

@@ -1,6 +1,7 @@
 export type { Storable } from '@halley/aso'
 export type { Coordinate, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
+export type { GroupMember, GroupView } from '@halley/node'
 export { evaluate } from './adapters/evaluate.ts'
 export type { RepairReport } from './adapters/operator-requests.ts'
 export type {
@@ -21,10 +22,13 @@ export type {
   LogLine,
   MemberView,
   ObjectSource,
+  ObjectStore,
+  OrderedObjects,
   PeerView,
   ProgramsView,
   PutOptions,
   Readiness,
+  Recovery,
   RefusingNode,
   RingView,
   SetOptions,

@@ -30,6 +30,8 @@ export interface ListedKey {
   readonly key: string
   /** How many concurrent versions there are. What follows is about the latest one. */
   readonly versions: number
+  /** For an ordered object: see GetResult. */
+  readonly revision?: number
   readonly stateBytes: number
   /** SHA-256 of the code, in hex. Absent: it has none. */
   readonly codeHash?: string
@@ -59,13 +61,8 @@ const PIECE_BYTES = 1024 * 1024
 const PAGE_BYTES = 64 * PIECE_BYTES
 
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID; StorageError CLOSED */
-export async function listKeys(
-  storage: Storage,
-  { prefix = '', after = '', limit = DEFAULT_LIMIT }: KeysOptions,
-  now: Millis
-): Promise<KeysPage> {
-  if (!Number.isInteger(limit) || limit < 1 || limit > MOST_KEYS)
-    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MOST_KEYS}`)
+export async function listKeys(storage: Storage, options: KeysOptions, now: Millis): Promise<KeysPage> {
+  const { prefix, after, limit } = checkKeysOptions(options)
   const keys: ListedKey[] = []
   const unread: Key[] = []
   let last: Key | undefined
@@ -91,6 +88,18 @@ export async function listKeys(
   return { keys, unread }
 }
 
+/** The options with their defaults. @throws ModelError KEY_INVALID, REQUEST_INVALID */
+export function checkKeysOptions({
+  prefix = '',
+  after = '',
+  limit = DEFAULT_LIMIT
+}: KeysOptions): Required<KeysOptions> {
+  if (!Number.isInteger(limit) || limit < 1 || limit > MOST_KEYS)
+    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MOST_KEYS}`)
+  for (const text of [prefix, after]) if (text !== '') parseKey(text)
+  return { prefix, after, limit }
+}
+
 function read(key: Key, value: Uint8Array, now: Millis): ListedKey | 'damaged' | undefined {
   try {
     const versions = distinctSiblings(liveSiblings(readCopy(value).record, now))
@@ -112,10 +121,10 @@ function read(key: Key, value: Uint8Array, now: Millis): ListedKey | 'damaged' |
 
 /** The key range between `after` and the last key with the prefix. */
 function spanOf(prefix: string, after: string): { after?: Uint8Array; before?: Uint8Array } {
-  const behind = after === '' ? undefined : keyBytes(parseKey(after))
+  const behind = after === '' ? undefined : keyBytes(after)
   if (prefix === '') return behind === undefined ? {} : { after: behind }
   // No key contains the byte 255, because UTF-8 never does. So these two bounds lie right before and right after the keys with the prefix.
-  const start = Buffer.from([...keyBytes(parseKey(prefix)), 255])
+  const start = Buffer.from([...keyBytes(prefix), 255])
   const before = Buffer.from(start)
   start[start.length - 2]! -= 1
   return { after: behind !== undefined && Buffer.compare(behind, start) > 0 ? behind : start, before }

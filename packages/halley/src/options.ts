@@ -13,7 +13,7 @@ import {
   type Quorum,
   RING_PARTITIONS
 } from '@halley/model'
-import { NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
+import { MOST_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
 import type { DeclaredOptions } from './declared-options.ts'
 import { HalleyError } from './errors.ts'
 import type { LogEvent } from './health/watch.ts'
@@ -81,6 +81,11 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
       `${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`
     )
   }
+  if ((tuning.orderedGroups ?? 0) > MOST_GROUPS)
+    throw new HalleyError(
+      'TUNING_INVALID',
+      `${tuning.orderedGroups} groups; at most ${MOST_GROUPS} are allowed`
+    )
   return {
     ...NODE_DEFAULTS,
     ...tuning,

@@ -27,6 +27,7 @@ import type {
   Inspection,
   Logged,
   ObjectSource,
+  OrderedObjects,
   PeerView,
   PutOptions,
   Readiness,
@@ -49,6 +50,7 @@ import { programsView, versionOf } from './versions.ts'
 
 export interface Parts {
   readonly client: Client
+  readonly ordered: OrderedObjects
   readonly audience: Audience
   readonly network: Network
   readonly node: Node
@@ -66,6 +68,7 @@ export interface Parts {
 
 export class RunningNode implements HalleyNode {
   readonly id: string
+  readonly ordered: OrderedObjects
   readonly #parts: Parts
   readonly #startedAt = steadyMs()
   #stopping: Promise<void> | undefined
@@ -73,6 +76,7 @@ export class RunningNode implements HalleyNode {
   constructor(parts: Parts) {
     this.#parts = parts
     this.id = parts.network.self
+    this.ordered = parts.ordered
   }
 
   addresses(): string[] {

@@ -61,6 +61,26 @@ export const FAILURES = {
     advice: 'Do what the log of the node says, or ask another node.',
     retry: true
   },
+  // ordered objects
+  NO_MAJORITY: {
+    means:
+      'the group of an ordered object has no leader with a majority that the node can reach; details: group, allowed (milliseconds), and `outcome` if the request may still take effect',
+    advice:
+      'Retry with the same `Idempotency-Key`, at any node. `halley health` names the members that are down. If most of them are gone for good, see `halley recover`.',
+    retry: true
+  },
+  FOUNDER_UNREACHABLE: {
+    means:
+      'the cluster has no groups for ordered objects yet, and the node that would create them is down, or is unknown because the cluster began with an earlier version',
+    advice: 'Start that node. If it is gone or unknown, run `halley recover` once, at any one node.',
+    retry: true
+  },
+  ORDERED_UNSUPPORTED: {
+    means:
+      'an ordered object uses `local`, calls to other objects, its own N, R and W, chosen copies, or a timer at each replica',
+    advice: 'The message names the alternative. Or keep the object among the always-writable ones.',
+    retry: false
+  },
   // the ring
   RING_ABSENT: {
     means: 'the node is in no ring',
@@ -90,8 +110,8 @@ export const FAILURES = {
     retry: false
   },
   CONFLICT: {
-    means: 'the context of a delete covers none of the versions that are there now',
-    advice: 'Get the object, and delete it with the context of that answer.',
+    means: 'the context of a delete, or of a put to an ordered object, covers none of the current versions',
+    advice: 'Get the object, and use the context of that answer.',
     retry: false
   },
   PIN_MISMATCH: {
@@ -212,6 +232,14 @@ export const OUTCOME_UNKNOWN: Failure = {
     'an earlier attempt at this request may or may not have taken effect, so it was not carried out again; get the object before you repeat it',
   details: { outcome: 'unknown' }
 }
+
+/** Failures of the sandbox, not of the handler. */
+export const NOT_THE_HANDLERS_FAULT: ReadonlySet<string> = new Set([
+  'BUSY',
+  'CLOSED',
+  'CHAIN_LOST',
+  'SANDBOX_FAULT'
+])
 
 export interface Failure {
   /** A FailureCode, or a code of the sandbox if a handler failed. */

@@ -5,6 +5,7 @@
 //   values/        states, payloads and replies: their types, their bytes, and their form in JSON
 //   wire/          messages and records as bytes
 //   collections/   a few data structures for the cores
+export * from './attempt.ts'
 export * from './collections/deadlines.ts'
 export * from './collections/lru-map.ts'
 export * from './collections/transit-map.ts'
@@ -42,6 +43,18 @@ export * from './values/json.ts'
 export * from './values/json-text.ts'
 export * from './values/text.ts'
 export * from './values/value.ts'
+export { readCode, writeCode } from './wire/code.ts'
 export * from './wire/codec.ts'
-export { CONDITIONAL_PIN, restoreRequest } from './wire/request.ts'
-export { shortened } from './wire/response.ts'
+export { readKey, readNode } from './wire/parts.ts'
+export { Reader, WireError } from './wire/reader.ts'
+export { readRecord, writeRecord } from './wire/record.ts'
+export {
+  CONDITIONAL_PIN,
+  readCaller,
+  readRequest,
+  restoreRequest,
+  writeCaller,
+  writeRequest
+} from './wire/request.ts'
+export { readResponse, shortened, writeResponse } from './wire/response.ts'
+export { Writer } from './wire/writer.ts'

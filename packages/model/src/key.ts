@@ -23,6 +23,22 @@ export function parseKey(text: unknown): Key {
   return text
 }
 
+/** Inside a node, the key of an ordered object begins with this character. No client's key has it, so the two key spaces cannot meet. */
+const ORDERED = '\u0001'
+
+export function orderedKey(key: string): Key {
+  return ORDERED + key
+}
+
+export function isOrdered(key: Key): boolean {
+  return key.startsWith(ORDERED)
+}
+
+/** The key as clients and handlers see it. */
+export function bareKey(key: Key): string {
+  return isOrdered(key) ? key.slice(ORDERED.length) : key
+}
+
 /** The UTF-8 bytes of the key, as it is stored. */
 export function keyBytes(key: Key): Uint8Array {
   return Buffer.from(key)

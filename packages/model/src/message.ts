@@ -218,3 +218,5 @@ export type Message =
       readonly context: VersionVector
       readonly dots: readonly Dot[]
     }
+  /** Notes about the groups of ordered objects. Only packages/order reads the body. The id is 0. */
+  | { readonly type: 'ordered'; readonly id: MessageId; readonly body: Uint8Array }

@@ -40,7 +40,9 @@ export const FORMS = {
   /** With a request: its `attempt`, or `seconded` together with a proof. A `set` that keeps the lifetime. */
   attempt: 12,
   /** Objects with more code than CODE_BYTES, or with code and more state than VALUE_BYTES, in records and requests. */
-  largeObjects: 13
+  largeObjects: 13,
+  /** The message `ordered`, and the key of an ordered object in a `reply`. */
+  ordered: 14
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

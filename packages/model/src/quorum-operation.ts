@@ -37,6 +37,8 @@ export interface ReadObject {
   readonly leased?: readonly NodeId[]
   /** Each node that was asked, with its record if it has answered. Empty unless the read asks everyone. */
   readonly answers: ReadonlyMap<NodeId, ObjectRecord | undefined>
+  /** For an ordered object: the time of its group, which the event uses instead of the wall clock. */
+  readonly at?: Millis
 }
 
 /** The changes that one event of an object makes. */

@@ -2,6 +2,7 @@
 import { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from '@halley/membership'
 import { Counts } from '@halley/model'
 import { OBJECTS_COUNTS } from '@halley/objects'
+import { ORDER_COUNTS } from '@halley/order'
 import { REPLICATION_COUNTS } from '@halley/replication'
 
 export const ADMISSION_COUNTS = {
@@ -50,6 +51,7 @@ export const NODE_COUNTS = {
   ...WATCHER_COUNTS,
   ...REPLICATION_COUNTS,
   ...OBJECTS_COUNTS,
+  ...ORDER_COUNTS,
   ...LIVENESS_COUNTS,
   ...COORDINATE_COUNTS,
   ...GOSSIP_COUNTS

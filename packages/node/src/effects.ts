@@ -1,8 +1,9 @@
 // The effects of a node: everything that it asks its driver to do. The order of effects carries no meaning: an effect that must follow a
 // durable write is emitted only after the input `storage.written`.
 import type { MembershipEffect } from '@halley/membership'
-import type { ClientResponse, Key } from '@halley/model'
+import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
+import type { GroupView, OrderEffect, Page } from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
 import type { Seen } from './watchers.ts'
 
@@ -16,6 +17,12 @@ export type Effect =
   | ForWorld<ObjectsEffect>
   /** Storing the membership, departures, addresses of peers (packages/membership/src/ring/membership.ts). */
   | ForWorld<MembershipEffect>
+  /** The disk of ordered objects, and what the log should say about them (packages/order/src/order.ts). */
+  | OrderEffect
+  /** Answers `order.survey` and `order.recover`. */
+  | { readonly type: 'operator.surveyed'; readonly id: number; readonly groups: readonly GroupView[] }
+  /** Answers `order.list`. */
+  | { readonly type: 'operator.listed'; readonly id: number; readonly page: Page | Failure }
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }
   /** Answers `client.watch`, once. */

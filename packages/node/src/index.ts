@@ -1,4 +1,17 @@
 export { isGossip, Ring, type RingStart, standingOf } from '@halley/membership'
+export {
+  type Beginnings,
+  type GroupMember,
+  type GroupView,
+  groupOf,
+  type Listing,
+  type MemberState,
+  MOST_GROUPS,
+  type OrderChange,
+  type OrderDisk,
+  type Page,
+  withoutSeats
+} from '@halley/order'
 export type { Collected, Collection, CopyCount, HintsState } from '@halley/replication'
 export { NODE_COUNTS, type NodeCount } from './counts.ts'
 export type { Effect } from './effects.ts'

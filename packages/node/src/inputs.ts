@@ -13,6 +13,7 @@ import type {
   Wake
 } from '@halley/model'
 import type { Debt, Outcome, Waiting } from '@halley/objects'
+import type { Beginnings, Listing } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList } from '@halley/replication'
 import type { Seen } from './watchers.ts'
 
@@ -84,6 +85,16 @@ export type Input =
    * `membership.departed`.
    */
   | { readonly type: 'membership.leave'; readonly id: number; readonly member: NodeId }
+  /** Answers `order.write`: all of it is durable, or none. */
+  | { readonly type: 'order.written' }
+  | { readonly type: 'order.unwritten' }
+  /** What the network knows about the beginnings of the cluster. It comes at the start and after each change. */
+  | ({ readonly type: 'order.beginnings' } & Beginnings)
+  /** An operator asks how the groups of ordered objects stand, or forces their recovery. Answered by `operator.surveyed`. */
+  | { readonly type: 'order.survey'; readonly id: number }
+  | { readonly type: 'order.recover'; readonly id: number }
+  /** A page of one group's objects. Answered by `operator.listed`. */
+  | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
   /** Answers `sandbox.invoke` and `sandbox.resume`. */
   | { readonly type: 'sandbox.finished'; readonly turn: number; readonly outcome: Outcome | Waiting }
   /**

@@ -6,9 +6,13 @@
 //                                   ├──────────────────call──────────────────────┘
 //                                   └──get── watchers ◄──news── replication ──silent──► peers ──up, down──► replication
 //                                                                    └──locate──► membership (if there is a ring) ──moved──► replication
+//
+// Requests for ordered objects leave the intake for ordered.ts instead of the origin.
 import { isGossip, Membership, type MembershipEffect, Peers, type PeersEffect } from '@halley/membership'
 import {
   type Actor,
+  type Caller,
+  type ClientRequest,
   type ClientResponse,
   type Coordinate,
   Counts,
@@ -16,12 +20,14 @@ import {
   type Deadline,
   earliest,
   type Failure,
+  isOrdered,
   type Key,
   type Message,
   type Millis,
   type NodeId
 } from '@halley/model'
 import { Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
+import type { OrderDisk } from '@halley/order'
 import {
   type ComparisonState,
   type HintsState,
@@ -37,6 +43,7 @@ import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
 import { adapt, type PeerForms, undeliverable } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
+import { NO_DISK, Ordered } from './ordered.ts'
 import { Coordinator } from './request/coordinator.ts'
 import { Intake } from './request/intake.ts'
 import { KeyHints } from './request/key-hints.ts'
@@ -63,6 +70,8 @@ export interface NodeInit {
   readonly options: NodeOptions
   /** Absent: signed requests are refused. */
   readonly verifier?: Verifier
+  /** What the disk has of ordered objects. Unlike all else it is read directly: a read is synchronous, and changes nothing. */
+  readonly disk?: OrderDisk
 }
 
 /**
@@ -93,6 +102,7 @@ export class Node {
   readonly #forms: PeerForms
   readonly #calls: Calls
   readonly #watchers: Watchers
+  readonly #ordered: Ordered
   /** Why this node does not fit into its cluster. */
   #clusterMismatch: string | undefined
   #effects: Effect[] = []
@@ -103,7 +113,18 @@ export class Node {
   #now: Millis = 0
   #wall: Millis = 0
 
-  constructor({ self, actor, database, boot, secret, epoch = 0, uptime, options, verifier }: NodeInit) {
+  constructor({
+    self,
+    actor,
+    database,
+    boot,
+    secret,
+    epoch = 0,
+    uptime,
+    options,
+    verifier,
+    disk = NO_DISK
+  }: NodeInit) {
     const wall = (): Millis => this.#wall
     const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
     const reads = (node: NodeId, form: number): boolean => this.peers.versions.formsOf([node]) >= form
@@ -162,9 +183,31 @@ export class Node {
     this.#proofs = parts.proofs
     this.#permissionLink = parts
     this.#origin = origin
+    const ordered = new Ordered({
+      ...parts,
+      boot,
+      secret,
+      disk,
+      lacks,
+      wall: () => wall() + clockAhead(),
+      membership: () => this.membership,
+      answer: (id, response) => this.#answered(id, response),
+      reply: (effect) => this.#intake.replies.send(effect, this.#now),
+      news: (key) => this.#watchers.news(key, this.#now),
+      emit: (effect) => this.#out(effect)
+    })
+    this.#ordered = ordered
+    const bothOrigins = {
+      start: (id: number, request: ClientRequest, caller: Caller) =>
+        (isOrdered(request.key) ? ordered : origin).start(id, request, caller),
+      abandon: (id: number) => {
+        origin.abandon(id)
+        ordered.abandon(id)
+      }
+    }
     this.#intake = new Intake({
       ...parts,
-      origin,
+      origin: bothOrigins,
       answer: (id, response) => this.#out({ type: 'client.respond', id, response })
     })
     this.#coordinator = new Coordinator({
@@ -180,7 +223,8 @@ export class Node {
     })
     this.#watchers = new Watchers({
       ...parts,
-      origin,
+      origin: bothOrigins,
+      keysLike: (key) => (isOrdered(key) ? ordered.order.watches : this.#replication.watchedKeys(this.#now)),
       answer: (id, seen) => this.#out({ type: 'client.changed', id, seen })
     })
     this.peers = new Peers({ self, boot, options, wall, emit: (effect) => this.#onPeers(effect) })
@@ -207,10 +251,13 @@ export class Node {
     }
     this.#now = now
     this.#wall = wall
-    this.#effects = []
-    for (let next: Input | undefined = input; next !== undefined; next = this.#followUps.shift())
+    for (let next: Input | undefined = input; next !== undefined; next = this.#followUps.shift()) {
       this.#take(next, now)
-    return this.#effects
+      this.#ordered.order.flush()
+    }
+    const effects = this.#effects
+    this.#effects = []
+    return effects
   }
 
   /** When the input `time.reached` is due, and why. */
@@ -227,6 +274,7 @@ export class Node {
       this.#intake.replies,
       this.#origin,
       this.#replication,
+      this.#ordered.order,
       this.#watchers
     ]
   }
@@ -243,7 +291,16 @@ export class Node {
 
   /** What is in flight: for metrics. */
   get load(): Replication['load'] & { routes: number; turns: number } {
-    return { ...this.#replication.load, routes: this.#origin.size, turns: this.#objects.size }
+    return {
+      ...this.#replication.load,
+      routes: this.#origin.size + this.#ordered.requests,
+      turns: this.#objects.size
+    }
+  }
+
+  /** The number of groups of ordered objects, if this node knows of their founding. */
+  get groups(): number | undefined {
+    return this.#ordered.order.groups
   }
 
   /** Clients that wait for changes of objects. */
@@ -272,7 +329,8 @@ export class Node {
         this.#coordinator.repeats,
         this.#watchers,
         this.#replication,
-        this.#objects
+        this.#objects,
+        this.#ordered.order
       ],
       ...[liveness, coordinates, this.membership]
     )
@@ -298,6 +356,7 @@ export class Node {
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
         this.membership?.lost(input.peer)
+        this.#ordered.order.lost(input.peer)
         return replication.lost(input.peer, now)
       case 'peer.transferring':
         return replication.transferring(input.peer, now)
@@ -337,6 +396,13 @@ export class Node {
         return this.membership?.unstored(now)
       case 'membership.leave':
         return this.membership?.leave(input.id, input.member, now)
+      case 'order.written':
+      case 'order.unwritten':
+      case 'order.beginnings':
+      case 'order.survey':
+      case 'order.recover':
+      case 'order.list':
+        return this.#ordered.take(input)
       case 'sandbox.finished':
         return this.#objects.finished(input.turn, input.outcome, now)
       case 'time.resumed':
@@ -352,6 +418,7 @@ export class Node {
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
     else if (message.type === 'reply') this.#intake.replies.received(from, message, now)
+    else if (message.type === 'ordered') this.#ordered.order.receive(from, message.body)
     else if (isGossip(message)) this.membership?.receive(from, message, now)
     else this.#replication.receive(from, message, now)
   }
@@ -404,6 +471,7 @@ export class Node {
   }
 
   #onObjects(effect: ObjectsEffect): void {
+    if (this.#ordered.serves(effect)) return
     switch (effect.type) {
       case 'read':
         return this.#coordinator.read(effect)
@@ -447,7 +515,9 @@ export class Node {
         return replication.background(this.#now).rangesChanged(membership.ring, this.#now)
       case 'vacate':
         // Each turn in flight may still store one more copy here.
-        return membership.vacated(replication.vacate(this.#now) + this.#objects.size)
+        return membership.vacated(
+          replication.vacate(this.#now) + this.#objects.size + this.#ordered.order.seats
+        )
       default:
         return this.#out(effect)
     }

@@ -1,6 +1,7 @@
 // All options of a node: those of its cores, and of the node's own parts.
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '@halley/membership'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '@halley/objects'
+import { ORDER_DEFAULTS, type OrderTuning } from '@halley/order'
 import { REPLICATION_DEFAULTS, type ReplicationOptions } from '@halley/replication'
 import { ADMISSION_DEFAULTS, type AdmissionOptions } from './request/admission.ts'
 import { REPLIES_DEFAULTS, type RepliesOptions } from './request/replies.ts'
@@ -11,6 +12,7 @@ export interface NodeOptions
   extends ReplicationOptions,
     ObjectsOptions,
     MembershipOptions,
+    OrderTuning,
     AdmissionOptions,
     RepliesOptions {
   /** How keys are placed: at the nearest nodes of the overlay (`xor`), or in a ring of members that all nodes know. */
@@ -21,6 +23,7 @@ export const NODE_DEFAULTS: NodeOptions = {
   ...REPLICATION_DEFAULTS,
   ...OBJECTS_DEFAULTS,
   ...MEMBERSHIP_DEFAULTS,
+  ...ORDER_DEFAULTS,
   ...ADMISSION_DEFAULTS,
   ...REPLIES_DEFAULTS,
   placement: 'xor'

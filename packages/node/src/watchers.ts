@@ -42,7 +42,10 @@ export interface Seen extends Shown {
 }
 
 export interface WatchersInit {
-  readonly replication: Pick<Replication, 'watchedKeys'>
+  /** What follows the watched keys of this key's space. */
+  readonly keysLike: (
+    key: Key
+  ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'newsFor' | 'knownOf'>
   readonly origin: Pick<Origin, 'start'>
   /** This node's network coordinate. */
   readonly coordinates: () => Coordinate | undefined
@@ -257,7 +260,7 @@ export class Watchers {
       cancelRound: () => {}
     }
     this.#keys.set(key, watched)
-    this.#init.replication.watchedKeys(this.#now).follow(key)
+    this.#init.keysLike(key).follow(key)
     return watched
   }
 
@@ -292,7 +295,7 @@ export class Watchers {
 
   #newsFor({ key }: Watched, seen: Seen | undefined): 'none' | 'unsettled' | 'settled' {
     if (seen === undefined || isFailing(seen.response)) return 'settled'
-    return this.#init.replication.watchedKeys(this.#now).newsFor(key, seen)
+    return this.#init.keysLike(key).newsFor(key, seen)
   }
 
   #roundBy(watched: Watched, at: Millis): void {
@@ -325,7 +328,7 @@ export class Watchers {
 
   #forget(watched: Watched): void {
     if (this.#keys.delete(watched.key)) this.#keyQuota.add(watched.source, -1)
-    this.#init.replication.watchedKeys(this.#now).unfollow(watched.key)
+    this.#init.keysLike(watched.key).unfollow(watched.key)
   }
 
   // ── gets ──
@@ -347,9 +350,9 @@ export class Watchers {
   }
 
   #get(watched: Watched, watcher: Watcher): void {
-    const { replication, origin, coordinates } = this.#init
+    const { keysLike, origin, coordinates } = this.#init
     const id = FIRST_ID + this.#order
-    const known = replication.watchedKeys(this.#now).knownOf(watched.key)
+    const known = keysLike(watched.key).knownOf(watched.key)
     this.#gets.set(id, { watched, watcher, order: this.#order++, known })
     watched.gets++
     this.counts.add('watcherGets')

@@ -12,6 +12,7 @@ import {
   type Deadline,
   Deadlines,
   type Failure,
+  isOrdered,
   type Key,
   type Millis,
   type NodeId,
@@ -34,6 +35,7 @@ import type { ObjectsEffect } from './effects.ts'
 import type { CallErrorCode } from './errors.ts'
 import { mayWait } from './events/direct.ts'
 import { DECLINED } from './events/get.ts'
+import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
 import { type EventContext, isDryRun, isForWatcher, type TurnRequest } from './step.ts'
 import { isUnasked, spenderOf, type Turn } from './turn.ts'
@@ -242,6 +244,7 @@ export class Chains {
 
 /** Why handlers may call nobody in this event, if so. */
 function forbids(request: TurnRequest): Failure | undefined {
+  if (isOrdered(request.key)) return NO_CALLS
   if (!mayWait(request)) return DECLINED.failure
   const message = 'a handler calls other nodes, and a dry run makes no calls'
   return isDryRun(request) ? { code: 'REFUSED', message } : undefined

@@ -1,6 +1,17 @@
 // The input and the outcome of a handler, with encoded values. The sandbox's contract (sandbox/src/contract.ts) has the same types with
 // decoded values; packages/halley translates between the two.
-import type { Caller, EncodedValue, Failure, Key, Millis, NodeId, Tick, Timer, Usage } from '@halley/model'
+import {
+  type Caller,
+  type EncodedValue,
+  type Failure,
+  isOrdered,
+  type Key,
+  type Millis,
+  type NodeId,
+  type Tick,
+  type Timer,
+  type Usage
+} from '@halley/model'
 
 /** One run of a handler. `load` runs none: it checks the code, and yields the state that the object begins with. */
 export interface Invocation {
@@ -113,8 +124,11 @@ export function reachesFurther(outcome: Yielded): boolean {
 }
 
 /** Whether the coordinator runs the handler again (events/direct.ts), so that this run is not reported. */
-export function runsAgain({ caller, withholdLocal, onCopyAlone }: Invocation, outcome: Outcome): boolean {
-  if (withholdLocal !== true) return false
+export function runsAgain(
+  { key, caller, withholdLocal, onCopyAlone }: Invocation,
+  outcome: Outcome
+): boolean {
+  if (withholdLocal !== true || isOrdered(key)) return false
   if (!outcome.ok) return onCopyAlone === true || outcome.failure.code === LOCAL_WITHHELD
   return caller.watching !== true && reachesFurther(outcome)
 }

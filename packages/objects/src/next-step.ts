@@ -5,6 +5,7 @@ import {
   type Edit,
   EMPTY_VECTOR,
   type Failure,
+  isOrdered,
   type ObjectRecord,
   sameDot
 } from '@halley/model'
@@ -13,6 +14,7 @@ import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
 import { keepStep, mergeStep } from './events/merge.ts'
+import { orderedStep } from './events/ordered.ts'
 import { replicate } from './events/own-replication.ts'
 import { putStep } from './events/put.ts'
 import { restoreStep } from './events/restore.ts'
@@ -58,12 +60,16 @@ export function needsPermission(
 
 /** The next step of an event at its object. */
 export function nextStep(ctx: EventContext): Step {
-  const found = stepOf(ctx)
-  const step = found.do === 'commit' ? replicate(found, ctx) : found
+  const step = isOrdered(ctx.request.key) ? orderedStep(ctx, replicatedStep) : replicatedStep(ctx)
   const edits = step.do === 'commit' ? step.edits : []
   const failure = edits.map(({ content }) => timersFull(content?.timers)).find((found) => found !== undefined)
   if (failure !== undefined) return { do: 'fail', failure, rejected: failure }
   return step.do === 'commit' && isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
+}
+
+function replicatedStep(ctx: EventContext): Step {
+  const step = stepOf(ctx)
+  return step.do === 'commit' ? replicate(step, ctx) : step
 }
 
 /** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */

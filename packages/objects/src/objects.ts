@@ -18,6 +18,7 @@ import {
   type Dot,
   earliest,
   type Failure,
+  isOrdered,
   type Key,
   type Millis,
   mergeToFit,
@@ -40,6 +41,7 @@ import type { ObjectsEffect } from './effects.ts'
 import { namesUnknown } from './events/conditions.ts'
 import { confined, declines } from './events/direct.ts'
 import { DECLINED, runsNothing } from './events/get.ts'
+import { withoutLocal } from './events/ordered.ts'
 import { checkSelection } from './events/select.ts'
 import { checkReplicaTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
@@ -143,11 +145,12 @@ export class Objects {
       const books = { spending: this.spending, chains: this.#chains, room: this.#init.room }
       return this.#end(turn, inspection(object, this.#init.self, spentOf(books, object, turn, now)), false)
     }
-    if (isAhead(request, object.record) || (!turn.askedEveryone && namesUnknown(request, object.record)))
-      return this.#lookFurther(turn)
-    const failure = clockFailure(this.#clockAhead, request, object.record)
+    const mayLack =
+      isAhead(request, object.record) || (!turn.askedEveryone && namesUnknown(request, object.record))
+    if (mayLack && !isOrdered(request.key)) return this.#lookFurther(turn)
+    const failure = clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
-    turn.ctx = eventContextOf(turn, object, this.#init.secret, this.#init.wall())
+    turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
     const { live } = turn.ctx
     if (declines(request, object, live, this.#init.self)) return this.#end(turn, DECLINED, false)
     if (request.op === 'get' && runsNothing(live)) return this.#advance(turn)
@@ -156,18 +159,18 @@ export class Objects {
   }
 
   /** This node's own copy was read: answers `refresh`. */
-  refreshed(id: number, copy: Pick<ReadObject, 'record' | 'local'>, now: Millis): void {
+  refreshed(id: number, copy: Pick<ReadObject, 'record' | 'local' | 'at'>, now: Millis): void {
     const turn = this.#turns.get(id)
     if (turn !== undefined && isAlone(turn.request) && turn.phase === 'reading')
       return this.reconciled(id, { ...copy, quorum: ALONE, list: [], answers: new Map() }, now)
     if (turn?.phase !== 'refreshing' || turn.ctx === undefined) return
     this.#now = now
-    const record = mergeToFit(turn.ctx.record, copy.record)
+    const record = isOrdered(turn.request.key) ? copy.record : mergeToFit(turn.ctx.record, copy.record)
     turn.ctx = eventContextOf(
       turn,
       { ...turn.ctx, record, local: copy.local },
       this.#init.secret,
-      this.#init.wall()
+      copy.at ?? this.#init.wall()
     )
     this.#advance(turn)
   }
@@ -190,7 +193,10 @@ export class Objects {
     const spender = spenderOf(turn.ctx, invocation)
     turn.measured += found.micros ?? 0
     if ('chain' in found) this.spending.chargeBytes(spender, bytesOf(found.calls), now)
-    const outcome = 'chain' in found ? this.#chains.wait(turn, found, now) : confined(turn.request, found)
+    const outcome =
+      'chain' in found
+        ? this.#chains.wait(turn, found, now)
+        : withoutLocal(turn.request, confined(turn.request, found))
     if (outcome === undefined) return
     this.#chains.ended(id)
     this.spending.charge(spender, priceOf(invocation, outcome, turn.measured), now)
@@ -264,8 +270,9 @@ export class Objects {
     this.spending.chargeBytes({ key }, bytes, now)
   }
 
-  get #clockAhead(): Millis {
-    return this.#init.clockAhead?.() ?? 0
+  /** The time of an ordered object is its group's, which is corrected already. */
+  #clockAhead({ request }: Turn): Millis {
+    return isOrdered(request.key) ? 0 : (this.#init.clockAhead?.() ?? 0)
   }
 
   /** Whether no event of the object is in progress. */
@@ -372,7 +379,7 @@ export class Objects {
 
   #commit(turn: Turn, step: Step & { do: 'commit' }): void {
     const { edits, local, ticks, quorum, answer } = step
-    const failure = lifetimeFailure(this.#clockAhead, edits)
+    const failure = lifetimeFailure(this.#clockAhead(turn), edits)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     const { record, quorum: former, now: at } = turn.ctx as EventContext
     turn.afterwards = step

@@ -15,12 +15,14 @@ import {
   type EncodedValue,
   type Failure,
   hasLargeValue,
+  isOrdered,
   isPlainObject,
   type Key,
   LARGE_SIBLINGS_BYTES,
   type Millis,
   ModelError,
   NO_USAGE,
+  NOT_THE_HANDLERS_FAULT,
   type NodeId,
   type ObjectLimits,
   type ObjectRecord,
@@ -192,7 +194,7 @@ export function invoke(
     event,
     caller: isForWatcher(request) ? { ...caller, watching: true } : caller,
     ...(local === null ? {} : { local }),
-    ...(isDirect ? { withholdLocal: true } : {}),
+    ...(isDirect || isOrdered(request.key) ? { withholdLocal: true } : {}),
     ...(isDirect && request.alone ? { onCopyAlone: true } : {}),
     time: now,
     seed: () => `${seed()}/${before}`,
@@ -321,9 +323,6 @@ export function refused(handler: string, details: Failure['details'] = {}): Step
   return { do: 'fail', failure: { code: 'REFUSED', message, details: { handler, ...details } } }
 }
 
-/** Failures of the sandbox, not of the handler. */
-export const NOT_ITS_FAULT: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CHAIN_LOST', 'SANDBOX_FAULT'])
-
 /** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */
 export function stoppedBy(
   { outcomes }: EventContext,
@@ -331,7 +330,7 @@ export function stoppedBy(
   whose: 'stored' | 'new'
 ): Step & { do: 'fail' } {
   const { failure } = outcomes[at] as Failed
-  if (NOT_ITS_FAULT.has(failure.code)) return { do: 'fail', failure }
+  if (NOT_THE_HANDLERS_FAULT.has(failure.code)) return { do: 'fail', failure }
   const { code, message, details } = failure
   const place = whose === 'new' ? 'in the new code' : 'in the code that is stored, not in the new one'
   return { do: 'fail', failure: { code, message: `${message} (${place})`, details: { ...details, whose } } }

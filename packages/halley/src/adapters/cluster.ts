@@ -2,11 +2,12 @@
 // cluster.
 import { decodeMessage, EMPTY_RECORD, encodeMessage, type Membership, ModelError } from '@halley/model'
 import { isName, type Kept, NAME_CHARACTERS, NO_ID, SECRETS_AT_MOST } from '@halley/network'
-import { type NodeOptions, standingOf } from '@halley/node'
+import { type Beginnings, type NodeOptions, standingOf } from '@halley/node'
 import { type Storage, StorageError } from '@halley/storage'
 import { HalleyError } from '../errors.ts'
 import type { CreateNodeOptions } from '../options.ts'
 import type { AddressBook } from './address-book.ts'
+import { hasOrder } from './order-disk.ts'
 
 const KEY = new TextEncoder().encode('cluster')
 
@@ -74,13 +75,26 @@ export async function clusterOptions({
   return {
     kept,
     keep,
-    isEmpty: () => storage.count('record') === 0,
+    isEmpty: () => storage.count('record') === 0 && !hasOrder(storage),
     known: others,
     probe: PROBE,
     placement: chosen.placement === 'ring' ? `ring ${chosen.partitions}` : chosen.placement,
     quorum: chosen.strict ? ([n, r, w, 'strict'] as const) : ([n, r, w] as const),
     ...clusterSettings(options)
   } as const
+}
+
+/** A node that has never shared its id made it up itself, whichever version it ran then. */
+export function beginningsOf({ id, maker, isShared }: Kept, self: string): Beginnings {
+  const isAlone = id !== undefined && !isShared
+  return { founder: isAlone ? self : maker, isAlone }
+}
+
+/** A copy of a database may be older than the founding of ordered objects, so its node must not found them again. */
+export async function forgetMaker(storage: Storage, self: string): Promise<void> {
+  const { maker, ...kept } = read(storage) ?? {}
+  if (maker === self)
+    await storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(kept)) }])
 }
 
 /** A folder of the first release has addresses of other nodes, but no cluster id. */

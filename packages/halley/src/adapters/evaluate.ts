@@ -1,6 +1,7 @@
 // Runs handlers: translates the cores' invocations to the sandbox and back, with the cache of gets in front of it.
 import { steadyMs } from '@halley/clock'
 import {
+  bareKey,
   type Coordinate,
   decodeValue,
   isLargeCode,
@@ -130,7 +131,7 @@ function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocatio
     ...(state === undefined ? {} : { state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES) }),
     ...(local === undefined ? {} : { local: decodeValue(local, 'the local state', PLAIN_VALUE_BYTES) }),
     ...(withholdLocal === true ? { withholdLocal } : {}),
-    key,
+    key: bareKey(key),
     node,
     // The workers serve objects round-robin, so an object with many events delays only itself.
     fairness: key

@@ -1,6 +1,7 @@
-// Tracks long-running operator requests: leaving the ring, repairs, counting copies, and exports. The node executes them, and its effects
+// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node executes them, and its effects
 // resolve their promises here.
-import type { Collected, Collection, CopyCount, Effect, Input } from '@halley/node'
+import type { Failure } from '@halley/model'
+import type { Collected, Collection, CopyCount, Effect, GroupView, Input, Listing, Page } from '@halley/node'
 import { errorOf, HalleyError } from '../errors.ts'
 
 /** The effects that answer such requests. */
@@ -52,6 +53,8 @@ export class OperatorRequests {
   readonly #repairs = new Pending<RepairReport>()
   readonly #counts = new Pending<CopyCount>()
   readonly #exports = new Pending<Collected>()
+  readonly #surveys = new Pending<readonly GroupView[]>()
+  readonly #listings = new Pending<Page | Failure>()
 
   /** Resolves when this node has left the ring and holds no copies any more. */
   get gone(): Promise<void> {
@@ -77,6 +80,18 @@ export class OperatorRequests {
     return this.#exports.ask((id) => feed({ type: 'operator.collect', id, wanted }))
   }
 
+  /** How the groups of ordered objects stand; for `order.recover`, how they stood before. */
+  survey(
+    type: 'order.survey' | 'order.recover',
+    feed: (input: Input) => void
+  ): Promise<readonly GroupView[]> {
+    return this.#surveys.ask((id) => feed({ type, id }))
+  }
+
+  list(group: number, listing: Listing, feed: (input: Input) => void): Promise<Page | Failure> {
+    return this.#listings.ask((id) => feed({ type: 'order.list', id, group, listing }))
+  }
+
   note(answer: Answer): void {
     switch (answer.type) {
       case 'membership.gone':
@@ -91,10 +106,22 @@ export class OperatorRequests {
         return this.#counts.take(answer.id)?.resolve(answer.count)
       case 'operator.collected':
         return this.#exports.take(answer.id)?.resolve(answer.page)
+      case 'operator.surveyed':
+        return this.#surveys.take(answer.id)?.resolve(answer.groups)
+      case 'operator.listed':
+        return this.#listings.take(answer.id)?.resolve(answer.page)
     }
   }
 
   stop(): void {
-    for (const pending of [this.#departures, this.#repairs, this.#counts, this.#exports]) pending.stop()
+    for (const pending of [
+      this.#departures,
+      this.#repairs,
+      this.#counts,
+      this.#exports,
+      this.#surveys,
+      this.#listings
+    ])
+      pending.stop()
   }
 }

@@ -1,5 +1,6 @@
 // Wire encoding of messages: the type (1 byte), the id, and then the fields of that type. docs/wire.md has a table of them.
-import { RECORD_SIBLINGS, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
+import { bareKey, parseKey } from '../key.ts'
+import { FRAME_BYTES, KEY_BYTES, RECORD_SIBLINGS, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
 import type { Knowledge } from '../record/record.ts'
 import {
@@ -67,7 +68,8 @@ const TYPES = {
   leased: 23,
   traced: 24,
   watch: 25,
-  present: 26
+  present: 26,
+  ordered: 27
 } as const satisfies Record<Message['type'], number>
 
 const [BACKGROUND, HINT] = [1, 2]
@@ -139,6 +141,8 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
       return writeWatch(to, message)
     case 'present':
       return writePresent(to, message)
+    case 'ordered':
+      return to.bytes(message.body)
     case 'confirmed':
     case 'stored':
     case 'ping':
@@ -215,6 +219,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return readWatch(from, id)
     case TYPES.present:
       return readPresent(from, id)
+    case TYPES.ordered:
+      return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
     default:
       throw new WireError(`${type} is not the type of a message`)
   }
@@ -233,7 +239,8 @@ function readKnowledge(from: Reader): Knowledge {
 }
 
 function readReply(from: Reader, id: number): Message {
-  const key = readKey(from)
+  const key = from.utf8('the key', KEY_BYTES + 1)
+  parseKey(bareKey(key))
   const capability = readCapability(from)
   return { type: 'reply', id, key, capability, data: from.bytes('the data', VALUE_BYTES) }
 }

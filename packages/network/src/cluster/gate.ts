@@ -299,7 +299,7 @@ export class Gate {
       if (judgement.is === 'waiting') return this.#wait(other.founder)
       acquaintance.decide(true)
       // A node that joins cannot wait for the probe: without an id it would admit the nodes of two clusters meanwhile.
-      if (judgement.takes && !isRelated) this.#takeOver(other.id as string, acquaintance)
+      if (judgement.takes && !isRelated) this.#takeOver(other, acquaintance)
       else if (acquaintance.takesPart) this.#agreeOnId(connection, other)
       this.#checkFit()
       if (own.quorum?.join() !== other.quorum?.join()) this.#tell(connection, 'quorum', own, other)
@@ -312,7 +312,7 @@ export class Gate {
 
   #greeting({ direction, remotePeer }: Connection): Greeting {
     const { name, placement, quorum, secretOptional, known, isEmpty } = this.#options
-    const { id, former, isShared } = this.#kept
+    const { id, former, isShared, maker } = this.#kept
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
@@ -326,6 +326,7 @@ export class Gate {
       placement,
       ...(quorum === undefined ? {} : { quorum }),
       ...(id === undefined ? { founder: this.#founder } : {}),
+      ...(maker === undefined ? {} : { maker }),
       ...(this.#keys.length === 0 ? {} : { secret: secretOptional === true ? 'optional' : 'required' }),
       nonce: randomBytes(16).toString('hex')
     }
@@ -391,7 +392,10 @@ export class Gate {
     if (this.#kept.id !== undefined || this.#stopped) return
     // Nodes of the first release have no id that this node could adopt.
     const isOld = this.#connections().some((one) => one[1].isOld)
-    this.#keep({ ...this.#kept, id: isOld ? NO_ID : randomBytes(8).toString('hex') })
+    this.#keep({
+      ...this.#kept,
+      ...(isOld ? { id: NO_ID } : { id: randomBytes(8).toString('hex'), maker: this.#self })
+    })
   }
 
   /**
@@ -401,17 +405,27 @@ export class Gate {
   #agreeOnId(connection: Connection, other: Greeting): void {
     const own = this.#greeting(connection)
     if (!areRelated(own, other)) return
-    if (isBehind(own, other)) this.#takeOver(other.id as string, this.#acquaintance(connection))
-    else if (!this.#kept.isShared) this.#keep({ ...this.#kept, isShared: true })
+    if (isBehind(own, other)) this.#takeOver(other, this.#acquaintance(connection))
+    else {
+      const learned = this.#kept.maker === undefined && own.id === other.id ? this.#makerIn(other) : {}
+      if (!this.#kept.isShared || 'maker' in learned)
+        this.#keep({ ...this.#kept, ...learned, isShared: true })
+    }
+  }
+
+  /** The maker may found the groups of ordered objects. A node that has forgotten being it may also have forgotten doing so. */
+  #makerIn({ maker }: Greeting): Pick<Kept, 'maker'> {
+    return maker === undefined || maker === this.#self ? {} : { maker }
   }
 
   /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
-  #takeOver(id: string, from: Acquaintance): void {
+  #takeOver(other: Greeting, from: Acquaintance): void {
+    const id = other.id as string
     clearInterval(this.#founding)
     const { id: before, former } = this.#kept
     const earlier = before === undefined ? former : [before, ...former]
     const others = earlier.filter((one) => one !== id && one !== NO_ID)
-    this.#keep({ id, former: others.slice(0, FORMER_AT_MOST), isShared: true })
+    this.#keep({ id, former: others.slice(0, FORMER_AT_MOST), isShared: true, ...this.#makerIn(other) })
     this.#meetAgain((peer) => peer === from)
   }
 

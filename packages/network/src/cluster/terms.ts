@@ -20,6 +20,8 @@ export interface Kept {
   readonly former: readonly string[]
   /** Whether another node has had the id, too. */
   readonly isShared: boolean
+  /** The node that made up the id. Undefined if that was a version which did not record it. */
+  readonly maker?: string
 }
 
 /** N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not count. */
@@ -69,6 +71,8 @@ export interface Greeting {
   readonly secret?: 'optional' | 'required'
   /** Without an id: the smallest peer id of all nodes that wait for one together, as far as the node knows. */
   readonly founder?: string
+  /** With an id: the node that made it up, if that is known. */
+  readonly maker?: string
   /** A random nonce, so that a proof cannot be replayed in another handshake. */
   readonly nonce: string
 }
@@ -202,10 +206,12 @@ export function readGreeting(text: string): Greeting {
   const id = wordOf(said.id)
   const name = wordOf(said.name)
   const founder = wordOf(said.founder)
+  const maker = wordOf(said.maker)
   return {
     ...(id === undefined ? {} : { id }),
     ...(name === undefined ? {} : { name }),
     ...(founder === undefined ? {} : { founder }),
+    ...(maker === undefined ? {} : { maker }),
     former: former.map((word) => wordOf(word) ?? ''),
     isFree: said.isFree === true,
     placement: wordOf(said.placement) ?? '',

@@ -21,24 +21,27 @@ import {
   Counts,
   type Dot,
   descends,
-  encodeMessage,
+  digestOfRequest,
   FAILURES,
   type Failure,
   type FailureCode,
+  idReused,
   isNothing,
+  isSilent,
   LruMap,
   type Millis,
+  mayTakeEffect,
   type NodeId,
+  namesOfAttempt,
   type ObjectRecord,
   OUTCOME_UNKNOWN,
+  REPLY_LOST,
   type ReadObject,
-  sha256,
   sourceOf,
   TransitMap
 } from '@halley/model'
 import { REPEAT_COUNTS } from '../counts.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { isSilent } from './replies.ts'
 
 export interface RepeatsInit {
   readonly self: NodeId
@@ -111,7 +114,7 @@ export class Repeats {
     const { attempt } = caller
     if (attempt === undefined || !mayTakeEffect(request)) return this.#init.run(turn, request, caller)
     const firstSentAt = attempt.elapsedMs ? now - attempt.elapsedMs : undefined
-    const names = namesOf(caller, attempt)
+    const names = namesOfAttempt(caller, attempt)
     this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
   }
 
@@ -121,7 +124,8 @@ export class Repeats {
     for (const name of names) {
       const first = this.#answers.find(name, now)
       if (first !== undefined) {
-        if (first.digest !== digestOf(open)) return answer(turn, reused(caller))
+        if (first.digest !== digestOfRequest(open.request, open.attempt))
+          return answer(turn, idReused(caller))
         this.counts.add('repeatsAnswered')
         return answer(turn, first.response)
       }
@@ -180,7 +184,10 @@ export class Repeats {
     this.#byTurn.delete(turn)
     for (const name of names) this.#byName.delete(name)
     if (isFinal(open, response)) {
-      const answer = { digest: digestOf(open), response: isSilent(response) ? REPLY_LOST : response }
+      const answer = {
+        digest: digestOfRequest(open.request, open.attempt),
+        response: isSilent(response) ? REPLY_LOST : response
+      }
       this.#answers.add(`${attempt.scope} ${sourceOf(caller.address)}`, names, answer, now)
     }
     for (const later of waiting) this.#admit(later, now)
@@ -191,24 +198,6 @@ export class Repeats {
     this.counts.add('repeatsInDoubt')
     return OUTCOME_UNKNOWN
   }
-}
-
-function mayTakeEffect(request: ClientRequest): boolean {
-  if (request.op === 'get') return !(request.watching || request.source)
-  return request.op === 'delete' || (request.op === 'put' && request.over !== 'rehearse')
-}
-
-/** Each user and each scope has ids of its own. A signed write is also known by the id in its proof, whichever token it comes with. */
-function namesOf({ user = '', request }: Caller, { scope, id }: Attempt): string[] {
-  const name = `${user}\n${scope}\n${id}`
-  return request === undefined ? [name] : [`${user}\n${request}`, name]
-}
-
-/** The same for all attempts at a request. Each gateway counts the lifetime from another moment, so its length stands for its end. */
-function digestOf({ request, attempt }: Open): string {
-  const hasEnd = request.op === 'put' && request.expiresAt !== undefined
-  const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : request
-  return sha256(encodeMessage({ type: 'request', id: 0, request: same, caller: { id: '' } }))
 }
 
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
@@ -230,19 +219,4 @@ function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
   const { match = '*' } = request.conditions ?? {}
   const seen = match === '*' ? [request.context ?? {}] : match
   return isNothing(record) || seen.some((context) => descends(context, record.context))
-}
-
-// Nodes of earlier versions pass on signed writes, and know no code for a reused id.
-function reused({ request }: Caller): ClientResponse {
-  const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
-  return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }
-}
-
-/** The object keeps the capability of the first attempt, so its reply cannot reach a later one. */
-const REPLY_LOST: ClientResponse = {
-  ok: false,
-  failure: {
-    ...OUTCOME_UNKNOWN,
-    message: 'the object took this get, but the connection that waited for its reply was lost'
-  }
 }

@@ -18,6 +18,8 @@ import {
   Deadlines,
   type EncodedValue,
   type Failure,
+  isOrdered,
+  isSilent,
   issuerOf,
   type Key,
   LruMap,
@@ -127,7 +129,8 @@ export class Replies {
 
   /** An object at another node replies to a client of this node. */
   received(from: NodeId, { key, capability, data }: Message & { type: 'reply' }, now: Millis): void {
-    if (!this.#byCapability.has(capability)) return this.#accept(key, capability, data)
+    // The leader of an ordered object need not be among the key's nodes. Only the object has been given the capability.
+    if (!this.#byCapability.has(capability) || isOrdered(key)) return this.#accept(key, capability, data)
     this.#init.replication.nodesOf(key, now, (list) => {
       if (list.includes(from)) this.#accept(key, capability, data)
       else this.#init.counts.add('repliesForeign')
@@ -175,16 +178,6 @@ export class Replies {
     this.#used.set(capability, true)
     return response
   }
-}
-
-/** Whether the object's handler returned nothing, to a client that can be answered later. */
-export function isSilent(response: ClientResponse): boolean {
-  return (
-    response.ok &&
-    response.op === 'get' &&
-    response.replies.length > 0 &&
-    response.replies.every(({ silent }) => silent)
-  )
 }
 
 function withReply(response: ClientResponse, value: EncodedValue): ClientResponse {

@@ -11,6 +11,7 @@ import {
   dueHere,
   encodeValue,
   type Failure,
+  NOT_THE_HANDLERS_FAULT,
   type NodeId,
   type Sibling,
   type Tick,
@@ -26,7 +27,6 @@ import {
   handles,
   invoke,
   localChange,
-  NOT_ITS_FAULT,
   type Step,
   siblingsFull,
   type TickRequest,
@@ -37,7 +37,9 @@ import { advance, arm, SELECT_TIMER, SELECTS, sorted, tickOf, timersFull } from 
 
 export function tickStep(ctx: EventContext<TickRequest>): Step {
   // A tick that failed through no fault of its handler is retried.
-  const unheard = ctx.outcomes.find((outcome) => !outcome.ok && NOT_ITS_FAULT.has(outcome.failure.code))
+  const unheard = ctx.outcomes.find(
+    (outcome) => !outcome.ok && NOT_THE_HANDLERS_FAULT.has(outcome.failure.code)
+  )
   if (unheard !== undefined && !unheard.ok) return { do: 'fail', failure: unheard.failure }
   return ctx.request.on === 'primary' ? primaryStep(ctx) : replicaStep(ctx)
 }

@@ -1,0 +1,111 @@
+// The disk of ordered objects (packages/order/src/disk). Their keys lie among the node's own notes, behind a prefix. Earlier versions ignore
+// notes that they do not know but keep them, so a node can be rolled back and upgraded again without losing its seats.
+import { type Effect, type Input, type OrderChange, type OrderDisk, withoutSeats } from '@halley/node'
+import { type Change, type Storage, StorageError } from '@halley/storage'
+import type { Said } from '../health/watch.ts'
+
+const PREFIX = 'order/'
+
+/** How the core expects a value whose checksum is wrong. */
+const DAMAGED = new Uint8Array(0)
+
+/** Entries that a scan reads at a time. Most scans want only the first few. */
+const SCANNED = { first: 8, most: 512 }
+
+export function orderDisk(storage: Storage): OrderDisk {
+  return {
+    read(key) {
+      try {
+        return storage.read('meta', keyOf(key))
+      } catch (error) {
+        if (error instanceof StorageError && error.code === 'CORRUPT_VALUE') return DAMAGED
+        throw error
+      }
+    },
+    *scan(span) {
+      const before = keyOf(span.before)
+      for (
+        let [after, limit] = [keyOf(span.after), SCANNED.first];
+        ;
+        limit = Math.min(4 * limit, SCANNED.most)
+      ) {
+        const damaged: Uint8Array[] = []
+        let count = 0
+        for (const entry of storage.scan('meta', {
+          after,
+          before,
+          limit,
+          onCorrupt: ({ key }) => damaged.push(key)
+        })) {
+          for (const key of damaged.splice(0)) yield [nameOf(key), DAMAGED]
+          yield [nameOf(entry.key), entry.value]
+          after = entry.key
+          count++
+        }
+        if (count === limit) continue
+        for (const key of damaged) yield [nameOf(key), DAMAGED]
+        return
+      }
+    }
+  }
+}
+
+/** Answers `order.write`. */
+export async function writeOrder(
+  storage: Storage,
+  { changes }: Effect & { type: 'order.write' }
+): Promise<Input> {
+  try {
+    await storage.write(changes.map(changeOf))
+    return { type: 'order.written' }
+  } catch (error) {
+    // The watch over the disk reports why (health/disk-health.ts).
+    if (error instanceof StorageError) return { type: 'order.unwritten' }
+    throw error
+  }
+}
+
+/** Whether the node knows of a founding, or has anything else of ordered objects. */
+export function hasOrder(storage: Storage): boolean {
+  for (const _ of orderDisk(storage).scan({ after: '', before: '\xff' })) return true
+  return false
+}
+
+/** Takes the seats from a database that is a backup or a copy. Returns how many there were. */
+export async function dropSeats(storage: Storage): Promise<number> {
+  const changes = withoutSeats(orderDisk(storage))
+  await storage.write(changes.map(changeOf))
+  return changes.length
+}
+
+/** The line for the log. */
+export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.foreign' }): Said {
+  if (effect.type === 'order.damaged')
+    return {
+      level: 'error',
+      event: 'seat-damaged',
+      message: `this node's log of group ${effect.group} of the ordered objects is damaged, so it gives up its seat there`,
+      remedy:
+        'Replace the disk. The other members fill the group again; if there are none, run "halley recover"',
+      details: { group: effect.group }
+    }
+  return {
+    level: 'error',
+    event: 'foundings-differ',
+    message: `the ordered objects of ${effect.peer} were set up apart from those of this node. Nothing is merged: the two nodes see different objects`,
+    remedy: 'Export the ordered objects of one side, start its nodes on empty data folders, and import them',
+    details: { peer: effect.peer }
+  }
+}
+
+function changeOf([key, value]: OrderChange): Change {
+  return { space: 'meta', key: keyOf(key), value }
+}
+
+function keyOf(name: string): Uint8Array {
+  return Buffer.from(PREFIX + name, 'latin1')
+}
+
+function nameOf(key: Uint8Array): string {
+  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1', PREFIX.length)
+}

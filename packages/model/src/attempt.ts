@@ -1,0 +1,49 @@
+// How a node recognizes the attempts at one request, so that the request takes effect once. Coordinators remember answers in memory
+// (packages/node/src/request/repeats.ts), and the groups of ordered objects in their logs (packages/order/src/objects/receipts.ts).
+import { OUTCOME_UNKNOWN } from './failure.ts'
+import { sha256 } from './key.ts'
+import type { Attempt, Caller, ClientRequest, ClientResponse } from './request.ts'
+import { encodeMessage } from './wire/codec.ts'
+
+export function mayTakeEffect(request: ClientRequest): boolean {
+  if (request.op === 'get') return !(request.watching || request.source)
+  return request.op === 'delete' || (request.op === 'put' && request.over !== 'rehearse')
+}
+
+/** Each user and each scope has ids of its own. A signed write is also known by the id in its proof, whichever token it comes with. */
+export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: Attempt): string[] {
+  const name = `${user}\n${scope}\n${id}`
+  return request === undefined ? [name] : [`${user}\n${request}`, name]
+}
+
+/** The same for all attempts at a request. Each gateway counts the lifetime from another moment, so its length stands for its end. */
+export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
+  const hasEnd = request.op === 'put' && request.expiresAt !== undefined
+  const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : request
+  return sha256(encodeMessage({ type: 'request', id: 0, request: same, caller: { id: '' } }))
+}
+
+/** The answer to another request with a known id. Nodes of earlier versions pass on signed writes, and know no code for a reused id. */
+export function idReused({ request }: Caller): ClientResponse {
+  const code = request === undefined ? 'IDEMPOTENCY_KEY_REUSED' : 'PROOF_INVALID'
+  return { ok: false, failure: { code, message: 'another request has used this id; nothing was done' } }
+}
+
+/** Whether the object's handler returned nothing, to a client that can be answered later. */
+export function isSilent(response: ClientResponse): boolean {
+  return (
+    response.ok &&
+    response.op === 'get' &&
+    response.replies.length > 0 &&
+    response.replies.every(({ silent }) => silent)
+  )
+}
+
+/** The object keeps the capability of the first attempt, so its reply cannot reach a later one. */
+export const REPLY_LOST: ClientResponse = {
+  ok: false,
+  failure: {
+    ...OUTCOME_UNKNOWN,
+    message: 'the object took this get, but the connection that waited for its reply was lost'
+  }
+}

@@ -1,0 +1,168 @@
+// Connects the core of ordered objects with the others. The objects core runs their events like any other; only its reads, writes and
+// answers go to the group's leader instead of to replication and the coordinator.
+import type { Membership } from '@halley/membership'
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  FORMS,
+  type Key,
+  type Millis,
+  type NodeId,
+  TransitMap
+} from '@halley/model'
+import type { Objects, ObjectsEffect } from '@halley/objects'
+import { Order, type OrderDisk, type OrderedEvent } from '@halley/order'
+import type { Replication } from '@halley/replication'
+import type { Effect } from './effects.ts'
+import type { Input } from './inputs.ts'
+import type { PeerForms } from './older-peers.ts'
+import type { NodeOptions } from './options.ts'
+import type { Proofs } from './request/proofs.ts'
+
+export interface OrderedInit {
+  readonly self: NodeId
+  readonly boot: number
+  readonly secret: string
+  readonly options: NodeOptions
+  readonly disk: OrderDisk
+  readonly objects: Objects
+  readonly replication: Pick<Replication, 'nodesOf'>
+  readonly membership: () => Membership | undefined
+  readonly proofs: Proofs
+  readonly lacks: PeerForms['lacks']
+  readonly now: () => Millis
+  /** The wall clock that most nodes agree on. */
+  readonly wall: () => Millis
+  readonly nextTurn: () => number
+  /** Answers a request that began with `start`. */
+  readonly answer: (id: number, response: ClientResponse) => void
+  /** An event that counts replies to earlier callers. */
+  readonly reply: (effect: ObjectsEffect & { type: 'reply' }) => void
+  /** A watched key may have changed. */
+  readonly news: (key: Key) => void
+  readonly emit: (effect: Effect) => void
+}
+
+/** The disk of a node that has none for ordered objects, such as one in a test of other things. */
+export const NO_DISK: OrderDisk = { read: () => undefined, scan: () => [] }
+
+const ABANDONED: ClientResponse = {
+  ok: false,
+  failure: { code: 'TIMEOUT', message: 'the client waits no longer; a write may or may not have been made' }
+}
+
+export class Ordered {
+  readonly order: Order
+  readonly #init: OrderedInit
+  readonly #events = new TransitMap<number, OrderedEvent>()
+  /** For each request that waits, the function that gives it up. */
+  readonly #requests = new TransitMap<number, () => void>()
+
+  constructor(init: OrderedInit) {
+    const { self, objects, replication, membership, proofs, lacks, now, nextTurn } = init
+    this.#init = init
+    this.order = new Order({
+      ...init,
+      placement: {
+        list: (group, found) => replication.nodesOf(groupName(group), now(), found),
+        isOutdated: (node) => node !== self && lacks(node, FORMS.ordered),
+        hasLeft: (node) =>
+          membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
+      },
+      prove: (request, caller) => proofs.prove(request, caller),
+      run: (event) => {
+        const turn = nextTurn()
+        this.#events.set(turn, event)
+        objects.arrive(turn, event.request, event.caller, now())
+      }
+    })
+  }
+
+  /** Requests that wait. */
+  get requests(): number {
+    return this.#requests.size
+  }
+
+  /** A request of a client or a watcher of this node. */
+  start(id: number, request: ClientRequest, caller: Caller): void {
+    const giveUp = this.order.request(request, caller, (response) => {
+      this.#requests.delete(id)
+      this.#init.answer(id, response)
+    })
+    this.#requests.set(id, giveUp)
+  }
+
+  abandon(id: number): void {
+    const giveUp = this.#requests.get(id)
+    if (giveUp === undefined) return
+    this.#requests.delete(id)
+    giveUp()
+    this.#init.answer(id, ABANDONED)
+  }
+
+  take(input: Extract<Input, { readonly type: `order.${string}` }>): void {
+    const { order } = this
+    const { emit } = this.#init
+    switch (input.type) {
+      case 'order.written':
+        return order.written()
+      case 'order.unwritten':
+        return order.unwritten()
+      case 'order.beginnings':
+        order.beginnings = input
+        return
+      case 'order.survey':
+      case 'order.recover':
+        return order[input.type === 'order.survey' ? 'survey' : 'recover']((groups) =>
+          emit({ type: 'operator.surveyed', id: input.id, groups })
+        )
+      case 'order.list':
+        return order.list(input.group, input.listing, (page) =>
+          emit({ type: 'operator.listed', id: input.id, page })
+        )
+    }
+  }
+
+  /** Carries out an effect of the objects core. Returns false if it is not one of an ordered event, or is for the sandbox. */
+  serves(effect: ObjectsEffect): boolean {
+    const { objects, now, reply } = this.#init
+    const { turn } = effect
+    const event = this.#events.get(turn)
+    if (event === undefined) return false
+    switch (effect.type) {
+      case 'read':
+      case 'refresh': {
+        const object = event.read()
+        if ('code' in object) objects.unread(turn, object)
+        else objects[effect.type === 'read' ? 'reconciled' : 'refreshed'](turn, object, now())
+        return true
+      }
+      case 'permit':
+        // Receipts do what the client's permission does elsewhere.
+        objects.permitted(turn, true)
+        return true
+      case 'commit': {
+        const written = event.commit(effect.commit)
+        if ('code' in written) objects.uncommitted(turn, written)
+        else objects.committed(turn, written.record, written.dots)
+        return true
+      }
+      case 'reply':
+        event.afterwards(() => reply(effect))
+        return true
+      case 'respond':
+      case 'ended':
+        this.#events.delete(turn)
+        event.end(effect.type === 'respond' ? effect.response : undefined)
+        return true
+      default:
+        return false
+    }
+  }
+}
+
+/** The key whose homes should be the members of a group. */
+export function groupName(group: number): Key {
+  return `ordered group ${group}`
+}

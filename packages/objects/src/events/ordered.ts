@@ -1,0 +1,67 @@
+// What differs in the events of an ordered object. It has one version, and every member of its group must be able to continue from the log
+// alone. So whatever makes siblings, lives at one node, or reaches out of an event that may still be discarded is refused here, with the
+// alternative.
+import { covers, type Edit, type Failure, isOrdered } from '@halley/model'
+import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
+import { type EventContext, handles, type Step, type TurnRequest } from '../step.ts'
+import { SELECTS } from './timers.ts'
+
+/** The step that `decide` finds for an ordered object. */
+export function orderedStep(ctx: EventContext, decide: (ctx: EventContext) => Step): Step {
+  const { request, record, live } = ctx
+  const refusal = requestRefusal(ctx)
+  if (refusal !== undefined) return { do: 'fail', failure: refusal }
+  // A write replaces the version that is there, whether or not the client names it.
+  const isInformed = request.op === 'put' || (request.op === 'delete' && live.length === 0)
+  const step = decide(isInformed ? { ...ctx, request: { ...request, context: record.context } } : ctx)
+  const failure =
+    step.do === 'commit' ? step.edits.map(editRefusal).find((found) => found !== undefined) : undefined
+  return failure === undefined ? step : { do: 'fail', failure, rejected: failure }
+}
+
+function requestRefusal({ request, live: [version] }: EventContext): Failure | undefined {
+  if (request.op !== 'put') return undefined
+  if (request.quorum !== undefined) return OWN_QUORUM
+  if ((request.restored?.siblings.length ?? 0) > 1)
+    return unsupported('has one version, and the export has several. Merge them first')
+  // Elsewhere such a put would become a sibling. Here it would silently overwrite what the client has not seen.
+  const { context, conditions } = request
+  const isStale = version !== undefined && context !== undefined && !covers(context, version.dot)
+  if (!isStale || handles(version, 'onUpdate') || conditions?.match !== undefined) return undefined
+  const message =
+    'the object has changed since the answer with this context; nothing was written. Get it again, or put without a context'
+  return { code: 'CONFLICT', message }
+}
+
+function editRefusal({ content }: Edit): Failure | undefined {
+  if (content?.quorum !== undefined) return OWN_QUORUM
+  if (content?.code?.handlers.includes(SELECTS))
+    return unsupported(`cannot choose its copies: its group holds them. Remove ${SELECTS}`)
+  if (content?.timers?.some(({ on }) => on === 'replica'))
+    return unsupported(
+      "has no timers at each replica. Leave out on: 'replica', so that the timer runs once for the object"
+    )
+  return undefined
+}
+
+/** The outcome, with the reason if its handler used `local` in an ordered object. */
+export function withoutLocal({ key }: TurnRequest, outcome: Outcome): Outcome {
+  if (outcome.ok || outcome.failure.code !== LOCAL_WITHHELD || !isOrdered(key)) return outcome
+  return { ...outcome, failure: NO_LOCAL }
+}
+
+const NO_LOCAL = unsupported(
+  'has no `local`, because the next leader would not have it. Keep the data in `this`'
+)
+
+export const NO_CALLS = unsupported(
+  'cannot use comet.get, put, delete or lookup, because its event may still be discarded. Let the client make the call, or answer it later with comet.reply'
+)
+
+const OWN_QUORUM = unsupported(
+  "has the cluster's N copies and needs a majority of them. Leave out n, r and w"
+)
+
+function unsupported(what: string): Failure {
+  return { code: 'ORDERED_UNSUPPORTED', message: `an ordered object ${what}` }
+}

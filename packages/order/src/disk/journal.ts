@@ -1,0 +1,115 @@
+// The disk of all groups at this node: a sorted map that is read synchronously, and a queue of changes to it.
+//
+// One write is in flight at a time, and carries whatever has queued up, so all groups share one sync. The queue may be cut anywhere. Callers
+// therefore order their changes so that every prefix is a valid state to restart from.
+
+/** Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can be compared and used in maps. */
+export type Change = readonly [key: string, value: Uint8Array | null]
+
+export type Pair = readonly [key: string, value: Uint8Array]
+
+/** The keys after one and before another, both excluded. */
+export interface Span {
+  readonly after: string
+  readonly before: string
+}
+
+/** What is durable. A value whose checksum is wrong is read as no bytes; no real value is empty. */
+export interface Disk {
+  read(key: string): Uint8Array | undefined
+  /** In the order of the keys. */
+  scan(span: Span): Iterable<Pair>
+}
+
+/** All keys that continue the prefix. */
+export function under(prefix: string): Span {
+  const last = prefix.charCodeAt(prefix.length - 1)
+  return { after: prefix, before: `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}` }
+}
+
+/** A number below 2^48 as a part of a key. Such keys sort as their numbers do. */
+export function numberKey(number: number): string {
+  const [high, low] = [Math.floor(number / 2 ** 24), number % 2 ** 24]
+  return String.fromCharCode(
+    high >> 16,
+    (high >> 8) & 255,
+    high & 255,
+    low >> 16,
+    (low >> 8) & 255,
+    low & 255
+  )
+}
+
+export const NUMBER_KEY_BYTES = 6
+
+export function keyNumber(key: string, from: number): number {
+  let number = 0
+  for (let at = from; at < from + NUMBER_KEY_BYTES; at++) number = number * 256 + key.charCodeAt(at)
+  return number
+}
+
+export function changeBytes([key, value]: Change): number {
+  return key.length + (value?.length ?? 0)
+}
+
+/** A position in the queue: the number of changes that were queued up to there. */
+export type Ticket = number
+
+/** Well within the storage's limits for one batch, and small enough that other writers do not wait long. */
+const BATCH_CHANGES = 4_000
+const BATCH_BYTES = 4 * 1024 * 1024
+
+export class Journal {
+  readonly disk: Disk
+  readonly #queue: Change[] = []
+  #waiting: { readonly ticket: Ticket; readonly then: () => void }[] = []
+  #queued: Ticket = 0
+  #taken: Ticket = 0
+  #durable: Ticket = 0
+
+  constructor(disk: Disk) {
+    this.disk = disk
+  }
+
+  write(changes: Iterable<Change>): Ticket {
+    for (const change of changes) {
+      this.#queue.push(change)
+      this.#queued++
+    }
+    return this.#queued
+  }
+
+  /** Calls `then` when all changes up to the ticket are durable: at once if they are, and not at all if the disk refuses them. */
+  after(ticket: Ticket, then: () => void): void {
+    if (this.isDurable(ticket)) then()
+    else this.#waiting.push({ ticket, then })
+  }
+
+  isDurable(ticket: Ticket): boolean {
+    return ticket <= this.#durable
+  }
+
+  get isWriting(): boolean {
+    return this.#taken > this.#durable
+  }
+
+  /** The next batch to write, unless one is in flight or nothing is queued. */
+  take(): Change[] | undefined {
+    if (this.isWriting || this.#queue.length === 0) return undefined
+    let [count, bytes] = [0, 0]
+    for (const change of this.#queue) {
+      bytes += changeBytes(change)
+      if (++count === BATCH_CHANGES || bytes >= BATCH_BYTES) break
+    }
+    this.#taken += count
+    return this.#queue.splice(0, count)
+  }
+
+  /** The batch in flight is durable. */
+  written(): void {
+    this.#durable = this.#taken
+    const due = this.#waiting.filter(({ ticket }) => this.isDurable(ticket))
+    this.#waiting = this.#waiting.filter(({ ticket }) => !this.isDurable(ticket))
+    for (const { then } of due) then()
+  }
+}

@@ -1,0 +1,119 @@
+// Where the groups keep their data, and the small records among it (docs/wire.md, "Ordered objects").
+//
+//   F                     the founding: its id, and the number of groups
+//   G group s             this node's seat in the group, and the group's era
+//   G group v             Raft's current term, and the vote in it
+//   G group c             the checkpoint, and the position after which the log begins
+//   G group l index       an entry of the log
+//   G group d key         the state (objects/format.ts)
+import { Reader, WireError, Writer } from '@halley/model'
+import { NONCE_DIGITS, type Seat } from '../raft/members.ts'
+import type { Checkpoint, Entry, Position } from '../raft/messages.ts'
+import {
+  readCheckpoint,
+  readEntry,
+  readOptional,
+  readPosition,
+  readSeat,
+  writeCheckpoint,
+  writeEntry,
+  writeOptional,
+  writePosition,
+  writeSeat
+} from '../wire/raft.ts'
+
+export const FOUNDING_KEY = 'F'
+
+export function groupKeys(group: number) {
+  const all = `G${String.fromCharCode(group)}`
+  return { all, seat: `${all}s`, vote: `${all}v`, checkpoint: `${all}c`, log: `${all}l`, state: `${all}d` }
+}
+
+export type GroupKeys = ReturnType<typeof groupKeys>
+
+/** A stored value cannot be read. */
+export class Damaged extends Error {}
+
+/** The result of `read`, or undefined if it meets a damaged value. */
+export function unlessDamaged<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof Damaged) return undefined
+    throw error
+  }
+}
+
+/** How one kind of value is stored. `decode` throws Damaged. */
+export interface Format<T> {
+  encode(value: T): Uint8Array
+  decode(bytes: Uint8Array | undefined): T
+}
+
+const writer = new Writer()
+
+export function format<T>(write: (to: Writer, value: T) => void, read: (from: Reader) => T): Format<T> {
+  return {
+    encode(value) {
+      write(writer.begin(), value)
+      return writer.copied()
+    },
+    decode(bytes) {
+      try {
+        if (bytes === undefined) throw new WireError('it is missing')
+        const from = new Reader(bytes)
+        const value = read(from)
+        from.end()
+        return value
+      } catch (error) {
+        throw new Damaged(`a stored value is damaged: ${(error as Error).message}`)
+      }
+    }
+  }
+}
+
+/** The act that created a cluster's groups. Its id tells them apart from the groups of any other founding. */
+export interface Founding {
+  readonly id: string
+  readonly groups: number
+}
+
+export function writeFounding(to: Writer, { id, groups }: Founding): void {
+  to.hex(id, NONCE_DIGITS)
+  to.whole(groups)
+}
+
+export function readFounding(from: Reader): Founding {
+  return { id: from.actor(), groups: from.whole('the groups', 1, MOST_GROUPS) }
+}
+
+export const MOST_GROUPS = 64
+
+export const FOUNDING = format(writeFounding, readFounding)
+
+/** Without a seat, the node keeps the group's data only for a recovery. */
+export const SEAT = format<{ readonly era: number; readonly seat?: Seat | undefined }>(
+  (to, { era, seat }) => {
+    to.whole(era)
+    writeOptional(to, seat, writeSeat)
+  },
+  (from) => ({ era: from.whole('the era'), seat: readOptional(from, readSeat) })
+)
+
+export const VOTE = format<{ readonly term: number; readonly votedFor: Seat | undefined }>(
+  (to, { term, votedFor }) => {
+    to.whole(term)
+    writeOptional(to, votedFor, writeSeat)
+  },
+  (from) => ({ term: from.whole('the term'), votedFor: readOptional(from, readSeat) })
+)
+
+export const CHECKPOINT = format<{ readonly checkpoint: Checkpoint; readonly base: Position }>(
+  (to, { checkpoint, base }) => {
+    writeCheckpoint(to, checkpoint)
+    writePosition(to, base)
+  },
+  (from) => ({ checkpoint: readCheckpoint(from), base: readPosition(from) })
+)
+
+export const ENTRY = format<Entry>(writeEntry, readEntry)

@@ -1,0 +1,140 @@
+// This node's seat in one group: a Raft member and, while that leads, the group's service and its steward.
+import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Journal, Pair } from '../disk/journal.ts'
+import { type Founding, groupKeys } from '../disk/layout.ts'
+import type { NoteBody, Send, Standing } from '../notes.ts'
+import { LOST } from '../objects/format.ts'
+import { type OrderedEvent, Service } from '../objects/service.ts'
+import type { OrderCounts, OrderOptions } from '../options.ts'
+import type { Leader } from '../raft/leader.ts'
+import type { Log } from '../raft/log.ts'
+import { allVoters, nodeOf, type Seat } from '../raft/members.ts'
+import { Raft } from '../raft/raft.ts'
+import { type Placement, Steward } from './steward.ts'
+
+/** What all groups of a node share. */
+export interface Surroundings {
+  readonly self: NodeId
+  readonly options: OrderOptions
+  readonly placement: Placement
+  readonly counts: OrderCounts
+  readonly prng: Prng
+  readonly isAlone: () => boolean
+  readonly now: () => Millis
+  readonly wall: () => Millis
+  readonly send: Send
+  readonly run: (event: OrderedEvent) => void
+  /** A seat of this node has a leader now. */
+  readonly led: (group: number, era: number, term: number, leader: NodeId) => void
+}
+
+export interface GroupInit extends Surroundings {
+  readonly founding: Founding
+  readonly group: number
+  readonly era: number
+  readonly seat: Seat
+  readonly log: Log
+  readonly journal: Journal
+  /** The values that the node's other groups have under a key of the state. */
+  readonly elsewhere: (key: string) => readonly Uint8Array[]
+  /** `flush` has to be called. */
+  readonly touched: () => void
+}
+
+export class Group {
+  readonly raft: Raft
+  readonly #init: GroupInit
+  #reign: { readonly leader: Leader; readonly service: Service; readonly steward: Steward } | undefined
+
+  /** @throws Damaged */
+  constructor(init: GroupInit) {
+    const { seat, group, options } = init
+    this.#init = init
+    this.raft = new Raft({
+      ...init,
+      keys: groupKeys(group),
+      times: options,
+      send: (to, message, mayWait = false) =>
+        this.#send(nodeOf(to), { type: 'raft', from: seat, to, message }, mayWait),
+      leaderChanged: () => this.#leaderChanged(),
+      applied: () => this.service?.applied()
+    })
+  }
+
+  get service(): Service | undefined {
+    return this.#reign?.service
+  }
+
+  get steward(): Steward | undefined {
+    return this.#reign?.steward
+  }
+
+  get deadline(): Millis {
+    return this.service?.deadline ?? this.raft.deadline
+  }
+
+  get standing(): Standing {
+    const { seat, term, log, leaderSeat } = this.raft
+    const { members } = log.configuration
+    const reign = this.#reign
+    const leading = reign && {
+      isServing: reign.service.isServing,
+      states: allVoters(members).map((voter) => reign.steward.stateOf(voter))
+    }
+    return { seat, term, last: log.last, members, leader: leaderSeat && nodeOf(leaderSeat), leading }
+  }
+
+  /** The value under a key of the state. At a follower it may be a moment old. */
+  read(key: string): Uint8Array | undefined {
+    return (this.service ?? this.raft.log).read(key)
+  }
+
+  tick(): void {
+    this.raft.tick()
+    this.service?.tick()
+  }
+
+  beat(): void {
+    this.raft.beat()
+    this.service?.beat()
+    this.steward?.beat()
+  }
+
+  flush(): void {
+    this.steward?.poke()
+    this.raft.leader?.flush()
+  }
+
+  #leaderChanged(): void {
+    const { group, era, led, counts } = this.#init
+    const { leader, leaderSeat, term } = this.raft
+    this.service?.close()
+    this.#reign = leader && this.#lead(leader)
+    if (leader !== undefined) counts.add('leaderships')
+    if (leaderSeat !== undefined) led(group, era, term, nodeOf(leaderSeat))
+    this.#init.touched()
+  }
+
+  #lead(leader: Leader) {
+    const { founding } = this.#init
+    const steward = new Steward({ ...this.#init, leader, send: (to, note) => this.#send(to, note) })
+    const damaged = (): boolean => steward.retire()
+    const service = new Service({
+      ...this.#init,
+      leader,
+      actor: founding.id,
+      groups: founding.groups,
+      damaged
+    })
+    leader.inspect = (pairs) => {
+      if (pairs.every(([, value]) => value.length > 0)) return pairs
+      return damaged() ? undefined : pairs.map(([key, value]): Pair => [key, value.length > 0 ? value : LOST])
+    }
+    return { leader, service, steward }
+  }
+
+  #send(to: NodeId, note: NoteBody, mayWait = false): void {
+    const { send, group, era } = this.#init
+    send(to, { ...note, group, era }, mayWait)
+  }
+}

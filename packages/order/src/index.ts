@@ -1,0 +1,10 @@
+// What other packages may use of `@halley/order`. Begin reading at order.ts.
+export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
+export { MOST_GROUPS } from './disk/layout.ts'
+export { withoutSeats } from './groups/seats.ts'
+export type { Listed, Listing, MemberState, Page } from './notes.ts'
+export type { OrderedEvent } from './objects/service.ts'
+export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
+export { type Beginnings, groupOf, Order, type OrderEffect } from './order.ts'
+export type { GroupMember, GroupView } from './origin/survey.ts'
+export { decodePacket, encodePackets } from './wire/notes.ts'

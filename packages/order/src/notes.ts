@@ -1,0 +1,101 @@
+// What nodes tell each other about groups. Each note concerns one group; notes for the same node travel together in one message.
+import type { Caller, ClientRequest, ClientResponse, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import type { Members, Seat } from './raft/members.ts'
+import type { Position, RaftMessage } from './raft/messages.ts'
+
+/** What the node of a client asks a group's leader. */
+export type Query =
+  | { readonly kind: 'request'; readonly request: ClientRequest; readonly caller: Caller }
+  /** A long poll. It is answered when the object's revision is not this one (0: no object), or after some seconds. */
+  | { readonly kind: 'watch'; readonly key: Key; readonly revision: number }
+  | ({ readonly kind: 'list' } & Listing)
+
+/** The group's objects whose keys have a prefix and come after a key. The keys here are as clients see them. */
+export interface Listing {
+  readonly prefix: string
+  readonly after: string
+  readonly limit: number
+  readonly withRecords: boolean
+}
+
+export interface Listed {
+  readonly key: string
+  readonly revision: number
+  readonly stateBytes: number
+  readonly writtenAt: Millis
+  readonly codeHash?: string | undefined
+  readonly record?: ObjectRecord | undefined
+}
+
+export interface Page {
+  readonly objects: readonly Listed[]
+  /** Keys of objects that are damaged. */
+  readonly unread: readonly string[]
+  /** Present if the page ends before the listing does: the last key that it covers. */
+  readonly next?: string | undefined
+}
+
+/** The revision of an object, or that of its group if it does not exist. */
+export interface Presence {
+  readonly revision: number
+  readonly exists: boolean
+}
+
+export type Result =
+  /** The node does not lead the group, or no longer does. `mayHaveRun`: a later leader may still commit the request. */
+  | { readonly kind: 'elsewhere'; readonly mayHaveRun: boolean }
+  /** `isRecorded`: the request has a receipt, so every attempt gets this response. */
+  | { readonly kind: 'response'; readonly response: ClientResponse; readonly isRecorded: boolean }
+  | ({ readonly kind: 'presence' } & Presence)
+  | ({ readonly kind: 'page' } & Page)
+
+/** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the seat. */
+export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const
+
+export type MemberState = (typeof MEMBER_STATES)[number]
+
+/** What a node that has data of a group knows about it. */
+export interface Standing {
+  /** Absent: the node has given up its seat, and keeps the data only for a recovery. */
+  readonly seat?: Seat | undefined
+  readonly term: number
+  readonly last: Position
+  readonly members: Members
+  /** The leader, if the node has heard from it lately. */
+  readonly leader?: NodeId | undefined
+  /** From the leader itself: whether it takes requests, and the state of each voter, in the order of `allVoters`. */
+  readonly leading?: { readonly isServing: boolean; readonly states: readonly MemberState[] } | undefined
+}
+
+export type NoteBody =
+  | { readonly type: 'raft'; readonly from: Seat; readonly to: Seat; readonly message: RaftMessage }
+  /** Answers a Raft message for a seat that the node does not have. */
+  | { readonly type: 'vacant'; readonly seat: Seat }
+  /** A leader wants the node to become a member. Answered by `seated`, once the node has a seat. */
+  | { readonly type: 'invite'; readonly term: number }
+  | { readonly type: 'seated'; readonly seat: Seat }
+  /** A leader says that the seat is not needed. */
+  | { readonly type: 'dismiss'; readonly seat: Seat; readonly term: number }
+  /**
+   * Who leads the group? Answered by `found`. `founds`: a client waits, so the founder should create the groups if there are none. `stray`:
+   * the sender has a seat that hears from no leader.
+   */
+  | {
+      readonly type: 'find'
+      readonly founds: boolean
+      readonly stray?: { readonly seat: Seat; readonly term: number } | undefined
+    }
+  | { readonly type: 'found'; readonly standing?: Standing | undefined }
+  /** A follower passes these two on, for an origin that cannot reach the leader itself. */
+  | { readonly type: 'ask'; readonly origin: NodeId; readonly id: number; readonly query: Query }
+  | { readonly type: 'answer'; readonly origin: NodeId; readonly id: number; readonly result: Result }
+  /** An operator has the node begin the note's era from the data that it has, as the only member. */
+  | { readonly type: 'recover' }
+
+/** @property era counts the forced recoveries of the group. A later era ends all seats of earlier ones. */
+export type Note = NoteBody & { readonly group: number; readonly era: number }
+
+export type NoteOf<Type extends Note['type']> = Note & { readonly type: Type }
+
+/** @param mayWait the note may wait for other traffic to that node, up to the next heartbeat */
+export type Send = (to: NodeId, note: Note, mayWait?: boolean) => void

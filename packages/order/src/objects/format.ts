@@ -1,0 +1,90 @@
+// What the state of a group holds. Raft knows only keys and values; the leader gives them this meaning.
+//
+//   c                     the group's clocks (store.ts)
+//   o key                 an object: the hash of its code, and a record with one version, without the code
+//   p key                 its code, which is written only when it changes
+//   w time key            the object has to be woken then: a timer is due, or its lifetime ends
+//   r generation name     the receipt of a request (receipts.ts)
+//   u owner               bytes that the objects of an owner take;  `u` alone: those of all
+import {
+  CAPABILITY_CHARACTERS,
+  type ClientResponse,
+  type Millis,
+  readCode,
+  readRecord,
+  readResponse,
+  type Sibling,
+  WireError,
+  writeCode,
+  writeRecord,
+  writeResponse
+} from '@halley/model'
+import { format } from '../disk/layout.ts'
+import { readHash, writeHash } from '../wire/notes.ts'
+import { readOptional, writeOptional } from '../wire/raft.ts'
+
+export const KEYS = { clocks: 'c', object: 'o', code: 'p', wake: 'w', receipt: 'r', usage: 'u' } as const
+
+/** The UTF-8 bytes of a text, as a part of a key. */
+export function textKey(text: string): string {
+  return Buffer.from(text).toString('latin1')
+}
+
+export function keyText(key: string): string {
+  return Buffer.from(key, 'latin1').toString()
+}
+
+/** The value of a key that needs none. */
+export const MARK = new Uint8Array([1])
+
+/** Stands for a value that was damaged while no other member had a copy. No format can read it. */
+export const LOST = new Uint8Array([0xff])
+
+export const CLOCKS = format<{ readonly time: Millis; readonly age: Millis }>(
+  (to, { time, age }) => {
+    to.whole(time)
+    to.whole(age)
+  },
+  (from) => ({ time: from.whole('the time'), age: from.whole('the age') })
+)
+
+export const OBJECT = format<{ readonly codeHash: string | undefined; readonly version: Sibling }>(
+  (to, { codeHash, version }) => {
+    writeOptional(to, codeHash, writeHash)
+    writeRecord(to, { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] })
+  },
+  (from) => {
+    const codeHash = readOptional(from, readHash)
+    const [version] = readRecord(from).siblings
+    if (version === undefined) throw new WireError('the record is empty')
+    return { codeHash, version }
+  }
+)
+
+export const CODE = format(writeCode, readCode)
+
+export const BYTES = format<number>(
+  (to, bytes) => to.whole(bytes),
+  (from) => from.whole('the bytes')
+)
+
+export interface Receipt {
+  /** Of the request, to notice another one with the same id. */
+  readonly digest: string
+  readonly response: ClientResponse
+  /** For a get that waits for a later reply: the capability that the object has kept. */
+  readonly capability: string | undefined
+}
+
+export const RECEIPT = format<Receipt>(
+  (to, { digest, response, capability }) => {
+    writeHash(to, digest)
+    writeResponse(to, response)
+    writeOptional(to, capability, (_, text) => to.text(text))
+  },
+  (from) => ({
+    digest: readHash(from),
+    response: readResponse(from),
+    capability: readOptional(from, () => from.text('the capability', CAPABILITY_CHARACTERS))
+  })
+)

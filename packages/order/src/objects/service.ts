@@ -1,0 +1,356 @@
+// Serves the objects of a group for one term of its leader. The objects core runs the events, as it does for all objects; this file gives it
+// the object to read and takes its changes.
+//
+//   request ──► has a receipt ──────────────────────────────────────────────► held ──► answered
+//      └──► waits for an earlier attempt                                       ▲
+//      └──► event: read ──► handlers ──► changes and receipt: one entry ───────┤ until the entry is committed
+//                              └──► nothing to write ──────────────────────────┘ until a majority has confirmed the leader
+//
+// The event ends as soon as its entry is in the log, so the object's next event does not wait for the commit. Its answer and its later
+// replies do wait. If the term ends before, they are dropped, and the origin asks the next leader.
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  type Commit,
+  type Dot,
+  type Failure,
+  type Key,
+  type Millis,
+  mayTakeEffect,
+  type NodeId,
+  type ObjectRecord,
+  type ReadObject,
+  type Sibling
+} from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import type { Query, Result } from '../notes.ts'
+import type { OrderCounts } from '../options.ts'
+import { allVoters, nodeOf } from '../raft/members.ts'
+import { type Identified, identify, Receipts } from './receipts.ts'
+import { type Draft, Store, type StoreInit } from './store.ts'
+import { Wakes } from './wakes.ts'
+
+export type EventRequest = ClientRequest | { readonly op: 'tick'; readonly key: Key; readonly on: 'primary' }
+
+/** One event of an ordered object, as the objects core sees it. It must call `end` exactly once. */
+export interface OrderedEvent {
+  readonly request: EventRequest
+  readonly caller: Caller
+  /** The object as it is now. */
+  read(): ReadObject | Failure
+  /** Takes the event's changes. `end` must follow before any other event of the group continues. */
+  commit(commit: Commit): { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure
+  /** Calls `action` when the event counts, and not at all if it is discarded. */
+  afterwards(action: () => void): void
+  /** @param response undefined for a tick */
+  end(response: ClientResponse | undefined): void
+}
+
+export interface ServiceInit extends Omit<StoreInit, 'changed'> {
+  readonly self: NodeId
+  readonly counts: OrderCounts
+  /** Has the objects core run an event. */
+  readonly run: (event: OrderedEvent) => void
+  /** The state is damaged. Returns whether another member will take over. */
+  readonly damaged: () => boolean
+  /** The deadline may have moved closer. */
+  readonly touched: () => void
+}
+
+/** A query that is not answered yet. */
+interface Asker {
+  readonly reply: (result: Result) => void
+  /** Whether the log has an entry for it. */
+  isLogged: boolean
+}
+
+interface Run {
+  readonly asker: Asker | undefined
+  readonly identified: Identified | undefined
+  readonly actions: (() => void)[]
+  /** Later attempts at the same request. */
+  readonly waiting: (() => void)[]
+  draft?: Draft
+}
+
+/** Answers and uncommitted bytes beyond which requests are refused. They pile up while the majority is slow or out of reach. */
+const HELD_ANSWERS = 2_000
+const UNCOMMITTED_BYTES = 16 * 1024 * 1024
+
+/** A watch is answered after this time, even if nothing has changed. */
+export const POLL_MS = 5_000
+
+/** Watches that wait. Further ones get no answer, so that their nodes read the object every few seconds. */
+const POLLS = 20_000
+
+export class Service {
+  readonly #init: ServiceInit
+  readonly #store: Store
+  readonly #receipts: Receipts
+  readonly #wakes: Wakes
+  readonly #askers = new Set<Asker>()
+  readonly #byName = new Map<string, Run>()
+  readonly #polls = new Map<Key, { readonly until: Millis; readonly askers: Asker[] }>()
+  #isOver = false
+
+  constructor(init: ServiceInit) {
+    this.#init = init
+    this.#store = new Store({ ...init, changed: (key, wakeAt) => this.#changed(key, wakeAt) })
+    this.#receipts = new Receipts(this.#store, init.options.receiptMs)
+    this.#wakes = new Wakes(this.#store, (key) => {
+      const run = { asker: undefined, identified: undefined, actions: [], waiting: [] }
+      this.#begin(run, { op: 'tick', key, on: 'primary' }, { id: init.self })
+    })
+  }
+
+  get isServing(): boolean {
+    const { members, isHandingOver } = this.#init.leader
+    return !this.#isOver && !isHandingOver && members.isForming !== true
+  }
+
+  /** When `tick` is due. */
+  get deadline(): Millis {
+    return this.#hasRoom ? this.#init.now() + Math.max(0, this.#wakes.dueIn) : Number.POSITIVE_INFINITY
+  }
+
+  /** The value under a key of the state. */
+  read(key: string): Uint8Array | undefined {
+    return this.#store.view.read(key)
+  }
+
+  ask(query: Query, reply: (result: Result) => void): void {
+    if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
+    const asker = { reply, isLogged: false }
+    this.#askers.add(asker)
+    if (query.kind === 'watch') this.#poll(asker, query.key, query.revision)
+    else if (!this.#hasRoom) this.#answer(asker, failed(BUSY))
+    else if (query.kind === 'request') this.#admit(asker, query.request, query.caller)
+    else this.#confirm(asker, { kind: 'page', ...this.#store.list(query) })
+  }
+
+  tick(): void {
+    if (this.#hasRoom) this.#wakes.run()
+  }
+
+  beat(): void {
+    for (const [key, { until }] of this.#polls) {
+      if (until > this.#init.now()) break
+      this.#notify(key)
+    }
+    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#receipts.sweep(); ) left--
+  }
+
+  /** A checkpoint is durable. */
+  applied(): void {
+    this.#store.view.applied()
+  }
+
+  /** The term is over. */
+  close(): void {
+    this.#isOver = true
+    for (const asker of this.#askers) this.#redirect(asker)
+  }
+
+  get #hasRoom(): boolean {
+    const { leader, log } = this.#init
+    const [{ commit, held }, last] = [leader, log.last.index]
+    const isFull =
+      Math.max(held, last - commit) >= HELD_ANSWERS || log.bytesBetween(commit, last) >= UNCOMMITTED_BYTES
+    return this.isServing && !isFull
+  }
+
+  // ── requests ──
+
+  #admit(asker: Asker, request: ClientRequest, caller: Caller): void {
+    const { attempt } = caller
+    const identified =
+      attempt !== undefined && mayTakeEffect(request) ? identify(request, caller, attempt) : undefined
+    const run: Run = { asker, identified, actions: [], waiting: [] }
+    if (identified === undefined) return this.#begin(run, request, caller)
+    const earlier = identified.names.map((name) => this.#byName.get(name)).find((one) => one !== undefined)
+    if (earlier !== undefined) {
+      if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(asker, failed(BUSY))
+      else earlier.waiting.push(() => this.#admit(asker, request, caller))
+      return
+    }
+    const found = unlessDamaged(() => ({ response: this.#receipts.find(identified) }))
+    if (found === undefined) return this.#fail(asker, this.#damage())
+    const { response } = found
+    if (response !== undefined) {
+      this.#init.counts.add('orderedRepeats')
+      return this.#confirm(asker, { kind: 'response', response, isRecorded: true })
+    }
+    for (const name of identified.names) this.#byName.set(name, run)
+    // The origin's clock may differ from the group's.
+    const ttlMs = 'expiresAt' in request ? identified.attempt.ttlMs : undefined
+    this.#begin(
+      run,
+      ttlMs === undefined || request.op !== 'put'
+        ? request
+        : { ...request, expiresAt: this.#store.time + ttlMs },
+      caller
+    )
+  }
+
+  #begin(run: Run, request: EventRequest, caller: Caller): void {
+    this.#init.run({
+      request,
+      caller,
+      read: () => this.#read(request),
+      commit: (commit) => this.#commit(run, request, commit),
+      afterwards: (action) => run.actions.push(action),
+      end: (response) => this.#end(run, request, response)
+    })
+  }
+
+  #load(request: EventRequest): { readonly version: Sibling | undefined } | Failure {
+    if (this.#isOver) return ELSEWHERE
+    const found = unlessDamaged(() => ({ version: this.#store.load(request.key) }))
+    if (found !== undefined) return found
+    const failure = this.#damage()
+    // An import is the way to bring back an object of which no member has a copy.
+    return failure !== ELSEWHERE && 'restored' in request ? { version: undefined } : failure
+  }
+
+  #read(request: EventRequest): ReadObject | Failure {
+    // Loading decides whether the object has expired, so the event's time must not be later.
+    const at = this.#store.time
+    const found = this.#load(request)
+    if ('code' in found) return found
+    const { members, followers } = this.#init.leader
+    const voters = allVoters(members)
+    const record = this.#store.recordOf(found.version)
+    const majority = (voters.length >> 1) + 1
+    const answers = new Map<NodeId, ObjectRecord | undefined>()
+    for (const seat of request.op === 'inspect' ? voters : []) {
+      const match = followers.get(seat)?.match ?? Number.POSITIVE_INFINITY
+      answers.set(nodeOf(seat), match >= (found.version?.dot.counter ?? 1) ? record : undefined)
+    }
+    const quorum = { n: voters.length, r: majority, w: majority }
+    return { record, local: null, quorum, list: voters.map(nodeOf), answers, at }
+  }
+
+  #commit(run: Run, request: EventRequest, { key, base, edits }: Commit): ReturnType<OrderedEvent['commit']> {
+    const found = this.#load(request)
+    if ('code' in found) return found
+    const before = found.version
+    // The object has expired while the handler ran, and a reader may have seen that.
+    if (before?.dot.counter !== base.siblings[0]?.dot.counter) return ELSEWHERE
+    const content = edits.at(-1)?.content
+    if (content === undefined) return { record: base, dots: [] }
+    const version = this.#store.next(content)
+    const draft = { key, before, after: version.kind === 'value' ? version : undefined }
+    const failure = this.#store.roomFailure(draft)
+    if (failure !== undefined) return failure
+    run.draft = draft
+    return { record: this.#store.recordOf(version), dots: [version.dot] }
+  }
+
+  #end(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
+    if (this.#isOver) return
+    const { asker, identified, draft, waiting } = run
+    for (const name of identified?.names ?? []) this.#byName.delete(name)
+    if (response?.ok === false && response.failure === ELSEWHERE) this.#fail(asker, ELSEWHERE)
+    else this.#conclude(run, response)
+    if (request.op === 'tick') this.#wakes.ended(request.key, draft !== undefined)
+    this.#init.touched()
+    for (const admit of waiting) admit()
+  }
+
+  #conclude({ asker, identified, draft, actions }: Run, response: ClientResponse | undefined): void {
+    const { leader, counts } = this.#init
+    const hasEffect = draft !== undefined || actions.length > 0
+    const receipt: Change[] =
+      identified && response ? this.#receipts.issue(identified, response, hasEffect) : []
+    const release = (): void => {
+      if (draft !== undefined) counts.add('orderedChanges')
+      for (const action of actions) action()
+      if (asker && response)
+        this.#answer(asker, { kind: 'response', response, isRecorded: receipt.length > 0 })
+    }
+    if (draft === undefined && receipt.length === 0) return leader.afterConfirmation(release)
+    if (asker !== undefined) asker.isLogged = true
+    this.#store.append(receipt, draft)
+    leader.afterCommit(release)
+  }
+
+  #damage(): Failure {
+    return this.#init.damaged() ? ELSEWHERE : DAMAGED
+  }
+
+  // ── answers ──
+
+  #confirm(asker: Asker, result: Result): void {
+    this.#init.leader.afterConfirmation(() => this.#answer(asker, result))
+  }
+
+  #fail(asker: Asker | undefined, failure: Failure): void {
+    if (asker !== undefined && failure === ELSEWHERE) this.#redirect(asker)
+    else if (asker !== undefined) this.#answer(asker, failed(failure))
+  }
+
+  #redirect(asker: Asker): void {
+    this.#answer(asker, { kind: 'elsewhere', mayHaveRun: asker.isLogged })
+  }
+
+  #answer(asker: Asker, result: Result): void {
+    if (this.#askers.delete(asker)) asker.reply(result)
+  }
+
+  // ── watches ──
+
+  #poll(asker: Asker, key: Key, revision: number): void {
+    const found = unlessDamaged(() => this.#store.load(key)?.dot.counter ?? 0)
+    if (this.#askers.size > POLLS) return void this.#askers.delete(asker)
+    const poll = this.#polls.get(key) ?? { until: this.#init.now() + POLL_MS, askers: [] }
+    poll.askers.push(asker)
+    this.#polls.set(key, poll)
+    if ((found ?? revision) !== revision) this.#notify(key)
+  }
+
+  #changed(key: Key, wakeAt: Millis | undefined): void {
+    if (wakeAt !== undefined) this.#wakes.expect(wakeAt)
+    this.#notify(key)
+  }
+
+  #notify(key: Key): void {
+    const { leader } = this.#init
+    const askers = this.#polls.get(key)?.askers
+    if (askers === undefined) return
+    this.#polls.delete(key)
+    const presence = this.#store.presenceOf(unlessDamaged(() => this.#store.load(key)))
+    const answer = (): void => {
+      for (const asker of askers) this.#answer(asker, { kind: 'presence', ...presence })
+    }
+    if (presence.revision <= leader.commit) answer()
+    else leader.afterCommit(answer)
+  }
+}
+
+/** Entries of expired receipts that one heartbeat adds. That is faster than a group can issue them. */
+const SWEEPS = 4
+
+/** Attempts that may wait for an earlier attempt at the same request. */
+const WAITING_ATTEMPTS = 16
+
+function failed(failure: Failure): Result {
+  return { kind: 'response', response: { ok: false, failure }, isRecorded: false }
+}
+
+/** Ends an event whose request has to be sent again. No client sees it. */
+const ELSEWHERE: Failure = { code: 'NO_MAJORITY', message: 'the event was discarded' }
+
+const BUSY: Failure = {
+  code: 'BUSY',
+  message: 'too many requests wait for the majority of this object’s group; try again in a moment',
+  details: { allowed: HELD_ANSWERS }
+}
+
+const DAMAGED: Failure = {
+  code: 'STORAGE_FAILED',
+  message:
+    'the object is damaged on the disk, and no other member of its group has a copy. Import it from a backup',
+  details: { reason: 'CORRUPT_VALUE' }
+}

@@ -1,0 +1,256 @@
+// The objects of one group, as its leader reads and writes them. Each write is one entry of the log, and the entry's index is the object's
+// revision. Methods that read throw Damaged.
+//
+// A group has two clocks, and every entry records both:
+//
+// - `time` is what handlers, timers and lifetimes go by. It is the leader's wall clock, but does not go back when a leader with a slower
+//   clock takes over. It then runs at half speed until the wall clock has caught up.
+// - `age` adds up how long leaders have led, by their monotonic clocks. It is never ahead of real time, so no wrong clock can make receipts
+//   expire early.
+import {
+  type Actor,
+  bareKey,
+  type Content,
+  type Failure,
+  type Key,
+  LruMap,
+  type Millis,
+  type ObjectRecord,
+  type Sibling,
+  siblingBytes,
+  VALUE_BYTES
+} from '@halley/model'
+import { type Change, numberKey, under } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import type { Listed, Listing, Page, Presence } from '../notes.ts'
+import type { OrderOptions } from '../options.ts'
+import type { Leader } from '../raft/leader.ts'
+import type { Log } from '../raft/log.ts'
+import { BYTES, CLOCKS, CODE, KEYS, keyText, MARK, OBJECT, textKey } from './format.ts'
+import { View } from './view.ts'
+
+export interface StoreInit {
+  readonly leader: Leader
+  readonly log: Log
+  /** The actor of all versions: the id of the founding. */
+  readonly actor: Actor
+  readonly groups: number
+  readonly options: OrderOptions
+  readonly now: () => Millis
+  readonly wall: () => Millis
+  /** The values that the node's other groups have under a key of the state. */
+  readonly elsewhere: (key: string) => readonly Uint8Array[]
+  /** An entry has changed the object. `wakeAt`: when it has to be woken next. */
+  readonly changed: (key: Key, wakeAt: Millis | undefined) => void
+}
+
+/** A new version of an object, or its removal, that is not in the log yet. */
+export interface Draft {
+  readonly key: Key
+  readonly before: Sibling | undefined
+  readonly after: Sibling | undefined
+}
+
+/** If the group's time is ahead by more, some leader's clock was simply wrong. Waiting for it would stop all timers. */
+const SET_BACK_MS = 300_000
+
+/** Decoded objects that are kept. Those above VALUE_BYTES are not. */
+const CACHED_OBJECTS = 64
+
+/** A page ends when it has read this much. It fits into a message, with its last object. */
+const PAGE_BYTES = 2 * 1024 * 1024
+
+export class Store {
+  readonly view: View
+  readonly #init: StoreInit
+  readonly #cache = new LruMap<Key, { readonly version: Sibling | undefined }>(CACHED_OBJECTS)
+  #time: Millis
+  #timeAt: Millis
+  /** The group's age when the monotonic clock showed 0. */
+  readonly #ageOffset: Millis
+
+  constructor(init: StoreInit) {
+    this.#init = init
+    this.view = new View(init.log)
+    const { time, age } = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks))) ?? {
+      time: 0,
+      age: 0
+    }
+    this.#time = time
+    this.#timeAt = init.now()
+    this.#ageOffset = age - init.now()
+  }
+
+  get time(): Millis {
+    const [now, wall] = [this.#init.now(), this.#init.wall()]
+    const slowed = this.#time + (now - this.#timeAt) / 2
+    this.#time = Math.max(0, wall, slowed - wall > SET_BACK_MS ? 0 : slowed)
+    this.#timeAt = now
+    return Math.floor(this.#time)
+  }
+
+  get age(): Millis {
+    return Math.floor(this.#ageOffset + this.#init.now())
+  }
+
+  /** The object as it is now. If its lifetime is over, it is removed by an entry, so that no later leader can show it again. */
+  load(key: Key): Sibling | undefined {
+    const version = this.#stored(key)
+    if (version?.expiresAt === undefined || version.expiresAt > this.time) return version
+    this.append([], { key, before: version, after: undefined })
+    return undefined
+  }
+
+  /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
+  recordOf(version: Sibling | undefined): ObjectRecord {
+    const context = { [this.#init.actor]: this.presenceOf(version).revision }
+    return { context, siblings: version === undefined ? [] : [version] }
+  }
+
+  presenceOf(version: Sibling | undefined): Presence {
+    return { revision: version?.dot.counter ?? this.#init.log.last.index, exists: version !== undefined }
+  }
+
+  /** The version that this content becomes in the next entry. */
+  next(content: Content): Sibling {
+    return { ...content, dot: { actor: this.#init.actor, counter: this.#init.log.last.index + 1 } }
+  }
+
+  /** Appends an entry with these changes, and those of the draft. */
+  append(changes: readonly Change[], draft?: Draft): void {
+    const clocks = CLOCKS.encode({ time: this.time, age: this.age })
+    const all: Change[] = [
+      [KEYS.clocks, clocks],
+      ...changes,
+      ...(draft === undefined ? [] : this.#changes(draft))
+    ]
+    this.view.add(this.#init.leader.append(all), all)
+    if (draft === undefined) return
+    this.#remember(draft.key, draft.after)
+    this.#init.changed(draft.key, wakeTime(draft.after))
+  }
+
+  /** Why there is no room for the draft, if so. */
+  roomFailure(draft: Draft): Failure | undefined {
+    const { options, groups, elsewhere } = this.#init
+    for (const [key, growth] of growthOf(draft)) {
+      const isAll = key === KEYS.usage
+      const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
+      const here = countOf(this.view.read(key)) + growth
+      // While no group has more than its share, the node as a whole is within the limit.
+      if (growth <= 0 || here <= allowed / groups) continue
+      const used = elsewhere(key).reduce((sum, bytes) => sum + countOf(bytes), here)
+      if (used <= allowed) continue
+      const whose = isAll ? 'ordered objects' : 'the ordered objects of this owner'
+      const message = `${whose} would take ${used} bytes at the leader's node; ${allowed} are allowed`
+      return { code: 'STORAGE_EXCEEDED', message, details: { used, allowed } }
+    }
+    return undefined
+  }
+
+  list({ prefix, after, limit, withRecords }: Listing): Page {
+    const start = KEYS.object + textKey(prefix)
+    // No UTF-8 text has the byte 255, so this lies between the prefix and all earlier keys.
+    const justBefore = `${start.slice(0, -1)}${String.fromCharCode(start.charCodeAt(start.length - 1) - 1)}\xff`
+    const from = KEYS.object + textKey(after)
+    const span = { after: after === '' || from < justBefore ? justBefore : from, before: under(start).before }
+    const [objects, unread]: [Listed[], string[]] = [[], []]
+    let [seen, bytes, last] = [0, 0, after]
+    for (const [name, value] of this.view.scan(span)) {
+      if (seen++ === limit || bytes >= PAGE_BYTES) return { objects, unread, next: last }
+      last = keyText(name.slice(1))
+      const version = unlessDamaged(() => this.#decode(name.slice(1), value))
+      if (version === undefined) unread.push(last)
+      else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) > this.time) {
+        const { dot, state, writtenAt, code } = version
+        const record = withRecords ? this.recordOf(version) : undefined
+        objects.push({
+          key: last,
+          revision: dot.counter,
+          stateBytes: state.length,
+          writtenAt,
+          codeHash: code?.hash,
+          record
+        })
+        bytes += withRecords ? siblingBytes(version) : state.length
+      }
+    }
+    return { objects, unread }
+  }
+
+  #stored(key: Key): Sibling | undefined {
+    const cached = this.#cache.get(key)
+    if (cached !== undefined) return cached.version
+    const name = textKey(bareKey(key))
+    const bytes = this.view.read(KEYS.object + name)
+    const version = bytes === undefined ? undefined : this.#decode(name, bytes)
+    this.#remember(key, version)
+    return version
+  }
+
+  #remember(key: Key, version: Sibling | undefined): void {
+    if ((version?.state.length ?? 0) <= VALUE_BYTES) this.#cache.set(key, { version })
+    else this.#cache.delete(key)
+  }
+
+  #decode(name: string, bytes: Uint8Array): Sibling {
+    const { codeHash, version } = OBJECT.decode(bytes)
+    return codeHash === undefined
+      ? version
+      : { ...version, code: CODE.decode(this.view.read(KEYS.code + name)) }
+  }
+
+  #changes(draft: Draft): Change[] {
+    const { key, before, after } = draft
+    const name = textKey(bareKey(key))
+    const changes: Change[] = []
+    if (after === undefined) changes.push([KEYS.object + name, null])
+    else {
+      const { code, ...version } = after
+      changes.push([KEYS.object + name, OBJECT.encode({ codeHash: code?.hash, version })])
+    }
+    const [was, is] = [before?.code, after?.code]
+    if (was?.hash !== is?.hash || was?.signature !== is?.signature)
+      changes.push([KEYS.code + name, is === undefined ? null : CODE.encode(is)])
+    const [wasDue, isDue] = [wakeTime(before), wakeTime(after)]
+    if (wasDue !== isDue && wasDue !== undefined) changes.push([KEYS.wake + numberKey(wasDue) + name, null])
+    if (wasDue !== isDue && isDue !== undefined) changes.push([KEYS.wake + numberKey(isDue) + name, MARK])
+    for (const [counter, growth] of growthOf(draft)) {
+      const bytes = countOf(this.view.read(counter)) + growth
+      if (growth !== 0) changes.push([counter, bytes > 0 ? BYTES.encode(bytes) : null])
+    }
+    return changes
+  }
+}
+
+/** When a timer of the object is due or its lifetime ends, whichever comes first. */
+export function wakeTime(version: Sibling | undefined): Millis | undefined {
+  const times = [
+    ...(version?.timers ?? []).map(({ due }) => due),
+    version?.expiresAt ?? Number.POSITIVE_INFINITY
+  ]
+  const first = Math.min(...times)
+  return Number.isFinite(first) ? Math.min(first, LATEST_WAKE) : undefined
+}
+
+/** In the year 6429. Keys have six bytes for a time. */
+const LATEST_WAKE = 2 ** 47
+
+/** By how many bytes the draft changes each counter of usage. */
+function growthOf({ before, after }: Draft): Map<string, number> {
+  const growth = new Map<string, number>()
+  for (const [version, sign] of [
+    [before, -1],
+    [after, 1]
+  ] as const) {
+    if (version === undefined) continue
+    for (const key of new Set([KEYS.usage, KEYS.usage + textKey(version.owner ?? '')]))
+      growth.set(key, (growth.get(key) ?? 0) + sign * siblingBytes(version))
+  }
+  return growth
+}
+
+/** A damaged counter starts again from 0. That only makes a limit more generous. */
+function countOf(bytes: Uint8Array | undefined): number {
+  return bytes === undefined ? 0 : (unlessDamaged(() => BYTES.decode(bytes)) ?? 0)
+}

@@ -1,0 +1,48 @@
+// The state of a group as its leader sees it: what is on the disk, with every later entry of the log on top, committed or not.
+//
+// So the next event of an object need not wait for the commit of the last one. Answers do wait (raft/leader.ts), and if the leader loses its
+// term, this view is thrown away with them.
+import type { Change, Pair, Span } from '../disk/journal.ts'
+import type { Log } from '../raft/log.ts'
+
+export class View {
+  readonly #log: Log
+  readonly #unapplied = new Map<string, { readonly index: number; readonly value: Uint8Array | null }>()
+
+  constructor(log: Log) {
+    this.#log = log
+    for (let index = log.checkpoint.index + 1; index <= log.last.index; index++)
+      this.add(index, log.entry(index).changes)
+  }
+
+  add(index: number, changes: readonly Change[]): void {
+    for (const [key, value] of changes) this.#unapplied.set(key, { index, value })
+  }
+
+  /** A checkpoint is durable, so its changes can be read from the disk. */
+  applied(): void {
+    const { checkpoint } = this.#log
+    for (const [key, { index }] of this.#unapplied) if (index <= checkpoint.index) this.#unapplied.delete(key)
+  }
+
+  read(key: string): Uint8Array | undefined {
+    const change = this.#unapplied.get(key)
+    return change === undefined ? this.#log.read(key) : (change.value ?? undefined)
+  }
+
+  /** In the order of the keys. */
+  *scan(span: Span): Iterable<Pair> {
+    const newer = [...this.#unapplied.keys()].filter((key) => key > span.after && key < span.before).sort()
+    let at = 0
+    for (const stored of this.#log.scan(span)) {
+      while (at < newer.length && (newer[at] as string) <= stored[0]) yield* this.#pair(newer[at++] as string)
+      if (newer[at - 1] !== stored[0]) yield stored
+    }
+    for (const key of newer.slice(at)) yield* this.#pair(key)
+  }
+
+  #pair(key: string): Pair[] {
+    const value = this.read(key)
+    return value === undefined ? [] : [[key, value]]
+  }
+}

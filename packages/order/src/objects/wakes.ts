@@ -1,0 +1,84 @@
+// Wakes the objects of a group whose timers are due or whose lifetimes have ended. Only the leader does this, and a tick's changes and its
+// timer's next due time are one entry. So a tick commits once.
+//
+// The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at the
+// end of the pass, and is tried again a little later without holding up the others.
+import { type Key, type Millis, orderedKey } from '@halley/model'
+import { keyNumber, NUMBER_KEY_BYTES, under } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import { KEYS, keyText } from './format.ts'
+import { type Store, wakeTime } from './store.ts'
+
+/** Ticks in flight. */
+const AT_ONCE = 32
+
+const RETRY_MS = 1_000
+
+export class Wakes {
+  readonly #store: Store
+  readonly #tick: (key: Key) => void
+  readonly #running = new Set<Key>()
+  /** In the group's time: when the next pass begins. */
+  #nextAt: Millis = 0
+  /** During a pass: the last key that it has taken. */
+  #cursor: string | undefined
+
+  /** @param tick runs a tick of the object. `ended` has to follow. */
+  constructor(store: Store, tick: (key: Key) => void) {
+    this.#store = store
+    this.#tick = tick
+  }
+
+  /** In how many milliseconds `run` is due. */
+  get dueIn(): Millis {
+    if (this.#cursor === undefined) return this.#nextAt - this.#store.time
+    return this.#running.size <= AT_ONCE / 2 ? 0 : Number.POSITIVE_INFINITY
+  }
+
+  expect(time: Millis): void {
+    this.#nextAt = Math.min(this.#nextAt, time)
+  }
+
+  ended(key: Key, hasChanged: boolean): void {
+    this.#running.delete(key)
+    if (!hasChanged) this.expect(this.#store.time + RETRY_MS)
+  }
+
+  /** Continues the pass, or begins one. */
+  run(): void {
+    if (this.dueIn > 0) return
+    if (this.#cursor === undefined) this.#nextAt = Number.POSITIVE_INFINITY
+    for (const name of this.#nextDue()) this.#wake(name)
+  }
+
+  #nextDue(): string[] {
+    const { time, view } = this.#store
+    const names: string[] = []
+    const span = { ...under(KEYS.wake), after: this.#cursor ?? KEYS.wake }
+    this.#cursor = undefined
+    for (const [name] of view.scan(span)) {
+      const due = keyNumber(name, KEYS.wake.length)
+      if (due > time) {
+        this.expect(due)
+        break
+      }
+      if (names.push(name) + this.#running.size < AT_ONCE) continue
+      this.#cursor = name
+      break
+    }
+    return names
+  }
+
+  #wake(name: string): void {
+    const store = this.#store
+    const key = orderedKey(keyText(name.slice(KEYS.wake.length + NUMBER_KEY_BYTES)))
+    if (this.#running.has(key)) return
+    // Loading removes an object that has expired. A damaged one is reported when a client asks for it.
+    const found = unlessDamaged(() => ({ version: store.load(key) }))
+    if (found === undefined) return
+    if (wakeTime(found.version) === keyNumber(name, KEYS.wake.length)) {
+      this.#running.add(key)
+      this.#tick(key)
+    } else if (store.view.read(name) !== undefined) store.append([[name, null]])
+  }
+}

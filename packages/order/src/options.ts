@@ -1,0 +1,51 @@
+// The settings of ordered objects, and what the core counts.
+import type { Counts, Quorum } from '@halley/model'
+import type { LogLimits } from './raft/log.ts'
+import type { RaftTimes } from './raft/raft.ts'
+
+export interface OrderTuning extends RaftTimes, LogLimits {
+  /** Groups that the founder creates for ordered objects, at most 64. These objects use at most this many times N nodes. */
+  readonly orderedGroups: number
+  /** Milliseconds after which a silent member of a group is replaced, if there is a node to take its place. */
+  readonly replaceAfterMs: number
+  /** The same in a ring, whose members are expected back unless an operator removes them. */
+  readonly ringReplaceAfterMs: number
+  /** Milliseconds for which the receipt of an ordered request is kept at least. Older retries are refused. */
+  readonly receiptMs: number
+}
+
+export interface OrderOptions extends OrderTuning {
+  readonly placement: 'xor' | 'ring'
+  /** A group has N members. */
+  readonly quorum: Quorum
+  readonly requestTimeoutMs: number
+  readonly ownerStorageBytes: number
+  readonly storageBytes: number
+}
+
+export const ORDER_DEFAULTS: OrderTuning = {
+  orderedGroups: 16,
+  // An election then starts within 2.1 s, and one lost heartbeat starts none.
+  heartbeatMs: 500,
+  electionMs: 1_500,
+  replaceAfterMs: 15_000,
+  ringReplaceAfterMs: 120_000,
+  receiptMs: 600_000,
+  logEntries: 100_000,
+  logBytes: 64 * 1024 * 1024,
+  pieceBytes: 256 * 1024
+}
+
+export const ORDER_COUNTS = {
+  orderedChanges: 'changes of ordered objects that this node has committed as the leader of their group',
+  orderedRepeats: 'retries of ordered requests that were answered from the receipt of an earlier attempt',
+  orderedRefusals: 'ordered requests of this node’s clients that found no leader with a majority in time',
+  leaderships:
+    'times that this node became the leader of a group. If it keeps rising, nodes or links are unsteady',
+  memberChanges: 'changes of a group’s members that this node began as its leader',
+  malformedNotes:
+    'messages about groups that could not be read and were dropped. A node is faulty or hostile',
+  seatsLost: 'seats in groups that this node gave up because their data was damaged. Replace the disk'
+} as const
+
+export type OrderCounts = Pick<Counts<keyof typeof ORDER_COUNTS>, 'add'>

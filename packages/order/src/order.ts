@@ -1,0 +1,374 @@
+// The core of ordered objects, as a switchboard (docs/ordered.md). A key's hash chooses one of a fixed number of groups. Each group is a Raft
+// log, whose leader runs the handlers and logs their outcomes.
+//
+//   a client's request ──► origin/router ──notes──► groups/seats ──► objects/service ──► the objects core
+//                          origin/watches                │                 │
+//                          origin/survey           groups/steward ──► raft/ ──► disk/journal
+//
+// The groups are founded once, at the first ordered request, by the node that made up the cluster's id. Until then this core sends nothing,
+// stores nothing and has no deadline.
+import {
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  Counts,
+  createPrng,
+  type Deadline,
+  type Failure,
+  type Key,
+  LruMap,
+  type Message,
+  type Millis,
+  type NodeId,
+  sha256
+} from '@halley/model'
+import type { Change, Disk } from './disk/journal.ts'
+import type { Founding } from './disk/layout.ts'
+import { Seats } from './groups/seats.ts'
+import type { Placement } from './groups/steward.ts'
+import type { Listing, Note, NoteOf, Page, Query, Result } from './notes.ts'
+import type { OrderedEvent } from './objects/service.ts'
+import { ORDER_COUNTS, type OrderOptions } from './options.ts'
+import { type Outcome, Router } from './origin/router.ts'
+import { type GroupView, Survey } from './origin/survey.ts'
+import { Watches } from './origin/watches.ts'
+import { nodeOf } from './raft/members.ts'
+import { decodePacket, encodePackets } from './wire/notes.ts'
+
+export type OrderEffect =
+  | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
+  /** One atomic write, answered by `written` or `unwritten`. No other follows before that. */
+  | { readonly type: 'order.write'; readonly changes: readonly Change[] }
+  /** For the log. */
+  | { readonly type: 'order.damaged'; readonly group: number }
+  | { readonly type: 'order.foreign'; readonly peer: NodeId }
+
+export interface OrderInit {
+  readonly self: NodeId
+  /** Where ids begin, and a source of randomness that no other node knows. Both are drawn at each start. */
+  readonly boot: number
+  readonly secret: string
+  readonly options: OrderOptions
+  readonly disk: Disk
+  readonly placement: Placement
+  readonly now: () => Millis
+  /** The wall clock that most nodes agree on. */
+  readonly wall: () => Millis
+  /** Checks the proof of a request from another node. */
+  readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
+  /** Has the objects core run an event. */
+  readonly run: (event: OrderedEvent) => void
+  /** A watched key may have changed. */
+  readonly news: (key: Key) => void
+  readonly emit: (effect: OrderEffect) => void
+}
+
+/** What the network knows about the beginnings of the cluster. */
+export interface Beginnings {
+  /** The node that made up the cluster's id. There is at most one, so it may found the groups. */
+  readonly founder?: NodeId | undefined
+  /** Whether this node has never been in a cluster with others. */
+  readonly isAlone: boolean
+}
+
+/** After the disk has refused a write, the seats start again from what it has. */
+const REOPEN_MS = 1_000
+
+/** Queries of other nodes that are remembered, so that a duplicated message is not run twice. */
+const QUERIES_REMEMBERED = 4_096
+
+export class Order {
+  readonly counts = new Counts(ORDER_COUNTS)
+  readonly watches: Watches
+  readonly #init: OrderInit
+  readonly #router: Router
+  readonly #survey: Survey
+  /** Undefined after a refused write. */
+  #seats: Seats | undefined
+  #reopenAt: Millis = Number.POSITIVE_INFINITY
+  #founding: Founding | undefined
+  #beginnings: Beginnings = { isAlone: false }
+  #isAboutToFound = false
+  readonly #outbox = new Map<NodeId, Note[]>()
+  /** Nodes whose notes must not wait. */
+  readonly #urgent = new Set<NodeId>()
+  readonly #ownNotes: Note[] = []
+  readonly #queries = new LruMap<string, true>(QUERIES_REMEMBERED)
+  readonly #foreigners = new LruMap<NodeId, true>(100)
+  #drawn = 0
+
+  constructor(init: OrderInit) {
+    const founding = (): Founding | undefined => this.#founding
+    this.#init = init
+    this.#router = new Router({
+      ...init,
+      founding,
+      founder: () => this.#beginnings.founder,
+      send: this.#send
+    })
+    this.#survey = new Survey({ router: this.#router, founding, now: init.now })
+    this.watches = new Watches({
+      ask: (key, query, done) => this.#ask(key, query, done),
+      actor: () => this.#founding?.id,
+      news: init.news
+    })
+    this.#open()
+  }
+
+  /** The number of groups, if this node knows of their founding. */
+  get groups(): number | undefined {
+    return this.#founding?.groups
+  }
+
+  /** Seats that this node has. It should not leave before they are gone. */
+  get seats(): number {
+    return this.#seats?.size ?? 0
+  }
+
+  set beginnings(beginnings: Beginnings) {
+    this.#beginnings = beginnings
+  }
+
+  // ── clients and operators ──
+
+  /** A request of this node's client. Returns a function that gives it up. */
+  request(request: ClientRequest, caller: Caller, done: (response: ClientResponse) => void): () => void {
+    const { self, boot, wall } = this.#init
+    const expiresAt = request.op === 'put' ? request.expiresAt : undefined
+    const attempt = {
+      ...(expiresAt === undefined ? {} : { ttlMs: Math.max(1, Math.round(expiresAt - wall())) }),
+      ...(caller.attempt ?? { id: `${boot} ${this.#drawn++}`, scope: self, elapsedMs: 0 })
+    }
+    return this.#ask(request.key, { kind: 'request', request, caller: { ...caller, attempt } }, (outcome) => {
+      if ('code' in outcome) this.counts.add('orderedRefusals')
+      done('response' in outcome ? outcome.response : { ok: false, failure: failureOf(outcome) })
+    })
+  }
+
+  /** One page of one group's objects. */
+  list(group: number, listing: Listing, done: (page: Page | Failure) => void): void {
+    const groupOf = (groups: number): number => group % groups
+    this.#router.ask({ kind: 'list', ...listing }, groupOf, (outcome) =>
+      done('objects' in outcome ? outcome : failureOf(outcome))
+    )
+  }
+
+  /** How the groups stand. There are none if they were never founded. */
+  survey(done: (groups: readonly GroupView[]) => void): void {
+    this.#survey.begin(done)
+  }
+
+  /**
+   * Founds the groups here if no node knows of any. Otherwise each group without a majority continues from its longest log that can be found.
+   * `done` gets the groups as they stood before.
+   */
+  recover(done: (groups: readonly GroupView[]) => void): void {
+    this.#survey.begin((groups) => {
+      if (groups.length === 0) this.#seats?.found()
+      for (const { group, state, survivor = this.#init.self, era: found } of groups) {
+        if (state !== 'lost') continue
+        // The random part decides between two recoveries that do not know of each other.
+        const count = Math.floor(Math.max(found, this.#router.eraOf(group)) / 2 ** 16) + 1
+        const era = count * 2 ** 16 + Number.parseInt(sha256(this.#unique()).slice(0, 4), 16)
+        this.#send(survivor, { type: 'recover', group, era })
+      }
+      done(groups)
+    })
+  }
+
+  // ── inputs ──
+
+  receive(from: NodeId, body: Uint8Array): void {
+    const packet = decodePacket(body)
+    if (packet === undefined) return this.counts.add('malformedNotes')
+    const { founding, notes } = packet
+    if (founding !== undefined) this.#seats?.adopt(founding)
+    this.#noticeFounding()
+    if (founding !== undefined && this.#founding !== undefined && founding.id !== this.#founding.id)
+      this.#foreign(from)
+    else {
+      const isCommon = founding !== undefined && this.#founding !== undefined
+      for (const note of notes) if (isCommon || note.type === 'find' || isBlank(note)) this.#take(from, note)
+    }
+  }
+
+  /** The connection to a node broke. */
+  lost(node: NodeId): void {
+    this.#seats?.lost(node)
+    this.#router.lost(node)
+  }
+
+  written(): void {
+    this.#seats?.journal.written()
+    this.#noticeFounding()
+  }
+
+  /** Raft cannot continue with a gap between memory and disk, so the seats behave as if the node had crashed. */
+  unwritten(): void {
+    this.#seats?.close()
+    this.#seats = undefined
+    this.#reopenAt = this.#init.now() + REOPEN_MS
+  }
+
+  deadline(): Deadline | undefined {
+    const at = Math.min(this.#seats?.deadline ?? this.#reopenAt, this.#router.deadline, this.#survey.deadline)
+    return at === Number.POSITIVE_INFINITY ? undefined : { at, reason: 'ordered objects' }
+  }
+
+  tick(now: Millis): void {
+    if (this.#seats === undefined && now >= this.#reopenAt) this.#open()
+    if (this.#seats?.tick()) for (const node of this.#outbox.keys()) this.#urgent.add(node)
+    this.#router.tick()
+    this.#survey.tick()
+  }
+
+  /** Emits the messages and the write that the inputs so far have led to. To be called at the end of each step. */
+  flush(): void {
+    const { self, emit } = this.#init
+    do {
+      for (let note = this.#ownNotes.shift(); note !== undefined; note = this.#ownNotes.shift())
+        this.#take(self, note)
+      this.#seats?.flush()
+    } while (this.#ownNotes.length > 0)
+    for (const to of this.#urgent) {
+      for (const body of encodePackets({ founding: this.#founding, notes: this.#outbox.get(to) ?? [] }))
+        emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
+      this.#outbox.delete(to)
+    }
+    this.#urgent.clear()
+    const changes = this.#seats?.journal.take()
+    if (changes !== undefined) emit({ type: 'order.write', changes })
+  }
+
+  // ── notes ──
+
+  readonly #send = (to: NodeId, note: Note, mayWait = false): void => {
+    if (to === this.#init.self) return void this.#ownNotes.push(note)
+    const notes = this.#outbox.get(to)
+    if (notes === undefined) this.#outbox.set(to, [note])
+    else notes.push(note)
+    if (!mayWait || (notes?.length ?? 0) >= WAITING_NOTES) this.#urgent.add(to)
+  }
+
+  #take(from: NodeId, note: Note): void {
+    if (note.group >= (this.#founding?.groups ?? 1)) {
+      if (note.type === 'find') this.#send(from, { type: 'found', group: note.group, era: 0 })
+      return
+    }
+    if (note.type === 'ask') return this.#asked(from, note)
+    if (note.type === 'answer') return this.#answered(from, note)
+    this.#seats?.receive(from, note)
+    if (note.type === 'find' && note.founds) this.#foundIfFounder()
+    if (note.type !== 'found') return
+    this.#router.found(from, note)
+    this.#survey.found(from, note)
+  }
+
+  #asked(from: NodeId, note: NoteOf<'ask'>): void {
+    const { self, prove } = this.#init
+    const { group: index, era, origin, id, query } = note
+    const reply = (result: Result): void =>
+      this.#send(from, { type: 'answer', group: index, era, origin, id, result })
+    const group = this.#seats?.groupAt(index, era)
+    const leader = group?.raft.leaderSeat
+    if (group?.service === undefined) {
+      if (leader === undefined || from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
+      else this.#send(nodeOf(leader), note)
+      return
+    }
+    if (query.kind !== 'request' || from === self) return group.service.ask(query, reply)
+    if (this.#queries.get(`${origin} ${id}`)) return
+    this.#queries.set(`${origin} ${id}`, true)
+    const isVouched =
+      query.caller.id === origin && (from === origin || group.steward?.isMember(from) === true)
+    const caller = isVouched ? prove(query.request, query.caller) : UNPROVEN
+    if (caller === UNPROVEN && from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })
+    else if ('code' in caller)
+      reply({ kind: 'response', response: { ok: false, failure: caller }, isRecorded: false })
+    else group.service.ask({ ...query, caller }, reply)
+  }
+
+  #answered(from: NodeId, note: NoteOf<'answer'>): void {
+    if (note.origin === this.#init.self) return this.#router.answered(from, note)
+    const leader = this.#seats?.groupAt(note.group, note.era)?.raft.leaderSeat
+    if (leader !== undefined && nodeOf(leader) === from) this.#send(note.origin, note)
+  }
+
+  #ask(key: Key, query: Query, done: (outcome: Outcome) => void): () => void {
+    return this.#router.ask(query, (groups) => groupOf(key, groups), done)
+  }
+
+  // ── the founding ──
+
+  /** The founder asks around first: an operator may have founded the groups while it was away. */
+  #foundIfFounder(): void {
+    if (this.#founding !== undefined || this.#beginnings.founder !== this.#init.self || this.#isAboutToFound)
+      return
+    this.#isAboutToFound = true
+    this.#survey.begin(() => {
+      this.#isAboutToFound = false
+      this.#seats?.found()
+    })
+  }
+
+  #noticeFounding(): void {
+    const founding = this.#seats?.founding
+    if (this.#founding !== undefined || founding === undefined) return
+    this.#founding = founding
+    this.#router.founded(founding)
+    this.#survey.founded()
+  }
+
+  /** Two foundings have met. Nothing is merged: each side keeps its own objects. The other node is told, so that it reports this too. */
+  #foreign(peer: NodeId): void {
+    if (this.#foreigners.get(peer)) return
+    this.#foreigners.set(peer, true)
+    this.#init.emit({ type: 'order.foreign', peer })
+    this.#send(peer, { type: 'found', group: 0, era: 0 })
+  }
+
+  #open(): void {
+    const { secret, emit } = this.#init
+    this.#seats = new Seats({
+      ...this.#init,
+      counts: this.counts,
+      prng: createPrng(`${secret} ${this.#drawn++}`),
+      unique: () => this.#unique(),
+      isAlone: () => this.#beginnings.isAlone,
+      send: this.#send,
+      led: (group, era, term, leader) => this.#router.led(group, era, term, leader),
+      seek: (group, stray) => this.#router.find(group, { founds: false, stray }),
+      damaged: (group) => emit({ type: 'order.damaged', group })
+    })
+    if (this.#founding !== undefined) this.#seats.adopt(this.#founding)
+    this.#noticeFounding()
+  }
+
+  #unique(): string {
+    return `${this.#init.secret} seat ${this.#drawn++}`
+  }
+}
+
+/** Answers to heartbeats that may wait for one node: those of all groups, twice. */
+const WAITING_NOTES = 128
+
+/** The group of a marked key. */
+export function groupOf(key: Key, groups: number): number {
+  return Number.parseInt(sha256(key).slice(0, 8), 16) % groups
+}
+
+/** Whether the note says only that its sender knows nothing of a group. */
+function isBlank(note: Note): boolean {
+  return note.type === 'found' && note.standing === undefined && note.era === 0
+}
+
+function failureOf(outcome: Outcome): Failure {
+  if ('code' in outcome) return outcome
+  if (outcome.kind === 'response' && !outcome.response.ok) return outcome.response.failure
+  return { code: 'TIMEOUT', message: `the leader gave the answer to another question (${outcome.kind})` }
+}
+
+const UNPROVEN: Failure = {
+  code: 'CALLER_UNPROVEN',
+  message: 'the request names another caller than the node that sent it'
+}

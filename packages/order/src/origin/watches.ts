@@ -1,0 +1,70 @@
+// The ordered keys that clients of this node watch. For each, a long poll waits at the group's leader and returns when the object changes.
+// That is only a hint: the watchers then read the object as any client does (packages/node/src/watchers.ts).
+import type { Key, VersionVector } from '@halley/model'
+import type { Presence, Query } from '../notes.ts'
+import type { Outcome } from './router.ts'
+
+export interface WatchesInit {
+  /** Returns a function that gives the query up. */
+  readonly ask: (key: Key, query: Query, done: (outcome: Outcome) => void) => () => void
+  /** The actor of all versions, once that is known. */
+  readonly actor: () => string | undefined
+  readonly news: (key: Key) => void
+}
+
+/** What a watcher has seen of an object. */
+interface Shown {
+  readonly context: VersionVector
+  readonly versions?: number
+}
+
+interface Followed {
+  /** `unreachable`: the last poll failed. Reading the object then tells the watchers why. */
+  known: Presence | 'unreachable' | undefined
+  cancel: () => void
+}
+
+export class Watches {
+  readonly #init: WatchesInit
+  readonly #keys = new Map<Key, Followed>()
+
+  constructor(init: WatchesInit) {
+    this.#init = init
+  }
+
+  follow(key: Key): void {
+    const followed = { known: undefined, cancel: () => {} }
+    this.#keys.set(key, followed)
+    this.#poll(key, followed)
+  }
+
+  unfollow(key: Key): void {
+    this.#keys.get(key)?.cancel()
+    this.#keys.delete(key)
+  }
+
+  /** Whether the leader has something that was not shown. */
+  newsFor(key: Key, { context, versions }: Shown): 'none' | 'settled' {
+    const known = this.#keys.get(key)?.known
+    if (known === undefined || known === 'unreachable') return known === undefined ? 'none' : 'settled'
+    const isLater = known.revision > (context[this.#init.actor() ?? ''] ?? 0)
+    return isLater && (known.exists || versions !== 0) ? 'settled' : 'none'
+  }
+
+  knownOf(key: Key): Shown {
+    const [known, actor] = [this.#keys.get(key)?.known, this.#init.actor()]
+    if (typeof known !== 'object' || actor === undefined) return { context: {} }
+    return { context: { [actor]: known.revision }, versions: Number(known.exists) }
+  }
+
+  #poll(key: Key, followed: Followed): void {
+    const { known } = followed
+    // No object has revision 1, so the first poll returns at once.
+    const revision = typeof known !== 'object' ? 1 : known.exists ? known.revision : 0
+    followed.cancel = this.#init.ask(key, { kind: 'watch', key, revision }, (outcome) => {
+      followed.known = 'revision' in outcome ? outcome : 'unreachable'
+      this.#poll(key, followed)
+      this.#init.news(key)
+    })
+  }
+}

@@ -1,0 +1,395 @@
+// A member's part while it leads, which lasts for one term: it replicates the log, commits, confirms reads, changes the members and hands
+// over. Section numbers are those of Ongaro's dissertation.
+//
+// Each follower is in one of three modes:
+//
+//   probing ──the logs agree──► streaming: entries are sent without waiting for earlier ones (section 10.2.2)
+//    │  ▲                           │
+//    │  └── a mismatch, or silence ◄┘
+//    └── it needs entries that were dropped ──► installing a snapshot ──► streaming
+import type { Millis } from '@halley/model'
+import type { Change, Journal, Pair } from '../disk/journal.ts'
+import type { Log } from './log.ts'
+import { allVoters, isVoter, type Members, reachedByMajority, type Seat } from './members.ts'
+import type { Checkpoint, Entry, MessageOf, RaftMessage } from './messages.ts'
+
+export interface LeaderInit {
+  readonly seat: Seat
+  readonly term: number
+  readonly commit: number
+  readonly log: Log
+  readonly journal: Journal
+  readonly times: { readonly heartbeatMs: number; readonly electionMs: number }
+  readonly now: () => Millis
+  readonly send: (to: Seat, message: RaftMessage) => void
+  readonly touched: () => void
+  /** Whether this term's leadership still lasts. */
+  readonly isCurrent: () => boolean
+  readonly committed: (index: number) => void
+  readonly stepDown: () => void
+}
+
+/** What the leader knows of another seat. */
+export interface Follower {
+  /** It has the log up to here, durably. */
+  match: number
+  /** The next entry to send. */
+  next: number
+  mode: 'probing' | 'streaming' | { readonly checkpoint: Checkpoint; upTo: string }
+  /** The latest round that it has answered. */
+  round: number
+  /** The round in which `match` last rose. */
+  matchRound: number
+  /** When it last answered, or when the leader began to ask. */
+  heardAt: Millis
+  /** When what is in flight counts as lost, and how long that takes the next time. */
+  retryAt: Millis
+  retryMs: number
+  /** Its node no longer has the seat, or has less than it acknowledged. */
+  isLost: boolean
+}
+
+/** An answer that waits until its entries are committed and, for a read, until its round is confirmed. */
+interface Held {
+  readonly index: number
+  readonly round: number
+  readonly release: () => void
+}
+
+/** Bytes in flight to one follower. Larger messages take another lane of the connection, where later ones would overtake them. */
+const WINDOW_BYTES = 48 * 1024
+
+/** Rounds in flight. Further reads share the next one. */
+const ROUNDS = 4
+
+const LONGEST_RETRY_MS = 8_000
+
+export class Leader {
+  readonly term: number
+  /** All other voters, and the seats that are catching up before they get a vote (section 4.2.1). */
+  readonly followers = new Map<Seat, Follower>()
+  /** Sees each piece of a snapshot before it is sent. Undefined: do not send it. */
+  inspect: (pairs: Pair[]) => Pair[] | undefined = (pairs) => pairs
+  readonly #init: LeaderInit
+  readonly #log: Log
+  /** The index of this term's first entry. */
+  readonly #first: number
+  #commit: number
+  /** This member's own log is durable up to here. */
+  #durable = 0
+  /** The last entry whose durability is awaited. */
+  #awaited = 0
+  #round = 1
+  #isRoundWanted = false
+  #held: Held[] = []
+  #transfer: { readonly to: Seat; readonly until: Millis } | undefined
+
+  constructor(init: LeaderInit) {
+    this.#init = init
+    this.#log = init.log
+    this.term = init.term
+    this.#commit = init.commit
+    this.#first = init.log.last.index + 1
+  }
+
+  /** Entries of earlier terms can be committed only through one of this term (section 3.6.2). */
+  begin(): void {
+    for (const seat of allVoters(this.members)) this.add(seat)
+    this.append([])
+  }
+
+  get members(): Members {
+    return this.#log.configuration.members
+  }
+
+  get commit(): number {
+    return this.#commit
+  }
+
+  /** Whether the members are committed and final, so that they may be changed again (section 4.1). */
+  get isSettled(): boolean {
+    const { index, members } = this.#log.configuration
+    return this.#commit >= Math.max(index, this.#first) && members.outgoing === undefined
+  }
+
+  get isHandingOver(): boolean {
+    return this.#transfer !== undefined
+  }
+
+  /** Answers that wait. */
+  get held(): number {
+    return this.#held.length
+  }
+
+  /** No follower needs the log up to here. */
+  get shared(): number {
+    let shared = this.#commit
+    for (const { mode, match, isLost } of this.followers.values())
+      if (!isLost) shared = Math.min(shared, typeof mode === 'object' ? mode.checkpoint.index : match)
+    return shared
+  }
+
+  /** Returns the entry's index. */
+  append(changes: readonly Change[], members?: Members): number {
+    this.#log.append({ term: this.term, changes, ...(members === undefined ? {} : { members }) })
+    this.#init.touched()
+    return this.#log.last.index
+  }
+
+  /** Calls `release` when the log as it is now is committed. It is not called if the term ends before. */
+  afterCommit(release: () => void): void {
+    this.#held.push({ index: this.#log.last.index, round: 0, release })
+  }
+
+  /** The same for a read. A majority must also confirm that no later leader had been elected when it was made (section 6.4). */
+  afterConfirmation(release: () => void): void {
+    this.#held.push({ index: this.#log.last.index, round: this.#round + 1, release })
+    this.#isRoundWanted = true
+    this.#init.touched()
+  }
+
+  /** Starts to replicate to a seat. */
+  add(seat: Seat): void {
+    if (seat === this.#init.seat || this.followers.has(seat)) return
+    const follower: Follower = {
+      match: 0,
+      next: this.#log.last.index + 1,
+      mode: 'probing',
+      round: 0,
+      matchRound: 0,
+      heardAt: this.#init.now(),
+      retryAt: 0,
+      retryMs: this.#init.times.heartbeatMs,
+      isLost: false
+    }
+    this.followers.set(seat, follower)
+    this.#retry(seat, follower)
+  }
+
+  /** Changes the voters by joint consensus (section 4.3). The members must be settled, and the new ones must be followers. */
+  reconfigure(voters: readonly Seat[]): void {
+    const { voters: outgoing, isForming } = this.members
+    this.append([], { voters, outgoing, ...(isForming ? { isForming } : {}) })
+  }
+
+  /** Has a voter take over as soon as it has the whole log (section 3.10). The caller stops taking new requests meanwhile. */
+  handOver(to: Seat): void {
+    this.#transfer = { to, until: this.#init.now() + this.#init.times.electionMs }
+    this.#urge()
+  }
+
+  /**
+   * Sends what is due. New entries wait while the disk is busy, so that one message carries all that share a sync. The leader's own write
+   * runs in parallel with the followers' (section 10.2.1).
+   */
+  flush(): void {
+    const { journal, isCurrent } = this.#init
+    const isNewRound = this.#isRoundWanted && this.#round - this.#confirmed < ROUNDS
+    if (isNewRound) {
+      this.#round++
+      this.#isRoundWanted = false
+    }
+    for (const [seat, follower] of this.followers) {
+      const isSent = !journal.isWriting && this.#stream(seat, follower)
+      if (isNewRound && !isSent && isVoter(this.members, seat)) this.#heartbeat(seat, follower, false)
+    }
+    const { index } = this.#log.last
+    if (index > this.#awaited) {
+      this.#awaited = index
+      journal.after(this.#log.ticket, () => {
+        this.#durable = index
+        if (isCurrent()) this.#advance()
+      })
+    }
+    if (isNewRound) this.#release()
+  }
+
+  beat(): void {
+    const { now, times, seat: own, stepDown } = this.#init
+    const heardAt = reachedByMajority(this.members, (seat) => (seat === own ? now() : this.#of(seat).heardAt))
+    // Section 6.2. Answers to heartbeats may be one interval late.
+    if (now() - heardAt > times.electionMs + times.heartbeatMs) return stepDown()
+    if (this.#transfer !== undefined && now() >= this.#transfer.until) this.#transfer = undefined
+    this.#round++
+    for (const [seat, follower] of this.followers) {
+      const isWaiting = follower.mode !== 'streaming' || follower.match + 1 < follower.next
+      if (isWaiting && now() >= follower.retryAt) this.#retry(seat, follower)
+      else this.#heartbeat(seat, follower, this.#held.length === 0 && !isWaiting)
+    }
+    this.#isRoundWanted = false
+    this.#release()
+  }
+
+  receive(from: Seat, message: MessageOf<'appended' | 'mismatch' | 'installed'>): void {
+    const follower = this.followers.get(from)
+    if (follower === undefined || follower.isLost || message.round > this.#round) return
+    if (message.type === 'mismatch') this.#mismatch(from, follower, message)
+    else if (message.type === 'installed') this.#installed(from, follower, message)
+    else this.#appended(follower, message.index)
+    if (follower.isLost) return
+    follower.heardAt = this.#init.now()
+    follower.round = Math.max(follower.round, message.round)
+    this.#advance()
+  }
+
+  // ── replication ──
+
+  #appended(follower: Follower, index: number): void {
+    const { mode, match } = follower
+    if (index > this.#log.last.index) return
+    if (index > match) {
+      follower.match = index
+      follower.matchRound = this.#round
+      this.#progressed(follower)
+    }
+    const awaited = typeof mode === 'object' ? mode.checkpoint.index : follower.next - 1
+    if (mode !== 'streaming' && follower.match >= awaited) follower.mode = 'streaming'
+    if (follower.mode === 'streaming') follower.next = Math.max(follower.next, follower.match + 1)
+  }
+
+  #mismatch(seat: Seat, follower: Follower, { previous, hint, round }: MessageOf<'mismatch'>): void {
+    const { mode, match, next, matchRound } = follower
+    // It lacks what it had acknowledged before this round began, so its disk has gone back in time.
+    if (previous <= match && round > matchRound) follower.isLost = true
+    const isCurrent = mode === 'streaming' ? previous > match : mode === 'probing' && previous === next - 1
+    if (follower.isLost || !isCurrent) return
+    follower.mode = 'probing'
+    follower.next = Math.max(match, Math.min(hint, previous - 1)) + 1
+    this.#progressed(follower)
+    this.#probe(seat, follower)
+  }
+
+  #installed(seat: Seat, follower: Follower, { index, upTo }: MessageOf<'installed'>): void {
+    const { mode } = follower
+    if (typeof mode !== 'object' || mode.checkpoint.index !== index || mode.upTo === upTo) return
+    mode.upTo = upTo
+    this.#progressed(follower)
+    this.#probe(seat, follower)
+  }
+
+  #progressed(follower: Follower): void {
+    follower.retryMs = this.#init.times.heartbeatMs
+    follower.retryAt = this.#init.now() + follower.retryMs
+  }
+
+  /** What was in flight may be lost. */
+  #retry(seat: Seat, follower: Follower): void {
+    const { mode, heardAt } = follower
+    const { now, times } = this.#init
+    const isSilent = now() - heardAt > times.electionMs
+    // A probe is small. Entries and pieces of a snapshot may only be slow, so each retry of these waits longer.
+    if (mode !== 'probing') follower.retryMs = Math.min(2 * follower.retryMs, LONGEST_RETRY_MS)
+    follower.retryAt = now() + (mode === 'probing' ? 0 : follower.retryMs)
+    if (mode === 'streaming') follower.mode = 'probing'
+    if (typeof mode === 'object' && isSilent) this.#heartbeat(seat, follower, false)
+    else this.#probe(seat, follower)
+  }
+
+  /** Asks whether the follower has the entry before `next`, or sends the next piece of a snapshot if that entry was dropped. */
+  #probe(seat: Seat, follower: Follower): void {
+    if (follower.isLost) return
+    const { base, checkpoint } = this.#log
+    const needed = typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
+    if (needed < base.index) follower.mode = { checkpoint, upTo: '' }
+    const { mode } = follower
+    if (typeof mode !== 'object') return this.#send(seat, follower.next - 1, [], false)
+    const piece = this.#log.snapshotPiece(mode.upTo)
+    const pairs = this.inspect(piece.pairs)
+    if (pairs === undefined) return
+    const parts = { checkpoint: mode.checkpoint, after: mode.upTo, pairs, isLast: piece.isLast }
+    this.#init.send(seat, { type: 'snapshot', term: this.term, ...parts, round: this.#round })
+  }
+
+  /** Returns whether it has sent something. */
+  #stream(seat: Seat, follower: Follower): boolean {
+    const log = this.#log
+    const { mode, match, next, isLost } = follower
+    if (mode !== 'streaming' || isLost || next > log.last.index) return false
+    if (log.bytesBetween(match, next - 1) >= WINDOW_BYTES) return false
+    if (match + 1 === next) follower.retryAt = this.#init.now() + follower.retryMs
+    const entries = log.piece(next)
+    if (entries === undefined) {
+      follower.mode = { checkpoint: log.checkpoint, upTo: '' }
+      this.#probe(seat, follower)
+      return false
+    }
+    follower.next += entries.length
+    this.#send(seat, next - 1, entries, false)
+    return true
+  }
+
+  /** It names an entry that the follower is known to have, so it cannot overtake anything. Index 0 is in every log. */
+  #heartbeat(seat: Seat, { match, isLost }: Follower, isIdle: boolean): void {
+    if (!isLost) this.#send(seat, match < this.#log.base.index ? 0 : match, [], isIdle)
+  }
+
+  #send(seat: Seat, index: number, entries: readonly Entry[], isIdle: boolean): void {
+    const previous = { index, term: this.#log.termAt(index) ?? 0 }
+    const { term, commit, shared } = this
+    this.#init.send(seat, {
+      type: 'append',
+      term,
+      previous,
+      entries,
+      commit,
+      shared,
+      round: this.#round,
+      isIdle
+    })
+  }
+
+  // ── commitment ──
+
+  #advance(): void {
+    const { seat: own, committed, touched } = this.#init
+    const index = reachedByMajority(this.members, (seat) =>
+      seat === own ? this.#durable : this.#of(seat).match
+    )
+    if (index > this.#commit && index >= this.#first) {
+      this.#commit = index
+      committed(index)
+    }
+    this.#release()
+    touched()
+    this.#finishChange()
+    this.#urge()
+  }
+
+  get #confirmed(): number {
+    return reachedByMajority(this.members, (seat) =>
+      seat === this.#init.seat ? this.#round : this.#of(seat).round
+    )
+  }
+
+  #release(): void {
+    if (this.#held.length === 0) return
+    const confirmed = this.#confirmed
+    const isDue = ({ index, round }: Held): boolean => index <= this.#commit && round <= confirmed
+    const due = this.#held.filter(isDue)
+    if (due.length > 0) this.#held = this.#held.filter((held) => !isDue(held))
+    for (const { release } of due) release()
+  }
+
+  #finishChange(): void {
+    const { index, members } = this.#log.configuration
+    const { outgoing, ...incoming } = members
+    if (this.#commit < index) return
+    if (outgoing !== undefined) return void this.append([], incoming)
+    if (isVoter(members, this.#init.seat)) return
+    // This member has removed itself (section 4.2.2).
+    const [successor] = members.voters.toSorted((a, b) => this.#of(b).match - this.#of(a).match)
+    if (successor !== undefined) this.#init.send(successor, { type: 'campaign', term: this.term })
+    this.#init.stepDown()
+  }
+
+  #urge(): void {
+    const to = this.#transfer?.to
+    const { index } = this.#log.last
+    if (to === undefined || this.followers.get(to)?.match !== index || this.#held.length > 0) return
+    this.#init.send(to, { type: 'campaign', term: this.term })
+  }
+
+  #of(voter: Seat): Follower {
+    return this.followers.get(voter) as Follower
+  }
+}

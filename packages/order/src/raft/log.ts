@@ -1,0 +1,283 @@
+// One member's log, and the state that the log is applied to.
+//
+//          base                 checkpoint             commit          last
+//   dropped │ kept for laggards │ applied at the next checkpoint │ may be overwritten │
+//           │   on disk only    │               on disk and in memory                 │
+//
+// Only the leader reads the state, and it sees its whole log on top of it (objects/view.ts). So entries are applied lazily, in checkpoints,
+// and a key that changes often is written once for each.
+//
+// The state is fuzzy, as in ZooKeeper: each key has the value of some committed index at or after the checkpoint. Entries only set and remove
+// keys, so replaying the log from the checkpoint makes the state exact, and every leader has all committed entries. Therefore a checkpoint
+// need not be atomic, and a snapshot can be read from a state that keeps changing and be written in place.
+import {
+  type Change,
+  changeBytes,
+  type Journal,
+  keyNumber,
+  numberKey,
+  type Pair,
+  type Span,
+  type Ticket,
+  under
+} from '../disk/journal.ts'
+import { CHECKPOINT, Damaged, ENTRY, type GroupKeys, unlessDamaged } from '../disk/layout.ts'
+import type { Members } from './members.ts'
+import type { Checkpoint, Entry, Position } from './messages.ts'
+
+export interface LogLimits {
+  /** Applied entries that a group keeps for a member that lags. One that lags further gets a snapshot. */
+  readonly logEntries: number
+  /** The same in bytes. */
+  readonly logBytes: number
+  /** Bytes in one message of a group's entries, or in one piece of its snapshot. A single entry or value may be larger. */
+  readonly pieceBytes: number
+}
+
+interface Item {
+  readonly term: number
+  /** Bytes of the log up to and including this entry, from an arbitrary start. */
+  readonly end: number
+  /** Absent once the entry is applied. */
+  entry: Entry | undefined
+}
+
+/** Keys that one piece of a snapshot may carry or replace. */
+const PIECE_KEYS = 2_000
+
+export class Log {
+  readonly #journal: Journal
+  readonly #keys: GroupKeys
+  readonly #limits: LogLimits
+  /** The entries after `base`. */
+  #items: Item[] = []
+  #base: Position
+  #baseEnd = 0
+  #checkpoint: Checkpoint
+  /** The entries after the checkpoint that change the members. */
+  #configurations: { readonly index: number; readonly members: Members }[] = []
+  /** The last write to the log, which acknowledgements wait for. */
+  ticket: Ticket = 0
+  /** The last write to the state. */
+  #stateTicket: Ticket = 0
+  /** The log could be read only up to `last`. Such a log must not vote, but is good enough for a recovery. */
+  readonly isCutShort: boolean
+
+  /** Reads the log from the disk. @throws Damaged if its checkpoint cannot be read */
+  constructor(journal: Journal, keys: GroupKeys, limits: LogLimits) {
+    this.#journal = journal
+    this.#keys = keys
+    this.#limits = limits
+    const { checkpoint, base } = CHECKPOINT.decode(journal.disk.read(keys.checkpoint))
+    this.#checkpoint = checkpoint
+    this.#base = base
+    this.isCutShort = unlessDamaged(() => this.#load()) === undefined
+  }
+
+  #load(): true {
+    for (const [key, bytes] of this.#journal.disk.scan(under(this.#keys.log))) {
+      const index = keyNumber(key, this.#keys.log.length)
+      if (index <= this.#base.index) this.#journal.write([[key, null]])
+      else if (index === this.last.index + 1) this.#push(ENTRY.decode(bytes), bytes.length)
+      else throw new Damaged('the log has a gap')
+    }
+    if (this.last.index < this.#checkpoint.index) throw new Damaged('the log ends before its checkpoint')
+    return true
+  }
+
+  /** The last entry that was dropped. */
+  get base(): Position {
+    return this.#base
+  }
+
+  /** As the disk has it. */
+  get checkpoint(): Checkpoint {
+    return this.#checkpoint
+  }
+
+  get last(): Position {
+    return { index: this.#base.index + this.#items.length, term: (this.#items.at(-1) ?? this.#base).term }
+  }
+
+  /** The latest members, and the index from which they count. */
+  get configuration(): { readonly index: number; readonly members: Members } {
+    return this.#configurations.at(-1) ?? this.#checkpoint
+  }
+
+  /** @param index at or after the checkpoint */
+  membersAt(index: number): Members {
+    return (this.#configurations.findLast((one) => one.index <= index) ?? this.#checkpoint).members
+  }
+
+  /** Undefined if the entry was dropped, or is not there yet. */
+  termAt(index: number): number | undefined {
+    return index === this.#base.index ? this.#base.term : this.#item(index)?.term
+  }
+
+  /** Bytes of the entries after one index, up to and including another. */
+  bytesBetween(after: number, upTo: number): number {
+    return (this.#item(upTo)?.end ?? this.#baseEnd) - (this.#item(after)?.end ?? this.#baseEnd)
+  }
+
+  /** @throws Damaged */
+  entry(index: number): Entry {
+    return this.#item(index)?.entry ?? ENTRY.decode(this.#journal.disk.read(this.#entryKey(index)))
+  }
+
+  /** The entries from an index on that fit into one message. Undefined if they were dropped, or are damaged. */
+  piece(from: number): Entry[] | undefined {
+    if (from <= this.#base.index) return undefined
+    const entries: Entry[] = []
+    const last = Math.min(this.last.index, from + PIECE_KEYS - 1)
+    for (let index = from; index <= last; index++) {
+      if (index > from && this.bytesBetween(from - 1, index) > this.#limits.pieceBytes) break
+      const entry = unlessDamaged(() => this.entry(index))
+      if (entry === undefined) return undefined
+      entries.push(entry)
+    }
+    return entries
+  }
+
+  append(entry: Entry): void {
+    const bytes = ENTRY.encode(entry)
+    this.#push(entry, bytes.length)
+    this.ticket = this.#journal.write([[this.#entryKey(this.last.index), bytes]])
+  }
+
+  /** Removes the entries after an index, the last one first, so that a crash leaves no gap. */
+  truncate(after: number): void {
+    for (let { index } = this.last; index > after; index--) {
+      this.#items.pop()
+      this.ticket = this.#journal.write([[this.#entryKey(index), null]])
+    }
+    this.#configurations = this.#configurations.filter(({ index }) => index <= after)
+  }
+
+  // ── the state ──
+
+  read(key: string): Uint8Array | undefined {
+    return this.#journal.disk.read(this.#keys.state + key)
+  }
+
+  *scan({ after, before }: Span = ALL_KEYS): Iterable<Pair> {
+    const { state } = this.#keys
+    for (const [key, value] of this.#journal.disk.scan({ after: state + after, before: state + before }))
+      yield [key.slice(state.length), value]
+  }
+
+  get isWritingState(): boolean {
+    return !this.#journal.isDurable(this.#stateTicket)
+  }
+
+  /**
+   * Applies the committed entries to the state, and drops the entries that nobody needs. `done` is called when that is durable.
+   * @param shared all members have the log up to here
+   */
+  apply(commit: number, shared: number, done: () => void): void {
+    const base = this.#nextBase(commit, shared)
+    if (this.isWritingState || (commit === this.#checkpoint.index && base.index === this.#base.index)) return
+    const changes = new Map<string, Uint8Array | null>()
+    for (let index = this.#checkpoint.index + 1; index <= commit; index++)
+      for (const [key, value] of this.entry(index).changes) changes.set(this.#keys.state + key, value)
+    const checkpoint = { index: commit, term: this.termAt(commit) as number, members: this.membersAt(commit) }
+    this.#journal.write(changes)
+    this.#stateTicket = this.#storeCheckpoint(checkpoint, base)
+    this.#journal.after(this.#stateTicket, () => {
+      for (let index = this.#checkpoint.index + 1; index <= commit; index++)
+        (this.#item(index) as Item).entry = undefined
+      this.#adopt(checkpoint, base)
+      done()
+    })
+    // Until then, entries are still read from the disk.
+    this.#journal.after(this.#stateTicket, this.#dropper(this.#base.index, base.index))
+  }
+
+  #nextBase(commit: number, shared: number): Position {
+    const { logEntries, logBytes } = this.#limits
+    let index = Math.max(this.#base.index, Math.min(commit, shared), commit - logEntries)
+    while (this.bytesBetween(index, commit) > logBytes) index++
+    return { index, term: this.termAt(index) as number }
+  }
+
+  /** The next piece of a snapshot: the state after a key. */
+  snapshotPiece(after: string): { readonly pairs: Pair[]; readonly isLast: boolean } {
+    const pairs: Pair[] = []
+    let bytes = 0
+    for (const pair of this.scan({ ...ALL_KEYS, after })) {
+      if (pairs.length === PIECE_KEYS || bytes >= this.#limits.pieceBytes) return { pairs, isLast: false }
+      pairs.push(pair)
+      bytes += changeBytes(pair)
+    }
+    return { pairs, isLast: true }
+  }
+
+  /**
+   * Replaces a range of the state by a piece of a snapshot. The state must have no write in flight. Returns the key up to which it got, which
+   * is short of the piece's end if the range held very many keys, or undefined if it has reached the end of the state.
+   */
+  replace(after: string, pairs: readonly Pair[], isLast: boolean): string | undefined {
+    let upTo = isLast ? undefined : (pairs.at(-1)?.[0] ?? after)
+    const changes = new Map<string, Uint8Array | null>()
+    for (const [key] of this.scan({ after, before: upTo === undefined ? ALL_KEYS.before : `${upTo}\0` })) {
+      changes.set(key, null)
+      if (changes.size < 2 * PIECE_KEYS) continue
+      upTo = key
+      break
+    }
+    for (const [key, value] of pairs) if (upTo === undefined || key <= upTo) changes.set(key, value)
+    this.ticket = this.#journal.write(
+      [...changes].map(([key, value]): Change => [this.#keys.state + key, value])
+    )
+    this.#stateTicket = this.ticket
+    return upTo
+  }
+
+  /** The state is that of a snapshot now. The log lacks the snapshot's last entry, so nothing of it is worth keeping. */
+  restart(checkpoint: Checkpoint): void {
+    this.truncate(checkpoint.index)
+    const drop = this.#dropper(this.#base.index, this.last.index)
+    const base = { index: checkpoint.index, term: checkpoint.term }
+    this.ticket = this.#storeCheckpoint(checkpoint, base)
+    this.#stateTicket = this.ticket
+    drop()
+    this.#items = []
+    this.#adopt(checkpoint, base)
+  }
+
+  #storeCheckpoint(checkpoint: Checkpoint, base: Position): Ticket {
+    return this.#journal.write([[this.#keys.checkpoint, CHECKPOINT.encode({ checkpoint, base })]])
+  }
+
+  #adopt(checkpoint: Checkpoint, base: Position): void {
+    this.#baseEnd = this.#items.splice(0, base.index - this.#base.index).at(-1)?.end ?? this.#baseEnd
+    this.#base = base
+    this.#checkpoint = checkpoint
+    this.#configurations = this.#configurations.filter(({ index }) => index > checkpoint.index)
+  }
+
+  #dropper(after: number, upTo: number): () => void {
+    return () => {
+      for (let index = after + 1; index <= upTo; index++) this.#journal.write([[this.#entryKey(index), null]])
+    }
+  }
+
+  #push(entry: Entry, bytes: number): void {
+    const index = this.last.index + 1
+    const isApplied = index <= this.#checkpoint.index
+    const end = (this.#items.at(-1)?.end ?? this.#baseEnd) + bytes
+    this.#items.push({ term: entry.term, end, entry: isApplied ? undefined : entry })
+    if (entry.members !== undefined && !isApplied)
+      this.#configurations.push({ index, members: entry.members })
+  }
+
+  #item(index: number): Item | undefined {
+    return this.#items[index - this.#base.index - 1]
+  }
+
+  #entryKey(index: number): string {
+    return this.#keys.log + numberKey(index)
+  }
+}
+
+/** Keys of the state begin with an ASCII letter. */
+const ALL_KEYS: Span = { after: '', before: '\x80' }

@@ -1,0 +1,321 @@
+// One member of a Raft group: its term, its votes, and its part as a follower or candidate. leader.ts has its part as the leader. Section
+// numbers are those of Ongaro's dissertation.
+//
+//   follower ──timeout──► pre-candidate ──majority──► candidate ──majority──► leader
+//      ▲                                                  ▲ │                    │
+//      │        └── `campaign` from the leader ───────────┘ │                    │
+//      └────────────────── a later term, or a leader ◄──────┴─ or no majority ◄──┘
+//
+// Every message from here leaves only when the term, the vote and the entries before it are durable.
+import type { Millis, Prng } from '@halley/model'
+import type { Journal, Ticket } from '../disk/journal.ts'
+import { type GroupKeys, VOTE } from '../disk/layout.ts'
+import { Leader } from './leader.ts'
+import type { Log } from './log.ts'
+import { allVoters, isMajority, isVoter, type Seat } from './members.ts'
+import type { Ballot, MessageOf, Position, RaftMessage } from './messages.ts'
+
+export interface RaftTimes {
+  /** Milliseconds between the heartbeats of a group's leader. */
+  readonly heartbeatMs: number
+  /** Milliseconds of its leader's silence, plus up to 40 % at random, after which a member of a group starts an election. */
+  readonly electionMs: number
+}
+
+export interface RaftInit {
+  readonly seat: Seat
+  readonly log: Log
+  readonly journal: Journal
+  readonly keys: GroupKeys
+  readonly times: RaftTimes
+  readonly prng: Prng
+  readonly now: () => Millis
+  /** @param mayWait the message may wait for other traffic to that node, up to the next heartbeat */
+  readonly send: (to: Seat, message: RaftMessage, mayWait?: boolean) => void
+  /** Something may be ready to send, or the deadline has moved closer. */
+  readonly touched: () => void
+  /** The group has another leader, or none. */
+  readonly leaderChanged: () => void
+  /** A checkpoint is durable. */
+  readonly applied: () => void
+}
+
+/** Committed entries that may wait for the next heartbeat's checkpoint. */
+const UNAPPLIED_ENTRIES = 1_000
+const UNAPPLIED_BYTES = 4 * 1024 * 1024
+
+export class Raft {
+  readonly seat: Seat
+  readonly log: Log
+  readonly #init: RaftInit
+  #term: number
+  #votedFor: Seat | undefined
+  #voteTicket: Ticket = 0
+  #commit: number
+  /** The leader of the current term, as long as it is heard. */
+  #leaderSeat: Seat | undefined
+  #heardAt = Number.NEGATIVE_INFINITY
+  #leader: Leader | undefined
+  #election: { readonly ballot: Ballot; readonly granted: Set<Seat> } | undefined
+  #electionAt: Millis = 0
+  #shared = 0
+  /** The snapshot that is being received. */
+  #incoming: { readonly term: number; readonly index: number; upTo: string } | undefined
+
+  /** @throws Damaged */
+  constructor(init: RaftInit) {
+    const { term, votedFor } = VOTE.decode(init.journal.disk.read(init.keys.vote))
+    this.#init = init
+    this.seat = init.seat
+    this.log = init.log
+    this.#term = term
+    this.#votedFor = votedFor
+    this.#commit = init.log.checkpoint.index
+    const isAlone = isMajority(init.log.configuration.members, (seat) => seat === init.seat)
+    if (!isAlone) this.#postponeElection()
+  }
+
+  get term(): number {
+    return this.#term
+  }
+
+  get commit(): number {
+    return this.#commit
+  }
+
+  /** Present while this member leads. */
+  get leader(): Leader | undefined {
+    return this.#leader
+  }
+
+  /** The leader that this member has heard from lately, which may be itself. */
+  get leaderSeat(): Seat | undefined {
+    const isHeard = this.#init.now() - this.#heardAt < this.#init.times.electionMs
+    return this.#leader !== undefined || isHeard ? this.#leaderSeat : undefined
+  }
+
+  /** When `tick` is due. */
+  get deadline(): Millis {
+    return this.#leader === undefined ? this.#electionAt : Number.POSITIVE_INFINITY
+  }
+
+  tick(): void {
+    if (this.#init.now() < this.deadline) return
+    this.#postponeElection()
+    this.#setLeader(undefined)
+    // A removed member may still be needed as leader until its removal is committed (section 4.2.2).
+    const { log, seat } = this
+    if (isVoter(log.configuration.members, seat) || isVoter(log.membersAt(this.#commit), seat))
+      this.#campaign('pre')
+  }
+
+  /** To be called every `heartbeatMs`. */
+  beat(): void {
+    this.#leader?.beat()
+    this.#apply()
+  }
+
+  /** The connection to the leader's node broke. It has probably ended, so there is no point in waiting for the whole timeout. */
+  leaderLost(): void {
+    if (this.#leader !== undefined) return
+    this.#heardAt = Number.NEGATIVE_INFINITY
+    this.#electionAt = this.#init.now() + this.#init.times.heartbeatMs * (0.1 + 0.5 * this.#init.prng.next())
+    this.#init.touched()
+  }
+
+  /** Adopts a term that another member has reached. */
+  observe(term: number): void {
+    if (term <= this.#term) return
+    this.#storeVote(term, undefined)
+    this.stepDown()
+  }
+
+  stepDown(): void {
+    if (this.#leader !== undefined) this.#postponeElection()
+    this.#leader = undefined
+    this.#election = undefined
+    this.#setLeader(undefined)
+  }
+
+  receive(from: Seat, message: RaftMessage): void {
+    if (message.type === 'vote') return this.#vote(from, message)
+    // A granted pre-vote names the term that the election would have.
+    if (!(message.type === 'voted' && message.ballot === 'pre' && message.isGranted))
+      this.observe(message.term)
+    if (message.type === 'voted') return this.#voted(from, message)
+    const isFromLeader = message.type === 'append' || message.type === 'snapshot'
+    if (message.term < this.#term) {
+      // The answer's term deposes the sender.
+      if (isFromLeader) this.#answer(from, { type: 'mismatch', previous: 0, hint: 0, round: 0 })
+    } else if (isFromLeader) this.#follow(from, message)
+    else if (message.type !== 'campaign') this.#leader?.receive(from, message)
+    else if (from === this.#leaderSeat && this.#leader === undefined) this.#campaign('transfer')
+  }
+
+  /** Calls `then` when all that this member has promised so far is durable. */
+  whenDurable(then: () => void): void {
+    this.#init.journal.after(Math.max(this.#voteTicket, this.log.ticket), then)
+  }
+
+  // ── elections ──
+
+  #campaign(ballot: Ballot): void {
+    if (ballot !== 'pre') this.#storeVote(this.#term + 1, this.seat)
+    this.#setLeader(undefined)
+    this.#postponeElection()
+    const election = { ballot, granted: new Set<Seat>() }
+    this.#election = election
+    const [term, { last }] = [this.#term + (ballot === 'pre' ? 1 : 0), this.log]
+    this.whenDurable(() => {
+      if (this.#election !== election) return
+      for (const seat of allVoters(this.log.configuration.members))
+        if (seat !== this.seat) this.#init.send(seat, { type: 'vote', term, ballot, last })
+      this.#count(this.seat)
+    })
+  }
+
+  #vote(from: Seat, { term, ballot, last }: MessageOf<'vote'>): void {
+    if (ballot !== 'transfer' && this.leaderSeat !== undefined) return
+    if (ballot !== 'pre') this.observe(term)
+    const isFree =
+      ballot === 'pre' ? term > this.#term : term === this.#term && (this.#votedFor ?? from) === from
+    const isGranted = isFree && !isBehind(last, this.log.last)
+    if (isGranted && ballot !== 'pre') {
+      this.#storeVote(term, from)
+      this.#postponeElection()
+    }
+    // Of two members that start at the same time, one yields. Otherwise they would split the votes.
+    if (isGranted && from < this.seat) this.#election = undefined
+    const answer = { type: 'voted', term: isGranted ? term : this.#term, ballot, isGranted } as const
+    this.whenDurable(() => this.#init.send(from, answer))
+  }
+
+  #voted(from: Seat, { term, ballot, isGranted }: MessageOf<'voted'>): void {
+    const isCurrent = ballot === this.#election?.ballot && term === this.#term + (ballot === 'pre' ? 1 : 0)
+    if (isGranted && isCurrent) this.#count(from)
+  }
+
+  #count(voter: Seat): void {
+    const { ballot, granted } = this.#election as { ballot: Ballot; granted: Set<Seat> }
+    granted.add(voter)
+    if (!granted.has(this.seat) || !isMajority(this.log.configuration.members, (seat) => granted.has(seat)))
+      return
+    if (ballot === 'pre') return this.#campaign('real')
+    this.#election = undefined
+    this.#incoming = undefined
+    const leader: Leader = new Leader({
+      ...this.#init,
+      term: this.#term,
+      commit: this.#commit,
+      isCurrent: () => this.#leader === leader,
+      committed: (index) => this.#committed(index),
+      stepDown: () => this.stepDown()
+    })
+    this.#leader = leader
+    leader.begin()
+    this.#setLeader(this.seat)
+  }
+
+  #postponeElection(): void {
+    const { now, times, prng } = this.#init
+    this.#electionAt = now() + times.electionMs * (1 + 0.4 * prng.next())
+  }
+
+  #storeVote(term: number, votedFor: Seat | undefined): void {
+    const { journal, keys } = this.#init
+    this.#term = term
+    this.#votedFor = votedFor
+    this.#voteTicket = journal.write([[keys.vote, VOTE.encode({ term, votedFor })]])
+  }
+
+  #setLeader(seat: Seat | undefined): void {
+    if (seat === this.#leaderSeat) return
+    this.#leaderSeat = seat
+    this.#init.leaderChanged()
+  }
+
+  // ── following ──
+
+  #follow(from: Seat, message: MessageOf<'append' | 'snapshot'>): void {
+    // A term has one leader, so only a faulty node can send this.
+    if (this.#leader !== undefined) return
+    this.#election = undefined
+    this.#heardAt = this.#init.now()
+    this.#postponeElection()
+    this.#setLeader(from)
+    if (message.type === 'append') this.#append(from, message)
+    else this.#install(from, message)
+  }
+
+  #append(from: Seat, { previous, entries, commit, shared, round, isIdle }: MessageOf<'append'>): void {
+    const { log } = this
+    if (!this.#has(previous)) {
+      const hint = previous.index > log.last.index ? log.last.index : this.#commit
+      return this.#answer(from, { type: 'mismatch', previous: previous.index, hint, round })
+    }
+    if (entries.length > 0) this.#incoming = undefined
+    let { index } = previous
+    for (const entry of entries) {
+      if (this.#has({ index: ++index, term: entry.term })) continue
+      log.truncate(index - 1)
+      log.append(entry)
+    }
+    this.#shared = shared
+    this.#committed(Math.min(commit, index))
+    this.#answer(from, { type: 'appended', index, round }, isIdle)
+  }
+
+  /** Committed entries are the same in all logs, so they need not be compared. */
+  #has({ index, term }: Position): boolean {
+    return index <= this.#commit || this.log.termAt(index) === term
+  }
+
+  #install(from: Seat, { term, checkpoint, after, pairs, isLast, round }: MessageOf<'snapshot'>): void {
+    const { log } = this
+    const { index } = checkpoint
+    if (this.#has(checkpoint)) return this.#answer(from, { type: 'appended', index, round })
+    if (this.#incoming?.term !== term || this.#incoming.index !== index)
+      this.#incoming = { term, index, upTo: '' }
+    const incoming = this.#incoming
+    if (after === incoming.upTo && !log.isWritingState) {
+      const upTo = log.replace(after, pairs, isLast)
+      if (upTo === undefined) {
+        log.restart(checkpoint)
+        this.#commit = index
+        this.#incoming = undefined
+        return this.#answer(from, { type: 'appended', index, round })
+      }
+      incoming.upTo = upTo
+    }
+    this.#answer(from, { type: 'installed', index, upTo: incoming.upTo, round })
+  }
+
+  #answer(to: Seat, answer: Answer, mayWait = false): void {
+    const message = { ...answer, term: this.#term }
+    this.whenDurable(() => this.#init.send(to, message, mayWait))
+  }
+
+  // ── applying ──
+
+  #committed(index: number): void {
+    if (index <= this.#commit) return
+    this.#commit = index
+    const applied = this.log.checkpoint.index
+    if (index - applied >= UNAPPLIED_ENTRIES || this.log.bytesBetween(applied, index) >= UNAPPLIED_BYTES)
+      this.#apply()
+  }
+
+  // Not during a snapshot: old entries would overwrite its newer values, and nothing would replay what lies between.
+  #apply(): void {
+    if (this.#incoming === undefined)
+      this.log.apply(this.#commit, this.#leader?.shared ?? this.#shared, this.#init.applied)
+  }
+}
+
+type WithoutTerm<Message> = Message extends unknown ? Omit<Message, 'term'> : never
+type Answer = WithoutTerm<Extract<RaftMessage, { readonly round: number }>>
+
+/** Whether one log is less up to date than another (section 3.6.1). */
+export function isBehind(one: Position, other: Position): boolean {
+  return one.term === other.term ? one.index < other.index : one.term < other.term
+}

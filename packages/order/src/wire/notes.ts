@@ -1,0 +1,313 @@
+// Notes as bytes: the body of the message `ordered`. Fields are written in the order in which notes.ts lists them.
+import {
+  bareKey,
+  KEY_BYTES,
+  ModelError,
+  type NodeId,
+  orderedKey,
+  REPLICAS,
+  Reader,
+  readCaller,
+  readKey,
+  readNode,
+  readRecord,
+  readRequest,
+  readResponse,
+  WireError,
+  Writer,
+  writeCaller,
+  writeRecord,
+  writeRequest,
+  writeResponse
+} from '@halley/model'
+import { type Founding, MOST_GROUPS, readFounding, writeFounding } from '../disk/layout.ts'
+import {
+  type Listed,
+  MEMBER_STATES,
+  type Note,
+  type NoteBody,
+  type Query,
+  type Result,
+  type Standing
+} from '../notes.ts'
+import {
+  readBoolean,
+  readCounter,
+  readMembers,
+  readOptional,
+  readPosition,
+  readRaftMessage,
+  readSeat,
+  writeList,
+  writeMembers,
+  writeOptional,
+  writePosition,
+  writeRaftMessage,
+  writeSeat
+} from './raft.ts'
+
+export interface Packet {
+  /** Absent: the sender knows of none. */
+  readonly founding: Founding | undefined
+  readonly notes: readonly Note[]
+}
+
+/** Most objects on a page. */
+export const PAGE_OBJECTS = 1_000
+
+/** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
+const PACKET_BYTES = 16 * 1024
+
+const writer = new Writer()
+
+/** optional founding · notes up to the end, each: type (1 byte) · group · era · its fields */
+export function encodePackets({ founding, notes }: Packet): Uint8Array[] {
+  const packets: Uint8Array[] = []
+  for (let at = 0; at < notes.length; ) {
+    writeOptional(writer.begin(), founding, writeFounding)
+    do writeNote(writer, notes[at++] as Note)
+    while (at < notes.length && writer.length < PACKET_BYTES)
+    packets.push(writer.shared())
+  }
+  return packets
+}
+
+/** Undefined if the bytes are malformed. */
+export function decodePacket(bytes: Uint8Array): Packet | undefined {
+  try {
+    const from = new Reader(bytes)
+    const founding = readOptional(from, readFounding)
+    const notes: Note[] = []
+    while (from.at < bytes.length) {
+      if (from.at > PACKET_BYTES) throw new WireError('the packet has too many notes')
+      notes.push(readNote(from))
+    }
+    return { founding, notes }
+  } catch (error) {
+    if (error instanceof WireError || error instanceof ModelError) return undefined
+    throw error
+  }
+}
+
+const TYPES = [
+  'raft',
+  'vacant',
+  'invite',
+  'seated',
+  'dismiss',
+  'find',
+  'found',
+  'ask',
+  'answer',
+  'recover'
+] as const
+
+function writeNote(to: Writer, note: Note): void {
+  to.byte(TYPES.indexOf(note.type))
+  to.whole(note.group)
+  to.whole(note.era)
+  switch (note.type) {
+    case 'raft':
+      writeSeat(to, note.from)
+      writeSeat(to, note.to)
+      return writeRaftMessage(to, note.message)
+    case 'vacant':
+    case 'seated':
+      return writeSeat(to, note.seat)
+    case 'invite':
+      return to.whole(note.term)
+    case 'dismiss':
+      return writeSeatInTerm(to, note)
+    case 'find':
+      to.byte(Number(note.founds))
+      return writeOptional(to, note.stray, writeSeatInTerm)
+    case 'found':
+      return writeOptional(to, note.standing, writeStanding)
+    case 'ask':
+    case 'answer':
+      to.text(note.origin)
+      to.whole(note.id)
+      return note.type === 'ask' ? writeQuery(to, note.query) : writeResult(to, note.result)
+    case 'recover':
+      return
+  }
+}
+
+function readNote(from: Reader): Note {
+  const type = from.oneOf('the type', TYPES)
+  const [group, era] = [from.whole('the group', 0, MOST_GROUPS - 1), readCounter(from, 'the era')]
+  return { group, era, ...readBody(from, type) }
+}
+
+function readBody(from: Reader, type: Note['type']): NoteBody {
+  switch (type) {
+    case 'raft':
+      return { type, from: readSeat(from), to: readSeat(from), message: readRaftMessage(from) }
+    case 'vacant':
+    case 'seated':
+      return { type, seat: readSeat(from) }
+    case 'invite':
+      return { type, term: readCounter(from, 'the term') }
+    case 'dismiss':
+      return { type, ...readSeatInTerm(from) }
+    case 'find':
+      return { type, founds: readBoolean(from, 'founds'), stray: readOptional(from, readSeatInTerm) }
+    case 'found':
+      return { type, standing: readOptional(from, readStanding) }
+    case 'ask':
+      return { type, origin: readNode(from), id: from.whole('the id'), query: readQuery(from) }
+    case 'answer':
+      return { type, origin: readNode(from), id: from.whole('the id'), result: readResult(from) }
+    case 'recover':
+      return { type }
+  }
+}
+
+function writeSeatInTerm(to: Writer, { seat, term }: { readonly seat: string; readonly term: number }): void {
+  writeSeat(to, seat)
+  to.whole(term)
+}
+
+function readSeatInTerm(from: Reader): { readonly seat: string; readonly term: number } {
+  return { seat: readSeat(from), term: readCounter(from, 'the term') }
+}
+
+function writeText(to: Writer, text: string | NodeId): void {
+  to.text(text)
+}
+
+function writeStanding(to: Writer, { seat, term, last, members, leader, leading }: Standing): void {
+  writeOptional(to, seat, writeSeat)
+  to.whole(term)
+  writePosition(to, last)
+  writeMembers(to, members)
+  writeOptional(to, leader, writeText)
+  writeOptional(to, leading, (_, { isServing, states }) => {
+    to.byte(Number(isServing))
+    writeList(to, states, (_, state) => to.byte(MEMBER_STATES.indexOf(state)))
+  })
+}
+
+function readStanding(from: Reader): Standing {
+  return {
+    seat: readOptional(from, readSeat),
+    term: readCounter(from, 'the term'),
+    last: readPosition(from),
+    members: readMembers(from),
+    leader: readOptional(from, readNode),
+    leading: readOptional(from, () => ({
+      isServing: readBoolean(from, 'serving'),
+      states: from.list('states', 2 * REPLICAS, () => from.oneOf('the state', MEMBER_STATES))
+    }))
+  }
+}
+
+const QUERIES = ['request', 'watch', 'list'] as const
+
+/** Keys are written without the mark of ordered ones. */
+function writeQuery(to: Writer, query: Query): void {
+  to.byte(QUERIES.indexOf(query.kind))
+  switch (query.kind) {
+    case 'request':
+      writeRequest(to, { request: { ...query.request, key: bareKey(query.request.key) } })
+      return writeCaller(to, query.caller, false)
+    case 'watch':
+      to.text(bareKey(query.key))
+      return to.whole(query.revision)
+    case 'list':
+      to.text(query.prefix)
+      to.text(query.after)
+      to.whole(query.limit)
+      return to.byte(Number(query.withRecords))
+  }
+}
+
+function readQuery(from: Reader): Query {
+  const kind = from.oneOf('the query', QUERIES)
+  switch (kind) {
+    case 'request': {
+      const { request } = readRequest(from)
+      return { kind, request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
+    }
+    case 'watch':
+      return { kind, key: orderedKey(readKey(from)), revision: readCounter(from, 'the revision') }
+    case 'list': {
+      const [prefix, after] = [from.utf8('the prefix', KEY_BYTES), from.utf8('after', KEY_BYTES)]
+      return {
+        kind,
+        prefix,
+        after,
+        limit: from.whole('the limit', 1, PAGE_OBJECTS),
+        withRecords: readBoolean(from, 'records')
+      }
+    }
+  }
+}
+
+const RESULTS = ['elsewhere', 'response', 'presence', 'page'] as const
+
+function writeResult(to: Writer, result: Result): void {
+  to.byte(RESULTS.indexOf(result.kind))
+  switch (result.kind) {
+    case 'elsewhere':
+      return to.byte(Number(result.mayHaveRun))
+    case 'response':
+      writeResponse(to, result.response)
+      return to.byte(Number(result.isRecorded))
+    case 'presence':
+      to.whole(result.revision)
+      return to.byte(Number(result.exists))
+    case 'page':
+      writeList(to, result.objects, writeListed)
+      writeList(to, result.unread, writeText)
+      return writeOptional(to, result.next, writeText)
+  }
+}
+
+function readResult(from: Reader): Result {
+  const kind = from.oneOf('the result', RESULTS)
+  switch (kind) {
+    case 'elsewhere':
+      return { kind, mayHaveRun: readBoolean(from, 'the outcome') }
+    case 'response':
+      return { kind, response: readResponse(from), isRecorded: readBoolean(from, 'recorded') }
+    case 'presence':
+      return { kind, revision: readCounter(from, 'the revision'), exists: readBoolean(from, 'exists') }
+    case 'page': {
+      const objects = from.list('objects', PAGE_OBJECTS, readListed)
+      return {
+        kind,
+        objects,
+        unread: from.list('keys', PAGE_OBJECTS, readKey),
+        next: readOptional(from, readKey)
+      }
+    }
+  }
+}
+
+function writeListed(to: Writer, { key, revision, stateBytes, writtenAt, codeHash, record }: Listed): void {
+  to.text(key)
+  for (const number of [revision, stateBytes, writtenAt]) to.whole(number)
+  writeOptional(to, codeHash, writeHash)
+  writeOptional(to, record, writeRecord)
+}
+
+function readListed(from: Reader): Listed {
+  return {
+    key: readKey(from),
+    revision: readCounter(from, 'the revision'),
+    stateBytes: from.whole('the bytes'),
+    writtenAt: from.whole('writtenAt'),
+    codeHash: readOptional(from, readHash),
+    record: readOptional(from, readRecord)
+  }
+}
+
+/** A SHA-256: 32 bytes. */
+export function writeHash(to: Writer, hash: string): void {
+  to.hex(hash, 64)
+}
+
+export function readHash(from: Reader): string {
+  return from.hex(32)
+}

@@ -1,0 +1,228 @@
+// Raft's entries and messages as bytes. The comment above each function that writes lists the parts in their order.
+import {
+  KEY_BYTES,
+  LARGE_RECORD_BYTES,
+  REPLICAS,
+  type Reader,
+  readNode,
+  WireError,
+  type Writer
+} from '@halley/model'
+import type { Change, Pair } from '../disk/journal.ts'
+import { type Members, NONCE_DIGITS, nodeOf, type Seat } from '../raft/members.ts'
+import type { Checkpoint, Entry, Position, RaftMessage } from '../raft/messages.ts'
+
+/** Highest index, term or round. Keys have six bytes for an index. */
+const HIGHEST = 2 ** 48 - 2 ** 32
+
+/** Longest key of the state: an object's key, and what objects/format.ts puts in front of it. */
+const STATE_KEY_BYTES = KEY_BYTES + 64
+
+/** More entries, changes or pairs than any message has. */
+const ITEMS = 10_000
+
+export function readCounter(from: Reader, name: string): number {
+  return from.whole(name, 0, HIGHEST)
+}
+
+export function readBoolean(from: Reader, name: string): boolean {
+  return from.flags(name, 1) === 1
+}
+
+export function writeList<T>(to: Writer, items: readonly T[], write: (to: Writer, item: T) => void): void {
+  to.whole(items.length)
+  for (const item of items) write(to, item)
+}
+
+/** whether it is there (1 byte) · the item */
+export function writeOptional<T>(
+  to: Writer,
+  item: T | undefined,
+  write: (to: Writer, item: T) => void
+): void {
+  to.byte(item === undefined ? 0 : 1)
+  if (item !== undefined) write(to, item)
+}
+
+export function readOptional<T>(from: Reader, read: (from: Reader) => T): T | undefined {
+  return readBoolean(from, 'an optional part') ? read(from) : undefined
+}
+
+/** nonce (8 bytes) · node */
+export function writeSeat(to: Writer, seat: Seat): void {
+  to.hex(seat.slice(0, NONCE_DIGITS), NONCE_DIGITS)
+  to.text(nodeOf(seat))
+}
+
+export function readSeat(from: Reader): Seat {
+  return from.actor() + readNode(from)
+}
+
+/** index · term */
+export function writePosition(to: Writer, { index, term }: Position): void {
+  to.whole(index)
+  to.whole(term)
+}
+
+export function readPosition(from: Reader): Position {
+  return { index: readCounter(from, 'the index'), term: readCounter(from, 'the term') }
+}
+
+const [OUTGOING, FORMING] = [1, 2]
+
+/** flags (outgoing, forming) · voters · outgoing voters */
+export function writeMembers(to: Writer, { voters, outgoing, isForming }: Members): void {
+  to.byte((outgoing === undefined ? 0 : OUTGOING) | (isForming ? FORMING : 0))
+  writeList(to, voters, writeSeat)
+  if (outgoing !== undefined) writeList(to, outgoing, writeSeat)
+}
+
+export function readMembers(from: Reader): Members {
+  const flags = from.flags('the members', OUTGOING | FORMING)
+  return {
+    voters: from.list('voters', REPLICAS, readSeat),
+    ...(flags & OUTGOING ? { outgoing: from.list('voters', REPLICAS, readSeat) } : {}),
+    ...(flags & FORMING ? { isForming: true } : {})
+  }
+}
+
+/** position · members */
+export function writeCheckpoint(to: Writer, checkpoint: Checkpoint): void {
+  writePosition(to, checkpoint)
+  writeMembers(to, checkpoint.members)
+}
+
+export function readCheckpoint(from: Reader): Checkpoint {
+  return { ...readPosition(from), members: readMembers(from) }
+}
+
+export function writeStateKey(to: Writer, key: string): void {
+  to.whole(key.length)
+  for (let at = 0; at < key.length; at++) to.byte(key.charCodeAt(at))
+}
+
+export function readStateKey(from: Reader): string {
+  const bytes = from.view('the key', STATE_KEY_BYTES)
+  if ((bytes[0] ?? 0) >= 0x80) throw new WireError('the key is outside the state')
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
+}
+
+const NO_BYTES = new Uint8Array(0)
+
+/** key · value, which is empty for a removal */
+function writeChange(to: Writer, [key, value]: Change): void {
+  writeStateKey(to, key)
+  to.bytes(value ?? NO_BYTES)
+}
+
+function readChange(from: Reader): Change {
+  const key = readStateKey(from)
+  if (key === '') throw new WireError('the key is empty')
+  const value = from.bytes('the value', LARGE_RECORD_BYTES)
+  return [key, value.length === 0 ? null : value]
+}
+
+function readPair(from: Reader): Pair {
+  const [key, value] = readChange(from)
+  if (value === null) throw new WireError('a value of the snapshot is empty')
+  return [key, value]
+}
+
+/** term · changes · optional members */
+export function writeEntry(to: Writer, { term, changes, members }: Entry): void {
+  to.whole(term)
+  writeList(to, changes, writeChange)
+  writeOptional(to, members, writeMembers)
+}
+
+export function readEntry(from: Reader): Entry {
+  const entry = { term: readCounter(from, 'the term'), changes: from.list('changes', ITEMS, readChange) }
+  const members = readOptional(from, readMembers)
+  return members === undefined ? entry : { ...entry, members }
+}
+
+const TYPES = [
+  'vote',
+  'voted',
+  'append',
+  'appended',
+  'mismatch',
+  'snapshot',
+  'installed',
+  'campaign'
+] as const
+const BALLOTS = ['pre', 'real', 'transfer'] as const
+
+/** type (1 byte) · term · round, if the type has one · the other fields, in the order of raft/messages.ts */
+export function writeRaftMessage(to: Writer, message: RaftMessage): void {
+  to.byte(TYPES.indexOf(message.type))
+  to.whole(message.term)
+  if ('round' in message) to.whole(message.round)
+  switch (message.type) {
+    case 'vote':
+      to.byte(BALLOTS.indexOf(message.ballot))
+      return writePosition(to, message.last)
+    case 'voted':
+      to.byte(BALLOTS.indexOf(message.ballot))
+      return to.byte(Number(message.isGranted))
+    case 'append':
+      writePosition(to, message.previous)
+      writeList(to, message.entries, writeEntry)
+      to.whole(message.commit)
+      to.whole(message.shared)
+      return to.byte(Number(message.isIdle))
+    case 'appended':
+      return to.whole(message.index)
+    case 'mismatch':
+      to.whole(message.previous)
+      return to.whole(message.hint)
+    case 'snapshot':
+      writeCheckpoint(to, message.checkpoint)
+      writeStateKey(to, message.after)
+      writeList(to, message.pairs, writeChange)
+      return to.byte(Number(message.isLast))
+    case 'installed':
+      to.whole(message.index)
+      return writeStateKey(to, message.upTo)
+    case 'campaign':
+      return
+  }
+}
+
+export function readRaftMessage(from: Reader): RaftMessage {
+  const type = from.oneOf('the type', TYPES)
+  const term = readCounter(from, 'the term')
+  if (type === 'campaign') return { type, term }
+  if (type === 'vote')
+    return { type, term, ballot: from.oneOf('the ballot', BALLOTS), last: readPosition(from) }
+  if (type === 'voted')
+    return { type, term, ballot: from.oneOf('the ballot', BALLOTS), isGranted: readBoolean(from, 'the vote') }
+  const round = readCounter(from, 'the round')
+  const index = (): number => readCounter(from, 'the index')
+  switch (type) {
+    case 'append': {
+      const [previous, entries] = [readPosition(from), from.list('entries', ITEMS, readEntry)]
+      return {
+        type,
+        term,
+        round,
+        previous,
+        entries,
+        commit: index(),
+        shared: index(),
+        isIdle: readBoolean(from, 'idle')
+      }
+    }
+    case 'appended':
+      return { type, term, round, index: index() }
+    case 'mismatch':
+      return { type, term, round, previous: index(), hint: index() }
+    case 'snapshot': {
+      const [checkpoint, after] = [readCheckpoint(from), readStateKey(from)]
+      const pairs = from.list('pairs', ITEMS, readPair)
+      return { type, term, round, checkpoint, after, pairs, isLast: readBoolean(from, 'last') }
+    }
+    case 'installed':
+      return { type, term, round, index: index(), upTo: readStateKey(from) }
+  }
+}
