@@ -1,6 +1,13 @@
 // All limits of the gateway, each with its derivation.
 import assert from 'node:assert/strict'
-import { CODE_BYTES, KEY_BYTES, PAYLOAD_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTES } from '@halley/model'
+import {
+  CODE_BYTES,
+  HTTP_OPTIONS,
+  KEY_BYTES,
+  PAYLOAD_BYTES,
+  PLAIN_VALUE_BYTES,
+  VALUE_BYTES
+} from '@halley/model'
 
 const KiB = 1024
 
@@ -13,7 +20,7 @@ export const GATEWAY_LIMITS = {
    */
   headerBytes: 256 * KiB,
   /** Default number of open connections. Each may hold one body in memory. */
-  connections: 1_024,
+  connections: HTTP_OPTIONS.connections.default,
   /** A connection that has been idle for this long is closed if another client needs its seat. */
   idleMs: 1_000,
   /** Additional connections that have yet to present a token, or to be told that there is no seat (connections.ts). */

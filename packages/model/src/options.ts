@@ -170,6 +170,17 @@ export const NODE_OPTIONS = {
   }
 } as const satisfies OptionTable
 
+/** Flags whose defaults the gateway needs. */
+export const HTTP_OPTIONS = {
+  connections: {
+    flag: '--http-connections <count>',
+    type: 'number',
+    range: [1, 1_000_000],
+    default: 1_024,
+    text: 'HTTP clients that may be connected at once'
+  }
+} as const satisfies OptionTable
+
 function limit(name: keyof ObjectLimits, flag: string, text: string) {
   const range: Bounds = [1, HIGHEST_OBJECT_LIMITS[name]]
   return { flag, type: 'number', range, default: OBJECT_LIMITS[name], text } as const

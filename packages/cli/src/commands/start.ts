@@ -1,5 +1,5 @@
 // halley start: runs a node in the foreground. This module has its flags; node-process.ts runs it.
-import { LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
+import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { type Command, Option } from 'commander'
 import {
   collected,
@@ -19,7 +19,7 @@ import {
 import { readSecret } from '../files.ts'
 import { millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
 import { LOG_FORMS, type LogForm } from '../log-line.ts'
-import { example, wholeOption, withJson } from '../options.ts'
+import { example, withJson } from '../options.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -30,7 +30,6 @@ interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly httpHost?: string[]
   readonly httpAdmin?: HostPort
   readonly httpProxy?: string[]
-  readonly httpConnections?: number
   readonly allowOrigin?: string[]
   readonly tokens?: string
   readonly tlsCert?: string
@@ -97,14 +96,6 @@ export function addStart(program: Command, terminal: Terminal): void {
       originsArgument
     )
     .addOption(
-      wholeOption(
-        '--http-connections <count>',
-        'HTTP clients that may be connected at once',
-        [1, 1_000_000],
-        1_024
-      )
-    )
-    .addOption(
       new Option(
         '--log <form>',
         'format of the log on standard error, one line for each event (default: text, or json with --json)'
@@ -126,7 +117,7 @@ export function addStart(program: Command, terminal: Terminal): void {
       if (fault !== undefined) command.error(`error: ${fault}`)
       await start(options, terminal)
     })
-  withJson(withBittorrent(withFlags(command, { ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
+  withJson(withBittorrent(withFlags(command, { ...HTTP_OPTIONS, ...TUNING_OPTIONS, ...LIMIT_OPTIONS })))
   example(
     command,
     'halley start',
@@ -185,7 +176,7 @@ function gatewayOptions(options: StartCommand) {
     names: options.httpHost,
     admin: options.httpAdmin,
     proxies: options.httpProxy,
-    connections: options.httpConnections,
+    ...readFlags(HTTP_OPTIONS, options),
     origins: options.allowOrigin,
     tokens,
     tls: cert === undefined || key === undefined ? undefined : { cert, key }
