@@ -5,8 +5,9 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import type { Page } from 'playwright-core'
-import { running, temporaryFolder } from '../packages/cli/test/captured.ts'
+import { running } from '../packages/cli/test/captured.ts'
 import { NO_BROWSER, servePage, startBrowser } from '../packages/client/test/browser.ts'
+import { temporaryFolder } from '../test/support/folder.ts'
 
 /** Two windows with the page of an example, whose object is at a node of its own. */
 async function openTwice(t: TestContext, example: string, key: string): Promise<[Page, Page]> {
@@ -14,7 +15,7 @@ async function openTwice(t: TestContext, example: string, key: string): Promise<
   const html = await readFile(file('index.html'), 'utf8')
   let node = ''
   const origin = await servePage(t, () => html.replaceAll('http://127.0.0.1:7070', node))
-  const data = join(await temporaryFolder(t), 'data')
+  const data = join(temporaryFolder(t), 'data')
   const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
   node = JSON.parse(await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')).http
   const put = { method: 'PUT', headers: { 'content-type': 'text/javascript' } }

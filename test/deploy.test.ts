@@ -1,11 +1,11 @@
 // Checks the files in `deploy` with the tools that will read them, if this machine has these tools.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { createProgram } from '../packages/cli/src/program.ts'
+import { temporaryFolder } from './support/folder.ts'
 
 const FOLDER = join(import.meta.dirname, '../deploy')
 const [unit, compose, container] = ['halley.service', 'compose.yaml', 'Dockerfile'].map((name) =>
@@ -43,8 +43,7 @@ describe('deploy', () => {
 
   it('has a valid systemd unit with few permissions', (t) => {
     if (!isThere('systemd-analyze')) return t.skip('systemd-analyze is not installed')
-    const folder = mkdtempSync(join(tmpdir(), 'halley-unit-'))
-    t.after(() => rmSync(folder, { recursive: true }))
+    const folder = temporaryFolder(t)
     const path = join(folder, 'halley.service')
     // systemd checks that the program exists.
     writeFileSync(path, unit.replace('ExecStart=halley', `ExecStart=${process.execPath}`))

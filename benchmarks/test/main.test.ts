@@ -1,10 +1,10 @@
 // The command line of `npm run bench`, and the page that is written from the results.
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { temporaryFolder } from '../../test/support/folder.ts'
 import { renewPage } from '../src/page.ts'
 import { EXPERIMENTS, SUITES } from '../src/suites.ts'
 
@@ -40,8 +40,7 @@ test('suites that the lab has taken over name their experiments, which are there
 })
 
 test('docs/performance.md agrees with the results; npm run bench -- page renews it', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'halley-page-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   await renewPage(join(folder, 'page.md'))
   const page = readFileSync(join(import.meta.dirname, '../../docs/performance.md'), 'utf8')
   assert.equal(readFileSync(join(folder, 'page.md'), 'utf8'), page)

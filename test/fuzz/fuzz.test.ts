@@ -1,10 +1,10 @@
 // A few seconds of the network fuzzer, and proof that it notices a crash. main.ts fuzzes for longer.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../support/folder.ts'
 
 function fuzz(t: TestContext, ...words: string[]): Promise<{ code: unknown; output: string }> {
   const command = [join(import.meta.dirname, 'main.ts'), '--seed', '1', ...words]
@@ -23,8 +23,7 @@ test('nodes survive odd messages in every protocol, and the fuzzer reaches each 
 })
 
 test('a crash fails the run, which prints the seed, the last messages and the stack', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'halley-fuzz-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   const launcher = join(folder, 'halley.mjs')
   writeFileSync(
     launcher,

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { describe, it, type TestContext } from 'node:test'
 import { SECOND_TRY } from '../second-try.ts'
+import { temporaryFolder } from '../support/folder.ts'
 
 const DURABILITY = 'packages/storage/test/kill.test.ts'
 const LISTED = 'examples/readmes.test.ts'
@@ -52,8 +52,7 @@ describe('a second try', { concurrency: true }, () => {
 
 /** Runs a copy of the runner on these files, each of which fails this many times and then passes. */
 async function runWithFailures(t: TestContext, failures: Record<string, number>) {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-runner-'))
-  t.after(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder(t)
   await writeFile(join(folder, 'package.json'), '{"type":"module"}')
   for (const file of ['unit.ts', 'second-try.ts', 'limits/each-file.ts', 'limits/group.ts'])
     await cp(join('test', file), join(folder, 'test', file))

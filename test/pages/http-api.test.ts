@@ -1,13 +1,11 @@
 // Runs each curl line of docs/http-api.md in order, against a member of a ring.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
+import { temporaryFolder } from '../support/folder.ts'
 import { pageOf } from './blocks.ts'
 import { NO_SHELL } from './checkout.ts'
 
@@ -24,8 +22,7 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   await node.put('greeting', { code: "export default { source: 'public', onGet() { return 'hello' } }" })
 
   // One of the commands writes a file.
-  const cwd = await mkdtemp(join(tmpdir(), 'halley-http-api-'))
-  t.after(() => rm(cwd, { recursive: true }))
+  const cwd = temporaryFolder(t)
 
   const { text, blocks } = pageOf('docs/http-api.md')
   const routes = text.match(/^## [A-Z]+ \//gm) ?? []

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readObject, SourceError, scriptOf } from '../src/index.ts'
 
 const TYPED = `import type { ActiveObject } from '@halley/aso'
@@ -39,8 +39,7 @@ it('the ending of the name tells TypeScript, in any letter case', () => {
 })
 
 it('a file is read in the encoding that it marks, and bytes that are no text are refused', async (t) => {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-aso-test-'))
-  t.after(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder(t)
   const file = join(folder, 'a.aso.js')
   const code = "export default { name: 'café' }"
   for (const bytes of [Buffer.from(`\ufeff${code}`), Buffer.from(`\ufeff${code}`, 'utf16le')]) {

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
-import { captured, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured } from './captured.ts'
 
 async function startNode(t: TestContext, data: string) {
   const node = await createNode({ data, n: 1, r: 1, w: 1 })
@@ -16,7 +17,7 @@ async function startNode(t: TestContext, data: string) {
 }
 
 test('a backup brings back all objects or single ones, and a node starts on it', async (t) => {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const [first, backup] = [await startNode(t, join(folder, 'first')), join(folder, 'monday')]
   await first.node.put('colour', { value: 'blue' })
   await first.node.put('counter', { code: 'export default { count: 5, onPut() { this.count = 0 } }' })
@@ -42,7 +43,7 @@ test('a backup brings back all objects or single ones, and a node starts on it',
 })
 
 test('a backup that fails leaves nothing behind', async (t) => {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const { node, run } = await startNode(t, join(folder, 'data'))
   node.copy = function* () {
     yield Buffer.from('halley copy 1 ')

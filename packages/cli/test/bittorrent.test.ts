@@ -2,10 +2,11 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
-import { captured, running, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured, running } from './captured.ts'
 
 test('start --bittorrent --tracker prints its addresses, serves clients, and stops cleanly', async (t) => {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const object = join(folder, 'mine.aso.js')
   await writeFile(
     object,
@@ -47,7 +48,7 @@ test('start --bittorrent --tracker prints its addresses, serves clients, and sto
 
 const skip = process.platform === 'darwin' && 'macOS has 127.0.0.1 alone'
 test('start with two --tracker addresses serves one tracker at both', { skip }, async (t) => {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const quiet = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json', '--http', '127.0.0.1:0']
   const trackers = ['--tracker', '127.0.0.1:0', '--tracker', '127.0.0.2:0']
   const node = running(t, ['start', '--data', folder, ...quiet, ...trackers])

@@ -1,8 +1,5 @@
 // Test helpers: run a command in the test's process and capture its output, or start a real process and wait for its output.
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { LAUNCHER, Program } from '../../../test/support/program.ts'
@@ -34,12 +31,6 @@ export function lastRequest(node: FakeNode): unknown {
   const { idempotencyKey, idempotencyScope: _, ...others } = options
   assert.match(String(idempotencyKey), /^[\da-f-]{36}$/)
   return { ...request, options: others }
-}
-
-export async function temporaryFolder(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-cli-test-'))
-  t.after(() => rm(folder, { recursive: true, force: true }))
-  return folder
 }
 
 /** Runs `halley` in a process of its own, which is killed at the end of the test. */

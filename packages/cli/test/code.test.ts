@@ -4,8 +4,9 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
-import { captured, lastRequest, temporaryFolder } from './captured.ts'
+import { captured, lastRequest } from './captured.ts'
 
 const PIN = '5e'.repeat(32)
 
@@ -37,7 +38,7 @@ test('put --pin reaches the node, and needs a complete hash', async (t) => {
 
 test('put removes the types of TypeScript', async (t) => {
   const { node, ask } = await served(t)
-  const file = join(await temporaryFolder(t), 'k.aso.ts')
+  const file = join(temporaryFolder(t), 'k.aso.ts')
   await writeFile(file, 'export default { n: 1 as number }')
   assert.equal((await ask('put', 'k', '--code', file)).code, 0)
   const options = { address: '127.0.0.1', code: 'export default { n: 1           }' }

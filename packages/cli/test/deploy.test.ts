@@ -4,8 +4,9 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { startGateway } from '@halley/gateway'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { FakeNode, GOT, INSPECTED, WRITTEN } from '../../gateway/test/fake-node.ts'
-import { type Captured, captured, GREETING, temporaryFolder } from './captured.ts'
+import { type Captured, captured, GREETING } from './captured.ts'
 
 async function served(
   t: TestContext
@@ -18,7 +19,7 @@ async function served(
 
 test('deploy sends the code without its types, and shows a dry run', async (t) => {
   const { node, ask } = await served(t)
-  const file = join(await temporaryFolder(t), 'k.aso.ts')
+  const file = join(temporaryFolder(t), 'k.aso.ts')
   await writeFile(file, 'export default { n: 1 as number }')
   const options = { code: 'export default { n: 1           }', address: '127.0.0.1' }
   assert.match((await ask('deploy', 'k', file)).out, /^k runs /)
@@ -33,7 +34,7 @@ test('deploy sends the code without its types, and shows a dry run', async (t) =
 
 test('deploy gives the warnings of try, and deploys all the same', async (t) => {
   const { node, ask } = await served(t)
-  const file = join(await temporaryFolder(t), 'k.aso.js')
+  const file = join(temporaryFolder(t), 'k.aso.js')
   await writeFile(
     file,
     'let n = 0\nconst more = { onUpdat() {} }\nexport default { ...more, onPut() { n++ },\n onGet() { return this.codes.pop() } }'

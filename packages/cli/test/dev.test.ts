@@ -4,8 +4,9 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { run } from '../src/program.ts'
-import { type Captured, temporaryFolder } from './captured.ts'
+import type { Captured } from './captured.ts'
 
 const COUNTER = `export default {
   count: 0,
@@ -18,7 +19,7 @@ const COUNTER = `export default {
 }`
 
 async function fileOf(t: TestContext, code: string): Promise<string> {
-  const file = join(await temporaryFolder(t), 'counter.aso.js')
+  const file = join(temporaryFolder(t), 'counter.aso.js')
   await writeFile(file, code)
   return file
 }

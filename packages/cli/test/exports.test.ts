@@ -6,8 +6,9 @@ import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { startGateway } from '@halley/gateway'
 import type { ExportPage } from 'halley'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
-import { captured, temporaryFolder } from './captured.ts'
+import { captured } from './captured.ts'
 
 const PAGES: Readonly<Record<string, ExportPage>> = {
   first: {
@@ -28,7 +29,7 @@ async function served(t: TestContext) {
   node.exporting = async (next = 'first') => PAGES[next] as ExportPage
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const run = (...words: string[]) => captured(...words, '--node', gateway.url)
   const imported = () => node.asked.flatMap((one) => (one.op === 'import' ? one : []))
   return { node, run, imported, file: join(folder, 'all.jsonl') }

@@ -7,7 +7,8 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
-import { captured, GREETING, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured, GREETING } from './captured.ts'
 
 const WAYS: Readonly<Record<string, (text: string) => Buffer>> = {
   'with a byte-order mark': (text) => Buffer.from(`\ufeff${text}`),
@@ -30,7 +31,7 @@ async function listener(t: TestContext): Promise<{ url: string; put: unknown[] }
 }
 
 test('files are read alike in every Unicode encoding and with any line ends', async (t) => {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const { url, put } = await listener(t)
   const key = join(folder, 'key.pem')
   assert.equal((await captured('keygen', key)).code, 0)
@@ -52,7 +53,7 @@ test('files are read alike in every Unicode encoding and with any line ends', as
 })
 
 test('a file in another encoding is refused with advice', async (t) => {
-  const file = join(await temporaryFolder(t), 'latin1.json')
+  const file = join(temporaryFolder(t), 'latin1.json')
   await writeFile(file, '{\n"café": 1}', 'latin1')
   const { code, err } = await captured('put', 'a', '--value-file', file)
   assert.equal(code, 1)
@@ -63,7 +64,7 @@ test('a file in another encoding is refused with advice', async (t) => {
 })
 
 test('the extension of a TypeScript file may be in capitals', async (t) => {
-  const file = join(await temporaryFolder(t), 'HELLO.ASO.TS')
+  const file = join(temporaryFolder(t), 'HELLO.ASO.TS')
   await writeFile(file, 'export default { n: 1 as number }')
   assert.match((await captured('try', file)).out, /"n":1/)
 })
@@ -77,7 +78,7 @@ test('null, false, 0 and empty values are put as they are', async (t) => {
       assert.equal((await captured(command, 'a', '--payload', text, '--node', url)).code, 0, text)
       assert.equal(put.pop(), `/v1/objects/a?payload=${encodeURIComponent(text)}`)
     }
-    const object = join(await temporaryFolder(t), 'echo.aso.js')
+    const object = join(temporaryFolder(t), 'echo.aso.js')
     await writeFile(
       object,
       'export default { onGet ({ payload }) { return { payload } }, onUpdate (incoming) { comet.log(JSON.stringify([incoming])) } }'

@@ -4,9 +4,9 @@ import { spawn, spawnSync } from 'node:child_process'
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { LAUNCHER } from '../../../test/support/program.ts'
 import { until } from '../../../test/support/wait.ts'
-import { temporaryFolder } from './captured.ts'
 
 const skip = process.platform !== 'linux' && 'the signs are Linux’s'
 
@@ -36,7 +36,7 @@ interface Started {
 
 /** A node in a session of its own, by `command`. */
 async function started(t: TestContext, command: readonly string[], inTerminal = false): Promise<Started> {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const said = () => readFile(join(folder, 'out'), 'utf8').catch(() => '')
   const all = [...command, LAUNCHER, 'start', '--json', '--data', join(folder, 'd'), '--http', '127.0.0.1:0']
   const line = `exec ${all.map((word) => `'${word}'`).join(' ')} > '${join(folder, 'out')}'`
@@ -55,7 +55,7 @@ const { outlivesTerminal }: { outlivesTerminal(begun: string | undefined, proc: 
   await import(new URL('../bin/hang-up.js', import.meta.url).href)
 
 test('nohup and services are recognized, and a terminal is not mistaken for them', async (t) => {
-  const proc = await temporaryFolder(t)
+  const proc = temporaryFolder(t)
   const told = async (session: number, terminal: number, flags: string, input: string) => {
     const folder = join(proc, `${session} ${terminal} ${flags} ${input.replaceAll('/', '-')}`)
     for (const name of ['fd', 'fdinfo']) await mkdir(join(folder, name), { recursive: true })

@@ -4,13 +4,14 @@ import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { captured, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured } from './captured.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** Where npm has nothing to install, as all packages are in reach. */
 async function folderWithPackages(t: TestContext): Promise<string> {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'junction')
   return folder
 }
@@ -61,7 +62,7 @@ test('the name of the project replaces that of the template everywhere', async (
 })
 
 test('init never changes existing files', async (t) => {
-  const folder = join(await temporaryFolder(t), 'mine')
+  const folder = join(temporaryFolder(t), 'mine')
   await mkdir(folder)
   await writeFile(join(folder, 'mine.aso.ts'), 'precious')
   const { code, err } = await captured('init', folder)

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { destroy, type ForeignNode, foreignNode } from '../../bittorrent/test/mainline/clients.ts'
-import { captured, temporaryFolder } from './captured.ts'
+import { captured } from './captured.ts'
 
 const NODES = 12
 
@@ -13,7 +14,7 @@ test('a Mainline network is crawled from one of its nodes', async (t) => {
   t.after(() => Promise.all(nodes.map(destroy)))
   const address = (at: number) => `127.0.0.1:${nodes[at]?.address().port}`
   for (let at = 0; at < NODES; at++) nodes.push(await foreignNode(at === 0 ? [] : [address(at >> 1)]))
-  const out = join(await temporaryFolder(t), 'crawl')
+  const out = join(temporaryFolder(t), 'crawl')
   const crawled = await captured('lab', 'crawl', '--mainline', address(3), '--rate', '1000', '--out', out)
   assert.equal(crawled.code, 0, crawled.err)
   assert.match(crawled.out, new RegExp(`^${NODES} nodes found, ${NODES} of them answered\n`))
@@ -32,7 +33,7 @@ test('a crawl needs an address, and says if nobody is there', async (t) => {
   const gone = await foreignNode([])
   const { port } = gone.address()
   await destroy(gone)
-  const out = join(await temporaryFolder(t), 'crawl')
+  const out = join(temporaryFolder(t), 'crawl')
   const silent = await captured('lab', 'crawl', '--mainline', `127.0.0.1:${port}`, '--out', out)
   assert.equal(silent.code, 1)
   assert.match(silent.err, /nobody answers at 127\.0\.0\.1:\d+.*NETWORK_SILENT/)

@@ -7,8 +7,9 @@ import { setTimeout } from 'node:timers/promises'
 import { startGateway } from '@halley/gateway'
 import { readExperiment } from '@halley/lab'
 import { createNode } from 'halley'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { sessionsOf } from '../src/commands/lab-watch.ts'
-import { captured, temporaryFolder } from './captured.ts'
+import { captured } from './captured.ts'
 
 test('what several objects saw of a node is one session, unless it was away', () => {
   const [start, every] = [1_900_000_000_000, 1_000]
@@ -29,7 +30,7 @@ test('objects are put first, and later tell what they saw', async (t) => {
   t.after(() => second.stop())
   const gateway = await startGateway(first, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
-  const file = join(await temporaryFolder(t), 'sessions.txt')
+  const file = join(temporaryFolder(t), 'sessions.txt')
   const watch = (...more: string[]) =>
     captured('lab', 'watch', 'north', 'south', '--every', '1s', '--node', gateway.url, ...more)
   assert.match((await watch()).out, /^2 objects put\. They look around every 1 s, and collect every 6 s:/)

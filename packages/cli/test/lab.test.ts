@@ -3,12 +3,13 @@ import assert from 'node:assert/strict'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
-import { captured, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured } from './captured.ts'
 
 const SMALL = 'title: Small\nnodes: 40\nduration: 10 min\nworkload.lookups: 20\nseeds: 2\n'
 
 test('an experiment is run, compared with itself, and one of its lookups explained', async (t) => {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const [file, out] = [join(folder, 'small.yaml'), join(folder, 'results')]
   await writeFile(file, `${SMALL}expect: { success: above 50 % }\n`)
   const ran = await captured('lab', 'run', file, '--out', out, '--threads', '1')
@@ -27,7 +28,7 @@ test('an experiment is run, compared with itself, and one of its lookups explain
 })
 
 test('a wrong file ends with exit code 2, and a line for each fault', async (t) => {
-  const file = join(await temporaryFolder(t), 'wrong.yaml')
+  const file = join(temporaryFolder(t), 'wrong.yaml')
   await writeFile(file, 'nodes: many\noverlay.kk: 3\nexpect: { speed: above 3 }\n')
   const { code, err, out } = await captured('lab', 'run', file)
   assert.equal(code, 2)
@@ -51,14 +52,14 @@ test('without an experiment, or with one that is not there, the command says wha
 test('the experiments that come along are listed, and their files printed', async (t) => {
   const { out } = await captured('lab', 'list')
   assert.match(out, /^rfm19\.1: .*\n {2}ProbeLab.*; takes about \d+ (?:s|min)$/m)
-  const file = join(await temporaryFolder(t), 'mine.yaml')
+  const file = join(temporaryFolder(t), 'mine.yaml')
   await writeFile(file, (await captured('lab', 'list', 'rfm19.1')).out)
   assert.match(await readFile(file, 'utf8'), /^title: /m)
   assert.match((await captured('lab', 'list', 'nonsense')).err, /there is no experiment nonsense/)
 })
 
 test('a folder without results is named', async (t) => {
-  const folder = join(await temporaryFolder(t), 'empty')
+  const folder = join(temporaryFolder(t), 'empty')
   assert.match((await captured('lab', 'why', folder)).err, /there is no folder .*RESULTS_INVALID/)
   await mkdir(folder)
   assert.match((await captured('lab', 'compare', folder, folder)).err, /has no results of halley lab run/)

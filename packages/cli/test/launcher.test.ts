@@ -5,7 +5,8 @@ import { appendFile, cp, mkdir, readdir, symlink, writeFile } from 'node:fs/prom
 import { dirname, join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { GREETING, running, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { GREETING, running } from './captured.ts'
 
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url))
 
@@ -37,7 +38,7 @@ test('on an old Node, the launcher starts the Node of the checkout', { skip }, a
 })
 
 test('on an old Node, the launcher passes signals and the exit code on', { skip }, async (t) => {
-  const args = ['start', '--data', join(await temporaryFolder(t), 'd'), '--http', '127.0.0.1:0', '--json']
+  const args = ['start', '--data', join(temporaryFolder(t), 'd'), '--http', '127.0.0.1:0', '--json']
   const node = running(t, args, OLD)
   await node.says('"started"')
   node.child.kill('SIGINT')
@@ -46,7 +47,7 @@ test('on an old Node, the launcher passes signals and the exit code on', { skip 
 })
 
 test('on an old Node, the program ends when its launcher is killed', { skip }, async (t) => {
-  const args = ['start', '--data', join(await temporaryFolder(t), 'd'), '--http', '127.0.0.1:0', '--json']
+  const args = ['start', '--data', join(temporaryFolder(t), 'd'), '--http', '127.0.0.1:0', '--json']
   const node = running(t, args, OLD)
   await node.says('"started"')
   node.child.kill('SIGKILL')
@@ -90,7 +91,7 @@ test('a program that cannot be bundled runs from its sources, and says why', asy
 
 /** The sources with the packages of this checkout, and no cache. */
 async function copiedCheckout(t: TestContext): Promise<string> {
-  const checkout = join(await temporaryFolder(t), 'checkout')
+  const checkout = join(temporaryFolder(t), 'checkout')
   for (const part of ['packages', 'sandbox', 'examples', 'docs', 'package.json', 'package-lock.json'])
     await cp(join(CHECKOUT, part), join(checkout, part), { recursive: true })
   const modules = join(checkout, 'node_modules')

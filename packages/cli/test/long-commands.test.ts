@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { ODD_KEYS } from '../../model/test/odd-texts.ts'
 import { CliError } from '../src/errors.ts'
 import { Retries } from '../src/retries.ts'
-import { captured, temporaryFolder } from './captured.ts'
+import { captured } from './captured.ts'
 import { badGateway, type FaultyProxy, startProxy } from './proxy.ts'
 
 /** More than one page of an export. */
@@ -23,7 +24,7 @@ async function served(t: TestContext, isFilled = true) {
   t.after(() => gateway.stop())
   if (isFilled) for (const key of KEYS) await node.import(key, [{ value: `${key}\r\n` }])
   const proxy = await startProxy(t, gateway.url)
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const run = (...words: string[]) => captured(...words, '--node', proxy.url)
   const stored = async () => (await node.keys({ limit: 1_000 })).keys.map(({ key }) => key).sort()
   return { node, proxy, run, stored, folder, file: join(folder, 'all.jsonl') }

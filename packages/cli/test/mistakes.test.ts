@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
-import { captured, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured } from './captured.ts'
 
 const get = (body: string): string => `export default {\n  async onGet () { ${body} }\n}`
 
@@ -78,7 +79,7 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
 
 for (const [mistake, [source, says]] of Object.entries(MISTAKES))
   test(`the error for this mistake says what to do instead: ${mistake}`, async (t) => {
-    const file = join(await temporaryFolder(t), 'first.aso.js')
+    const file = join(temporaryFolder(t), 'first.aso.js')
     await writeFile(file, source)
     const { code, err } = await captured('try', file)
     assert.equal(code, 1)
@@ -88,7 +89,7 @@ for (const [mistake, [source, says]] of Object.entries(MISTAKES))
   })
 
 test('try notes functions whose names look like misspelt handlers', async (t) => {
-  const file = join(await temporaryFolder(t), 'first.aso.js')
+  const file = join(temporaryFolder(t), 'first.aso.js')
   await writeFile(
     file,
     'export default { onget () {}, onRead () {}, once () {}, onlyOne () {}, onPut () {} }'
@@ -106,7 +107,7 @@ test('try notes functions whose names look like misspelt handlers', async (t) =>
 })
 
 test('with --json, the advice is a property of its own', async (t) => {
-  const file = join(await temporaryFolder(t), 'first.aso.js')
+  const file = join(temporaryFolder(t), 'first.aso.js')
   await writeFile(file, get(`console.log('here')`))
   const { error } = JSON.parse((await captured('try', file, '--json')).err)
   assert.deepEqual([error.code, error.line], ['HANDLER_THREW', 2])

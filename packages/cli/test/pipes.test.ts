@@ -7,11 +7,12 @@ import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import fc from 'fast-check'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { LAUNCHER } from '../../../test/support/program.ts'
 import { FakeNode } from '../../gateway/test/fake-node.ts'
 import { oddTexts } from '../../model/test/odd-texts.ts'
 import { linesOf } from '../src/lines.ts'
-import { captured, temporaryFolder } from './captured.ts'
+import { captured } from './captured.ts'
 
 const UNIX = { skip: process.platform === 'win32' }
 const LINE = '{"key": "colour", "value": "blue"}'
@@ -21,7 +22,7 @@ async function served(t: TestContext) {
   node.exporting = async () => ({ objects: [{ key: 'k', versions: [{ value: 1 }] }], unread: [], silent: [] })
   const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
   t.after(() => gateway.stop())
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   /** Runs a script of bash. Its standard input and output are sockets. */
   const shell = (script: string, input = '') =>
     new Promise<{ isOk: boolean; out: string; err: string }>((resolve) => {

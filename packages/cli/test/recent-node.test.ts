@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
-import { temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 
 type Pause = (ms: number) => Promise<void>
 
@@ -89,7 +89,7 @@ test('where nothing can install a Node, the message says so', async (t) => {
 /** An empty node_modules, and an installer that runs `script` with the folder of the environment in `$prefix`. */
 async function prepared(t: TestContext, script: string) {
   t.mock.method(console, 'log', () => {})
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const modules = join(folder, 'node_modules')
   await mkdir(modules)
   const installer = join(folder, 'micromamba')

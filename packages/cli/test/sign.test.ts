@@ -4,10 +4,11 @@ import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
 import { signCode } from 'halley'
-import { captured, GREETING, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured, GREETING } from './captured.ts'
 
 test('keygen makes a private file that only its owner can read, and never overwrites one', async (t) => {
-  const file = join(await temporaryFolder(t), 'operator.pem')
+  const file = join(temporaryFolder(t), 'operator.pem')
   const { code, out } = await captured('keygen', file)
   assert.equal(code, 0)
   assert.match(out, /^[\w-]{43}$/)
@@ -24,7 +25,7 @@ test('keygen makes a private file that only its owner can read, and never overwr
 })
 
 test('sign also signs texts, except those that look like signed code', async (t) => {
-  const file = join(await temporaryFolder(t), 'maker.pem')
+  const file = join(temporaryFolder(t), 'maker.pem')
   const { out: publicKey } = await captured('keygen', file)
   const { out: signature } = await captured('sign', '--text', 'é, 1', '--key', file)
   const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: publicKey }, format: 'jwk' })

@@ -7,8 +7,9 @@ import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import test, { type TestContext } from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { LAUNCHER, type Program } from '../../../test/support/program.ts'
-import { captured, GREETING, running, temporaryFolder } from './captured.ts'
+import { captured, GREETING, running } from './captured.ts'
 
 const ALONE = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json']
 
@@ -19,7 +20,7 @@ interface Started extends Program {
 }
 
 async function started(t: TestContext, ...more: string[]): Promise<Started> {
-  const data = join(await temporaryFolder(t), 'data')
+  const data = join(temporaryFolder(t), 'data')
   const node = running(t, ['start', '--data', data, '--http', '127.0.0.1:0', ...ALONE, ...more])
   const { event, http, addresses } = JSON.parse(await node.says('"started"'))
   assert.equal(event, 'started')
@@ -72,7 +73,7 @@ test('the log has a line for each event, with its time, also as text', async (t)
 
 const full = process.platform !== 'linux' && 'only Linux has a file that is always full'
 test('a node goes on if its log cannot be written', { skip: full }, async (t) => {
-  const data = join(await temporaryFolder(t), 'data')
+  const data = join(temporaryFolder(t), 'data')
   const words = [LAUNCHER, 'start', '--data', data, '--http', '127.0.0.1:0', ...ALONE]
   const child = spawn('sh', ['-c', 'exec "$0" "$@" 2>/dev/full', process.execPath, ...words])
   t.after(() => child.kill('SIGKILL'))
@@ -138,7 +139,7 @@ test('a used port or a bad address ends start with exit code 1 and one line', as
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve))
   t.after(() => other.close())
   const { port } = other.address() as AddressInfo
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   for (const [args, code] of [
     [['--http', `127.0.0.1:${port}`], 'PORT_IN_USE'],
     [['--listen', `/ip4/127.0.0.1/tcp/${port}`], 'PORT_IN_USE'],
@@ -163,7 +164,7 @@ test('a data folder that another node uses is refused', async (t) => {
 })
 
 test('a node with tokens serves commands that give one, and reads them from its file', async (t) => {
-  const tokens = join(await temporaryFolder(t), 'tokens')
+  const tokens = join(temporaryFolder(t), 'tokens')
   await writeFile(tokens, '\ufeff# ours\r\nwrite "first" # the shop\r\noperate second\r\n')
   const node = await started(t, '--tokens', tokens, '--http-admin', '127.0.0.1:0')
   const { httpAdmin } = JSON.parse(node.lines[0]!)

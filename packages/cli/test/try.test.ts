@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test from 'node:test'
-import { captured, GREETING, running, temporaryFolder } from './captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured, GREETING, running } from './captured.ts'
 
 test('try shows the reply, both states, and what was used of each limit', async () => {
   const { code, out } = await captured('try', GREETING, '--local', '{"gets": 4}')
@@ -50,7 +51,7 @@ const OUTCOMES: readonly (readonly [args: string[], decision: string, state: obj
 ]
 
 test('every event runs its handler', async (t) => {
-  const file = join(await temporaryFolder(t), 'events.aso.js')
+  const file = join(temporaryFolder(t), 'events.aso.js')
   await writeFile(file, EVENTS)
   for (const [args, decision, state] of OUTCOMES) {
     const { code, out, err } = await captured('try', file, ...args, '--json')
@@ -65,7 +66,7 @@ test('every event runs its handler', async (t) => {
 })
 
 test('onMerge gets the siblings as from a node, with names and times, in order', async (t) => {
-  const file = join(await temporaryFolder(t), 'merging.aso.js')
+  const file = join(temporaryFolder(t), 'merging.aso.js')
   await writeFile(file, 'export default { a: 1, b: 1, onMerge (siblings) { return { ...this, siblings } } }')
   const { out } = await captured(
     'try',
@@ -103,7 +104,7 @@ const BAD: readonly (readonly [source: string, code: string, place: RegExp])[] =
 ]
 
 test('a failed handler ends try with exit code 1, and the line and column if known', async (t) => {
-  const file = join(await temporaryFolder(t), 'bad.aso.js')
+  const file = join(temporaryFolder(t), 'bad.aso.js')
   for (const [source, code, place] of BAD) {
     await writeFile(file, source)
     const { code: exit, out, err } = await captured('try', file)
@@ -124,7 +125,7 @@ export default {
 }`
 
 test('TypeScript runs as it is, and errors have the lines of the file', async (t) => {
-  const file = join(await temporaryFolder(t), 'typed.aso.ts')
+  const file = join(temporaryFolder(t), 'typed.aso.ts')
   await writeFile(file, TYPED.replace('for (;;) this.n++', 'return ++this.n'))
   const { out } = await captured('try', file, '--json')
   assert.equal(JSON.parse(out).reply, 2)
@@ -137,7 +138,7 @@ test('TypeScript runs as it is, and errors have the lines of the file', async (t
 })
 
 test('--watch runs the file again each time it is saved, also after an error', async (t) => {
-  const file = join(await temporaryFolder(t), 'watched.aso.ts')
+  const file = join(temporaryFolder(t), 'watched.aso.ts')
   const save = (reply: string) => writeFile(file, `export default { onGet() { return ${reply} } }`)
   await save('"first"')
   const program = running(t, ['try', file, '--watch'])
@@ -165,7 +166,7 @@ const CALLING = `export default {
 }`
 
 test('calls are answered as in a network of one node, and shown', async (t) => {
-  const file = join(await temporaryFolder(t), 'calling.aso.js')
+  const file = join(temporaryFolder(t), 'calling.aso.js')
   await writeFile(file, CALLING)
   const plain = JSON.parse((await captured('try', file, '--json')).out)
   assert.deepEqual(plain.reply, [['try'], 'OWN_NODE', 'FOREIGN_KEY'])
@@ -181,13 +182,13 @@ test('calls are answered as in a network of one node, and shown', async (t) => {
 })
 
 test('--watch fails if the file does not exist at the beginning', async (t) => {
-  const { code, err } = await captured('try', join(await temporaryFolder(t), 'none.aso.ts'), '--watch')
+  const { code, err } = await captured('try', join(temporaryFolder(t), 'none.aso.ts'), '--watch')
   assert.equal(code, 1)
   assert.match(err, /FILE_UNREADABLE/)
 })
 
 test('what an object logs or throws is printed without control characters', async (t) => {
-  const file = join(await temporaryFolder(t), 'loud.aso.js')
+  const file = join(temporaryFolder(t), 'loud.aso.js')
   await writeFile(
     file,
     "export default { onGet ({ payload }) { comet.log('\\u001b[2J'); if (payload) throw new Error('\\u001b[31m'); return '\\u009b31m' } }"
@@ -200,7 +201,7 @@ test('what an object logs or throws is printed without control characters', asyn
 })
 
 test('try names the limit that binds first, and takes the limits of a node', async (t) => {
-  const file = join(await temporaryFolder(t), 'grow.aso.js')
+  const file = join(temporaryFolder(t), 'grow.aso.js')
   await writeFile(
     file,
     `export default { onUpdate({ size = 0, rounds = 0 }) { this.text = 'x'.repeat(size); while (rounds-- > 0); } }`
@@ -223,7 +224,7 @@ test('try names the limit that binds first, and takes the limits of a node', asy
 })
 
 test('--user is the caller.user of the handler', async (t) => {
-  const file = join(await temporaryFolder(t), 'owned.aso.js')
+  const file = join(temporaryFolder(t), 'owned.aso.js')
   await writeFile(file, 'export default { onPut({ user }) { if (!user) return null; this.owner = user } }')
   assert.match((await captured('try', file, '--event', 'put')).out, /decision +refuse/)
   assert.match(

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { running, temporaryFolder } from '../../cli/test/captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { running } from '../../cli/test/captured.ts'
 import type { Client } from '../src/index.ts'
 import { NO_BROWSER, servePage, startBrowser } from './browser.ts'
 import { startProxy } from './proxy.ts'
@@ -19,7 +20,7 @@ test('two pages change an object together', { skip: NO_BROWSER }, async (t) => {
       window.client = createClient()
     </script>`
   )
-  const data = join(await temporaryFolder(t), 'data')
+  const data = join(temporaryFolder(t), 'data')
   const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
   const started = running(t, ['start', ...words, '--allow-origin', origin])
   node = JSON.parse(await started.says('"started"')).http

@@ -6,7 +6,8 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { Page } from 'playwright-core'
-import { running, temporaryFolder } from '../../cli/test/captured.ts'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { running } from '../../cli/test/captured.ts'
 import { startProxy } from '../../cli/test/proxy.ts'
 import { NO_BROWSER, startBrowser } from '../../client/test/browser.ts'
 
@@ -14,7 +15,7 @@ const { SCREENSHOTS } = process.env
 
 /** Starts nodes that know each other. @returns their HTTP addresses */
 async function startNodes(t: TestContext, count: number, ...options: string[]): Promise<string[]> {
-  const folder = await temporaryFolder(t)
+  const folder = temporaryFolder(t)
   const urls: string[] = []
   let bootstrap: string[] = []
   for (let at = 0; at < count; at++) {
@@ -222,7 +223,7 @@ test('with tokens, the console shows what the token allows', {
   skip: NO_BROWSER,
   timeout: 300_000
 }, async (t) => {
-  const file = join(await temporaryFolder(t), 'tokens')
+  const file = join(temporaryFolder(t), 'tokens')
   await writeFile(file, 'read reader\noperate operator\n')
   const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1', '--tokens', file)
   const page = await openConsole(t, node)
@@ -244,7 +245,7 @@ test('at an address that serves only objects, the console has no sections for op
   skip: NO_BROWSER,
   timeout: 300_000
 }, async (t) => {
-  const file = join(await temporaryFolder(t), 'tokens')
+  const file = join(temporaryFolder(t), 'tokens')
   await writeFile(file, 'read reader\n')
   const [node = ''] = await startNodes(t, 1, '--tokens', file, '--http-admin', '127.0.0.1:0')
   const page = await openConsole(t, node)

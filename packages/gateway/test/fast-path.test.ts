@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { type AddressInfo, connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { Quota } from '@halley/model'
 import { fastify } from 'fastify'
 import { type GetResult, HalleyError } from 'halley'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { serveFastPath } from '../src/adapters/fast-path.ts'
 import { Connections } from '../src/connections/connections.ts'
 import { Incidents } from '../src/connections/incidents.ts'
@@ -126,8 +126,7 @@ test('only a simple get with the same headers bypasses fastify', async (t) => {
 })
 
 test('a connection that may get may not do so with another token, host or page', async (t) => {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-plain-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   const file = join(folder, 'tokens')
   await writeFile(file, 'read 2c26b46b68ffc68ff99b453c\n')
   const { gateway } = await served(t, {}, { tokens: file })

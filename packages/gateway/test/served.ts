@@ -1,12 +1,12 @@
 // A gateway over a fake node for one test, and three ways to talk to it: with HTTP, over a WebSocket, and with bytes of one's own.
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { type Agent, request } from 'node:http'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { WebSocket } from 'ws'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { type Gateway, type GatewayOptions, startGateway } from '../src/start.ts'
 import { FakeNode } from './fake-node.ts'
 
@@ -162,8 +162,7 @@ export async function opened(url: string, headers: Record<string, string> = {}) 
 }
 
 export async function fileOf(t: TestContext, text: string | Buffer): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-gateway-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   const file = join(folder, 'file')
   await writeFile(file, text)
   return file

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json, text } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
 import { connect, type TLSSocket } from 'node:tls'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
 import { GATEWAY_LIMITS } from '../src/limits.ts'
 import { startGateway } from '../src/start.ts'
@@ -21,8 +21,7 @@ const skip = spawnSync('openssl', ['version']).status === 0 ? false : 'openssl i
 const EC = ['ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1']
 
 function certify(t: TestContext) {
-  const folder = mkdtempSync(join(tmpdir(), 'halley-tls-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')]
   const make = (name: string, kind = EC, days = 90) => {
     const subject = ['-subj', `/CN=${name}`, '-addext', 'subjectAltName=IP:127.0.0.1']

@@ -1,10 +1,8 @@
 // What a node remembers of where others are.
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { AddressBook } from '../src/adapters/address-book.ts'
 import { portsInRing } from '../src/adapters/ring.ts'
 import { createNode } from '../src/index.ts'
@@ -36,8 +34,7 @@ test('a book of an earlier version is read; what is no address is left out', asy
 })
 
 test('an address that cannot be dialled is not remembered: earlier versions would not start with it', async (t) => {
-  const data = await mkdtemp(join(tmpdir(), 'halley-book-'))
-  t.after(() => rm(data, { recursive: true }))
+  const data = temporaryFolder(t)
   const bootstrap = ['/ip4/127.0.0.1/udp/1/p2p/12D3KooWNt2igwTVzA22BqGUJHpo9nMgD7LAAmbbaEuGRNXUSUcp']
   await assert.rejects(createNode({ data, bootstrap }), { code: 'BAD_MULTIADDR' })
   const storage = await openLmdbStorage({ folder: data })

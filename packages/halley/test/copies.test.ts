@@ -1,14 +1,13 @@
 // Data folders are read without a node: all of a network's together, and damaged ones as far as possible.
 import assert from 'node:assert/strict'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { createNode, type ExportedObject, readCopies } from '../src/index.ts'
 
 test('copies of several nodes are merged, and an object is lost only if all its copies are damaged', async (t) => {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-copies-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   const names = ['a', 'b'].map((name) => join(folder, name))
   for (const [at, data] of names.entries()) {
     const node = await createNode({ data, n: 1, r: 1, w: 1 })

@@ -1,12 +1,12 @@
 // `local` never goes back in time: a node on a backup, a copy or a snapshot of its data folder begins without it.
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readFile, rename, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { holdingsOf, keyBytes, readIndexEntry } from '@halley/model'
 import { openLmdbStorage, type Storage } from '@halley/storage'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readCopy } from '../src/adapters/disk.ts'
 import { type CreateNodeOptions, createNode, type HalleyNode, saveCopy } from '../src/index.ts'
 import { clusters } from './memory-cluster.ts'
@@ -33,8 +33,7 @@ async function count(
 }
 
 async function folders(t: TestContext): Promise<(name: string) => string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-old-copies-'))
-  t.after(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder(t)
   return (name) => join(folder, name)
 }
 

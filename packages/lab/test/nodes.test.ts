@@ -1,9 +1,9 @@
 // Whole simulated nodes in experiments: requests for objects, churn, programs in the nodes, and unsupported settings.
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { ExperimentError, readExperiment } from '../src/experiment/read.ts'
 import { runNodes } from '../src/nodes/run.ts'
 import type { LookupRow, NodeRow, StepRow } from '../src/rows.ts'
@@ -110,8 +110,7 @@ workload: { objects: 1, every: 10 s }`)
   })
 
   it('run the program of the objects, and count what it costs', async (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'halley-lab-'))
-    t.after(() => rmSync(folder, { recursive: true }))
+    const folder = temporaryFolder(t)
     const file = join(folder, 'count.js')
     writeFileSync(file, 'export default { gets: 0, onGet() { this.gets++; return this.gets } }')
     const { lookups, nodes } = await run(`${SMALL}\nprogram: ${file}\nworkload: { objects: 5, every: 20 s }`)

@@ -1,10 +1,10 @@
 // The model of the overlay: its parts against plain computations, and small networks whose results are known.
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { createPrng } from '@halley/model'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { createDraw } from '../src/overlay/churn.ts'
 import { livesSeen } from '../src/overlay/observe.ts'
@@ -485,8 +485,7 @@ workload: { objects: 50, lookups: 200, republish: ${republish} }`)
 
 describe('files', () => {
   function write(t: TestContext, text: string): string {
-    const folder = mkdtempSync(join(tmpdir(), 'lab-'))
-    t.after(() => rmSync(folder, { recursive: true }))
+    const folder = temporaryFolder(t)
     writeFileSync(join(folder, 'data'), text)
     return join(folder, 'data')
   }

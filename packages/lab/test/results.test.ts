@@ -1,8 +1,7 @@
 // The folder of results: the same each time, continued after an interruption, extended, and never lost by mistake.
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import {
@@ -15,6 +14,7 @@ import {
   storyOf,
   tell
 } from '@halley/lab'
+import { temporaryFolder } from '../../../test/support/folder.ts'
 import { figuresOf } from '../src/results/figures.ts'
 import { variantsOf } from '../src/results/summary.ts'
 
@@ -27,8 +27,7 @@ seeds: 2
 `
 
 async function temporary(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-lab-test-'))
-  t.after(() => rm(folder, { recursive: true, force: true }))
+  const folder = temporaryFolder(t)
   return folder
 }
 

@@ -17,14 +17,14 @@ export interface Subject {
   flipBit?(space: Space, key: Uint8Array): void
   /** Closes the storage and opens it again on the same disk. */
   reopen(): Promise<Storage>
+  /** Called after each test. */
+  cleanUp?(): Promise<void>
 }
 
 export interface Implementation {
   readonly name: string
   readonly supports: { readonly flipBit: boolean }
   open(): Promise<Subject>
-  /** Called after each test. */
-  cleanUp?(subject: Subject): Promise<void>
 }
 
 export function testConformance(implementation: Implementation): void {
@@ -34,7 +34,7 @@ export function testConformance(implementation: Implementation): void {
       try {
         await body(subject)
       } finally {
-        await implementation.cleanUp?.(subject)
+        await subject.cleanUp?.()
       }
     })
   }

@@ -1,63 +1,17 @@
 // The engine with LMDB: the conformance suite, with commits that are made to fail.
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
-import type { Engine } from '../src/engine.ts'
-import { StorageError } from '../src/errors.ts'
-import { type LmdbEngine, openLmdbEngine } from '../src/lmdb/engine.ts'
+import { openLmdbEngine } from '../src/lmdb/engine.ts'
 import { openLmdbStorage } from '../src/open.ts'
-import type { Storage } from '../src/port.ts'
-import { createStorage } from '../src/storage.ts'
-import { type Subject, testConformance } from './conformance.ts'
+import { testConformance } from './conformance.ts'
+import { onDisk } from './on-disk.ts'
 import { bytes, put, scanned, text, withFolder } from './words.ts'
 
 const MAP = 1024 * 1024
-const folders = new WeakMap<Subject, { folder: string; storages: Storage[] }>()
 
-testConformance({
-  name: 'lmdb',
-  supports: { flipBit: false },
-  async open(): Promise<Subject> {
-    const folder = mkdtempSync(join(tmpdir(), 'halley-storage-'))
-    const file = join(folder, 'test.mdb')
-    const failures = new Set<number>()
-    let commits = 0
-    const open = async () => {
-      const engine = failing(await openLmdbEngine(file, MAP), () => failures.has(++commits))
-      const storage = createStorage(engine, '00112233445566aa')
-      storages.push(storage)
-      return storage
-    }
-    const storages: Storage[] = []
-    const subject: Subject = {
-      storage: await open(),
-      failCommit: (n) => failures.add(commits + n),
-      async reopen() {
-        await subject.storage.close()
-        return open()
-      }
-    }
-    folders.set(subject, { folder, storages })
-    return subject
-  },
-  async cleanUp(subject) {
-    const { folder, storages } = folders.get(subject)!
-    for (const storage of storages) await storage.close()
-    rmSync(folder, { recursive: true })
-  }
-})
-
-function failing(engine: LmdbEngine, fails: () => boolean): Engine {
-  return {
-    ...engine,
-    async commit(changes) {
-      if (fails()) throw new StorageError('DISK_FULL', 'told to fail')
-      await engine.commit(changes)
-    }
-  }
-}
+testConformance(onDisk('lmdb', (folder) => openLmdbEngine(join(folder, 'test.mdb'), MAP)))
 
 describe('lmdb: the database file', () => {
   it('a copy under way ends when the storage is closed', () =>

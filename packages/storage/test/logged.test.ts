@@ -1,21 +1,20 @@
 // The engine with a log: the conformance suite, random writes and kills compared with a model, and disks that fail.
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
+import type { Engine } from '../src/engine.ts'
 import { StorageError } from '../src/errors.ts'
 import { LOG_FRAME_MAX_BYTES, LOG_WAIT_MS } from '../src/limits.ts'
 import { type LmdbEngine, openLmdbEngine } from '../src/lmdb/engine.ts'
 import { createLoggedEngine } from '../src/log/logged-engine.ts'
 import { type Change, SPACES, type Storage } from '../src/port.ts'
 import { createStorage } from '../src/storage.ts'
-import { type Subject, testConformance } from './conformance.ts'
+import { testConformance } from './conformance.ts'
 import { asKilled, logOf, withLog } from './logs.ts'
+import { ACTOR, onDisk } from './on-disk.ts'
 import { bytes, put, remove, scanned, text, withFolder } from './words.ts'
-
-const ACTOR = '00112233445566aa'
 
 /** A storage with a log, and its database, which can be put in the way of. */
 async function opened(folder: string, hurt: Partial<LmdbEngine> = {}): Promise<Storage> {
@@ -23,44 +22,14 @@ async function opened(folder: string, hurt: Partial<LmdbEngine> = {}): Promise<S
   return createStorage(await createLoggedEngine(base, join(folder, 'halley.log')), ACTOR)
 }
 
-const folders = new WeakMap<Subject, { folder: string; storages: Storage[] }>()
+async function openEngine(folder: string): Promise<Engine> {
+  return createLoggedEngine(
+    await openLmdbEngine(join(folder, 'halley.mdb'), 1_000_000),
+    join(folder, 'halley.log')
+  )
+}
 
-testConformance({
-  name: 'log',
-  supports: { flipBit: false },
-  async open(): Promise<Subject> {
-    const folder = mkdtempSync(join(tmpdir(), 'halley-storage-'))
-    const failures = new Set<number>()
-    let commits = 0
-    const storages: Storage[] = []
-    const open = async () => {
-      const base = await openLmdbEngine(join(folder, 'halley.mdb'), 1_000_000)
-      const engine = await createLoggedEngine(base, join(folder, 'halley.log'))
-      const commit = async (changes: readonly Change[]) => {
-        if (failures.has(++commits)) throw new StorageError('DISK_FULL', 'told to fail')
-        await engine.commit(changes)
-      }
-      const storage = createStorage({ ...engine, commit }, ACTOR)
-      storages.push(storage)
-      return storage
-    }
-    const subject: Subject = {
-      storage: await withLog(await open(), folder),
-      failCommit: (n) => failures.add(commits + n),
-      async reopen() {
-        await subject.storage.close()
-        return open()
-      }
-    }
-    folders.set(subject, { folder, storages })
-    return subject
-  },
-  async cleanUp(subject) {
-    const { folder, storages } = folders.get(subject)!
-    for (const storage of storages) await storage.close()
-    rmSync(folder, { recursive: true })
-  }
-})
+testConformance(onDisk('log', openEngine, withLog))
 
 /** From now on, writes to files other than those of LMDB fail if `fails` says so, but the disk has them all the same. */
 async function failingDisk(t: TestContext): Promise<{ fails: boolean }> {

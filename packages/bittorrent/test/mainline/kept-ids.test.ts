@@ -1,9 +1,9 @@
 // Our own ids, kept across starts.
 import assert from 'node:assert/strict'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { temporaryFolder } from '../../../../test/support/folder.ts'
 import { compactOf } from '../../src/addresses.ts'
 import { encode } from '../../src/bencode.ts'
 import { BittorrentCounts } from '../../src/counts.ts'
@@ -14,8 +14,7 @@ import { MemoryItems, MemorySwarms } from './memory.ts'
 import { HASH, query, Wired } from './wired.ts'
 
 async function temporary(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'halley-ids-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder(t)
   return folder
 }
 

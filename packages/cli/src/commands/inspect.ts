@@ -1,5 +1,5 @@
 // halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
-import type { Quorum, Spent, Timer } from '@halley/model'
+import type { Quorum, Spent, Timer, VersionSummary } from '@halley/model'
 import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { ask, objectPath } from '../ask.ts'
@@ -9,17 +9,7 @@ import type { Terminal } from '../terminal.ts'
 
 /** The gateway's answer. */
 export interface Inspected {
-  readonly versions: readonly {
-    readonly version: string
-    readonly kind: 'value' | 'tombstone'
-    readonly codeHash?: string
-    readonly owner?: string
-    readonly handlers: readonly string[]
-    readonly stateBytes: number
-    readonly timers?: readonly Timer[]
-    readonly writtenAt: number
-    readonly expiresAt?: number
-  }[]
+  readonly versions: readonly (Omit<VersionSummary, 'dot'> & { readonly version: string })[]
   readonly replicas: readonly {
     readonly node: string
     readonly role: 'home' | 'fallback' | 'leased'

@@ -1,19 +1,10 @@
 // halley peers: lists the other nodes that a node knows.
 import type { Command } from 'commander'
+import type { PeerView } from 'halley'
 import { ask } from '../ask.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
 import { columns } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
-
-interface Peer {
-  readonly id: string
-  readonly addresses: readonly string[]
-  readonly connected: boolean
-  readonly relayed?: true
-  readonly rttMs?: number
-  readonly estimatedRttMs?: number
-  readonly version?: string
-}
 
 export function addPeers(program: Command, terminal: Terminal): void {
   const command = program
@@ -21,12 +12,12 @@ export function addPeers(program: Command, terminal: Terminal): void {
     .description('List the other nodes that a node knows.')
     .action(async ({ json, ...target }: NodeOptions) => {
       const { body } = await ask(target, { method: 'GET', path: '/v1/peers' })
-      terminal.out(json ? JSON.stringify(body) : show(body.peers as Peer[]))
+      terminal.out(json ? JSON.stringify(body) : show(body.peers as PeerView[]))
     })
   example(withNode(command), 'halley peers')
 }
 
-function show(peers: readonly Peer[]): string {
+function show(peers: readonly PeerView[]): string {
   if (peers.length === 0)
     return 'no other nodes yet; "halley start --bootstrap MULTIADDR" starts one that joins this one'
   return columns(

@@ -81,6 +81,21 @@ const UPDATE = '`true`: only change an existing object; if there is none, the er
 const CODE = `JavaScript of at most ${CODE_BYTES} bytes (\`--max-code\`): a module whose default export is the object`
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
+const PUT_ERRORS: RouteDescription['errors'] = [
+  'a body',
+  'a key',
+  'the nodes that hold the object',
+  'a write',
+  'a context or a condition',
+  'a handler',
+  'NOT_FOUND',
+  'PIN_MISMATCH',
+  'CODE_INVALID',
+  'CODE_TOO_LARGE',
+  'QUORUM_INVALID',
+  'DURATION_INVALID'
+]
+
 const PUT: RouteDescription = {
   does: 'Stores a value, or an object with code. The body is JSON with the properties below, or the code itself as `text/javascript`.',
   right: 'write',
@@ -108,20 +123,7 @@ const PUT: RouteDescription = {
   statuses: { 200: 'the object is durable at `w` nodes' },
   answerHeaders: { ...ANSWER_HEADERS, ...TAG },
   answer: { ...WRITTEN, ...STANDING },
-  errors: [
-    'a body',
-    'a key',
-    'the nodes that hold the object',
-    'a write',
-    'a context or a condition',
-    'a handler',
-    'NOT_FOUND',
-    'PIN_MISMATCH',
-    'CODE_INVALID',
-    'CODE_TOO_LARGE',
-    'QUORUM_INVALID',
-    'DURATION_INVALID'
-  ],
+  errors: PUT_ERRORS,
   example: `-X PUT http://127.0.0.1:7070/v1/objects/colour -H 'content-type: application/json' -d '{"value": "blue"}'`
 }
 
@@ -143,20 +145,7 @@ const DEPLOY: RouteDescription = {
   statuses: { 200: 'the object has the new code, durable at `w` nodes' },
   answerHeaders: ANSWER_HEADERS,
   answer: { ...WRITTEN, ...STANDING },
-  errors: [
-    'a body',
-    'a key',
-    'the nodes that hold the object',
-    'a write',
-    'a context or a condition',
-    'a handler',
-    'NOT_FOUND',
-    'PIN_MISMATCH',
-    'CODE_INVALID',
-    'CODE_TOO_LARGE',
-    'QUORUM_INVALID',
-    'DURATION_INVALID'
-  ],
+  errors: PUT_ERRORS,
   example: `http://127.0.0.1:7070/v1/objects/greeting/code -H 'content-type: text/javascript' -d 'export default { onGet() { return "hello" } }'`
 }
 

@@ -6,17 +6,8 @@
 //    tears batches may also leave the first stores of one.
 //
 // Faults make the disk slow, full or broken, and damage copies.
-import type {
-  EncodedValue,
-  IndexMark,
-  Key,
-  Membership,
-  Millis,
-  NodeId,
-  ObjectRecord,
-  Prng
-} from '@halley/model'
-import type { Effect } from '@halley/node'
+import type { Key, Membership, Millis, NodeId, Prng } from '@halley/model'
+import type { Effect, Input } from '@halley/node'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { draw, type Latency, steady } from './latency.ts'
@@ -35,11 +26,7 @@ export interface DiskOptions {
   readonly commits: 'alone' | 'batches' | 'torn'
 }
 
-export interface Copy {
-  readonly record: ObjectRecord
-  readonly local: EncodedValue | null
-  readonly mark?: { readonly n: number; readonly epoch: number }
-}
+export type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
 
 type Debt = Extract<Effect, { type: 'storage.owe' }>['debts'][number]
 
@@ -47,18 +34,7 @@ type Debt = Extract<Effect, { type: 'storage.owe' }>['debts'][number]
 export type Unreadable = 'CORRUPT_VALUE' | 'READ_FAILED'
 
 /** One atomic change. */
-export interface Store {
-  readonly key: Key
-  readonly record?: ObjectRecord
-  readonly local?: EncodedValue | null
-  readonly hints: readonly NodeId[]
-  readonly unhints: readonly NodeId[]
-  readonly index?: IndexMark
-  readonly unindex?: number
-  readonly wake?: Millis
-  readonly unwake?: Millis
-  readonly forgotten?: true
-  readonly epoch?: number
+export type Store = Extract<Effect, { type: 'storage.store' }>['store'] & {
   /** The members of the ring. Such a store contains nothing else. */
   readonly membership?: Membership
 }
