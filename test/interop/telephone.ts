@@ -116,11 +116,11 @@ export async function runTelephones(clients: readonly string[]): Promise<void> {
         }
         const ann = telephone('ann', 6, 2)
         const carl = telephone('carl', 7, 3)
-        for (const one of [ann, carl]) await one.matches(/registered successfully/)
+        for (const one of [ann, carl]) await one.prints('registered successfully')
         carl.child.stdin!.write(`/dial sip:ann@${hostAt(3)}\n`)
-        for (const one of [ann, carl]) await one.matches(/Call established/)
+        for (const one of [ann, carl]) await one.prints('Call established')
         carl.child.stdin!.write('/hangup\n')
-        await ann.matches(/session closed/)
+        await ann.prints('session closed')
         for (const one of [ann, carl]) await one.stop()
         console.log(`baresip: a call by ${protocol}`)
       }

@@ -90,6 +90,11 @@ export class Program {
     await this.#waitFor(`"${text}" on stderr`, () => this.err.includes(text) || undefined)
   }
 
+  /** Waits until stdout or stderr contains the text. */
+  async prints(text: string): Promise<void> {
+    await this.#waitFor(`"${text}"`, () => this.out.includes(text) || this.err.includes(text) || undefined)
+  }
+
   /** Waits for the end. */
   async result(): Promise<Ended> {
     const { code } = await this.ended
