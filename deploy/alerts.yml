@@ -15,7 +15,7 @@ groups:
           summary: '{{ $labels.instance }} does not answer. Start it again.'
 
       - alert: HalleyRequestsFail
-        expr: sum by (code) (rate(halley_http_errors_total{code=~".*_QUORUM_UNMET|NO_REPLICA|TIMEOUT|STORAGE_FAILED|INTERNAL"}[1m])) > 0
+        expr: sum by (code) (rate(halley_http_errors_total{code=~".*_QUORUM_UNMET|NO_REPLICA|NO_MAJORITY|FOUNDER_UNREACHABLE|TIMEOUT|STORAGE_FAILED|INTERNAL"}[1m])) > 0
         for: 30s
         annotations:
           summary: 'Requests fail with {{ $labels.code }}. See "halley peers" and the logs.'

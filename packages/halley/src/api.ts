@@ -470,6 +470,8 @@ export interface HealthView {
   /** `12 objects have one copy less than they should; repaired in about 40 s` */
   readonly summary: string
   readonly copies: CopiesView
+  /** The groups of ordered objects. Absent: the cluster has none. */
+  readonly groups?: readonly GroupView[]
   /** Why no further node may be stopped now, a sentence each. Empty: one may. */
   readonly beforeStop: readonly string[]
   /** As in the status. */

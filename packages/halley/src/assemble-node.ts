@@ -114,6 +114,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   }
   const driver = new Driver(parts)
   closers.push(() => driver.stop())
+  const feed = (input: Input): void => driver.feed(input)
   const book = new AddressBook(storage, () => counters.add('addressBookFailures'))
   const lastPorts = book.ports ?? portsInRing(identity.id, known)
   const cluster = await clusterOptions({
@@ -125,7 +126,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     known,
     onKept: (kept) => {
       audience.kept = kept
-      driver.feed({ type: 'order.beginnings', ...beginningsOf(kept, identity.id) })
+      feed({ type: 'order.beginnings', ...beginningsOf(kept, identity.id) })
     },
     onFailure: () => counters.add('addressBookFailures')
   })
@@ -133,7 +134,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(() => network.stop())
   closers.push(keepBook(book, network))
   driver.start(network, ...(chosen.placement === 'ring' ? [ringStart(known, options, network)] : []))
-  if (chosen.placement === 'xor') closers.push(watchNeighbours(network, (input) => driver.feed(input)))
+  if (chosen.placement === 'xor') closers.push(watchNeighbours(network, feed))
   const isRefused = network.cluster?.().misfit !== undefined
   if (known === undefined && (options.bootstrap ?? []).length > 0 && !isRefused) await acquainted(node)
   closers.push(
@@ -142,11 +143,11 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       network,
       counters,
       quorum: chosen.quorum,
-      copies: new Copies(requests, health.refusals, (input) => driver.feed(input))
+      copies: new Copies(requests, health.refusals, feed),
+      groups: () => requests.survey('order.survey', feed)
     })
   )
   const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits)
-  const feed = (input: Input): void => driver.feed(input)
   const ordered = orderedObjects({
     client: new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, orderedKey),
     requests,

@@ -298,6 +298,11 @@ export class Node {
     }
   }
 
+  /** Groups of which this node has data, and hears no leader. */
+  get leaderless(): number {
+    return this.#ordered.order.leaderless
+  }
+
   /** The number of groups of ordered objects, if this node knows of their founding. */
   get groups(): number | undefined {
     return this.#ordered.order.groups

@@ -125,6 +125,10 @@ export class Order {
     return this.#seats?.size ?? 0
   }
 
+  get leaderless(): number {
+    return this.#seats?.leaderless ?? 0
+  }
+
   set beginnings(beginnings: Beginnings) {
     this.#beginnings = beginnings
   }

@@ -3,13 +3,14 @@ import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
 import type { Millis, Quorum } from '@halley/model'
 import type { Network } from '@halley/network'
-import type { Node } from '@halley/node'
+import type { GroupView, Node } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
 import type { CopiesView, HealthView, Readiness } from '../api.ts'
 import type { Counters } from '../counters.ts'
 import { HalleyError } from '../errors.ts'
 import { type Copies, CountTimes, copiesText, isSound } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
+import { judgeGroups } from './groups.ts'
 import { Refusals } from './refusals.ts'
 import { type LogEvent, type Said, type Snapshot, shortage, shortageWithoutOne, Watch } from './watch.ts'
 
@@ -28,6 +29,8 @@ interface MonitoredNode {
   readonly counters: Counters
   readonly quorum: Quorum
   readonly copies: Copies
+  /** Asks how the groups of ordered objects stand. */
+  readonly groups: () => Promise<readonly GroupView[]>
 }
 
 export class Health {
@@ -85,27 +88,34 @@ export class Health {
     return this.#monitored?.copies.last
   }
 
-  /** Counts the copies of all objects now. */
+  /** Counts the copies of all objects now, and the members of all groups. */
   async view(): Promise<HealthView> {
     const monitored = this.#monitored as MonitoredNode
-    const copies = await monitored.copies.look()
+    const [copies, groups] = await Promise.all([monitored.copies.look(), monitored.groups()])
+    const verdict =
+      groups.length === 0 ? undefined : judgeGroups(groups, (node) => monitored.node.isDown(node))
     const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
     const reasons = [
       isSound(copies) ? undefined : text,
       shortage(snapshot) ?? shortageWithoutOne(snapshot),
+      verdict?.beforeStop,
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
       refusedBy(snapshot)
     ]
-    // The warning about copies is older than the text.
+    // The warnings about copies and groups are older than the texts.
     const warnings = [...this.#watch.warnings].flatMap(([name, warning]) =>
-      name === 'copies' ? [] : [warning]
+      name === 'copies' || name === 'groups' ? [] : [warning]
     )
     return {
-      summary: text,
+      summary:
+        verdict === undefined
+          ? text
+          : `${copies.objects === 0 && isSound(copies) ? '' : `${text}; `}${verdict.summary}`,
       copies,
+      ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),
-      warnings: [...warnings, ...this.#losses()]
+      warnings: [...warnings, ...(verdict?.warning === undefined ? [] : [verdict.warning]), ...this.#losses()]
     }
   }
 
@@ -170,9 +180,18 @@ export class Health {
       disk: this.disk.refusal,
       clockAheadMs: -node.clockAhead(steadyNow(), wallMs()),
       counters: { ...counters.all(), ...node.counts },
-      copies: copies.last
+      copies: copies.last,
+      leaderless: node.leaderless,
+      isExposed: node.groups !== undefined && isOpen(network)
     }
   }
+}
+
+/** Whether any node beyond this machine may join. */
+function isOpen(network: Network): boolean {
+  const isLoopback = (address: string): boolean => /^\/(ip4\/127\.|ip6\/::1\/)/.test(address)
+  const cluster = network.cluster?.()
+  return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isLoopback)
 }
 
 function refusedBy({ disk }: Snapshot): string | undefined {

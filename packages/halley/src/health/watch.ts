@@ -41,6 +41,10 @@ export interface Snapshot {
   readonly counters: Readonly<Record<string, number>>
   /** The result of the last count of missing copies (copies.ts). */
   readonly copies: CopiesView | undefined
+  /** Groups of ordered objects of which this node has data, and hears no leader. */
+  readonly leaderless?: number
+  /** Whether the cluster has ordered objects, and admits strangers. */
+  readonly isExposed?: boolean
 }
 
 export interface SeenPeer {
@@ -111,6 +115,7 @@ export class Watch {
     this.#checkPeers(snapshot, now)
     this.#checkDisk(snapshot, now)
     this.#checkQuorums(snapshot, now)
+    this.#checkGroups(snapshot, now)
     this.#checkClock(snapshot, now)
     this.#checkCopies(snapshot, now)
     for (const name of OTHER_TROUBLE) this.#checkCounter(name, snapshot, now)
@@ -183,6 +188,38 @@ export class Watch {
         level: 'info',
         event: 'disk-writes',
         message: `the disk takes writes again, after ${showDuration(ms)}`
+      })
+    })
+  }
+
+  #checkGroups({ leaderless = 0, isExposed = false }: Snapshot, now: Millis): void {
+    this.#track('groups', leaderless > 0, STARTUP_MS, now, {
+      begins: () => ({
+        level: 'error',
+        event: 'groups-leaderless',
+        message: 'this node hears no leader in some groups of ordered objects',
+        remedy:
+          '"halley health" names the members that are down. Start them; if they are gone for good, see "halley recover"',
+        details: { groups: leaderless }
+      }),
+      ends: (ms) => ({
+        level: 'info',
+        event: 'groups-led',
+        message: `all groups of this node have leaders again, after ${showDuration(ms)}`
+      })
+    })
+    this.#track('exposed', isExposed, 0, now, {
+      begins: () => ({
+        level: 'warn',
+        event: 'groups-exposed',
+        message:
+          'this node requires no secret, so any node that reaches it can join the groups of ordered objects and break their order',
+        remedy: 'Start all nodes with --secret-file'
+      }),
+      ends: () => ({
+        level: 'info',
+        event: 'groups-closed',
+        message: 'this node is no longer reachable from other machines'
       })
     })
   }

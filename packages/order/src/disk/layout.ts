@@ -1,4 +1,4 @@
-// Where the groups keep their data, and the small records among it (docs/wire.md, "Ordered objects").
+// Where the groups keep their data, and the small records among it.
 //
 //   F                     the founding: its id, and the number of groups
 //   G group s             this node's seat in the group, and the group's era

@@ -74,6 +74,12 @@ export class Seats {
     return [...this.#places.values()].filter(({ is }) => is === 'seat').length
   }
 
+  /** Groups in which this node heard no leader at the last heartbeat. */
+  get leaderless(): number {
+    return [...this.#places.values()].filter((place) => place.is !== 'changing' && place.leaderlessBeats > 0)
+      .length
+  }
+
   get deadline(): Millis {
     return this.#places.size === 0 ? Number.POSITIVE_INFINITY : Math.min(this.#beatAt, this.#tickAt)
   }
