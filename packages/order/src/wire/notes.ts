@@ -53,7 +53,7 @@ export interface Packet {
 }
 
 /** Most objects on a page. */
-export const PAGE_OBJECTS = 1_000
+const PAGE_OBJECTS = 1_000
 
 /** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
 const PACKET_BYTES = 16 * 1024

@@ -96,12 +96,12 @@ export function readCheckpoint(from: Reader): Checkpoint {
   return { ...readPosition(from), members: readMembers(from) }
 }
 
-export function writeStateKey(to: Writer, key: string): void {
+function writeStateKey(to: Writer, key: string): void {
   to.whole(key.length)
   for (let at = 0; at < key.length; at++) to.byte(key.charCodeAt(at))
 }
 
-export function readStateKey(from: Reader): string {
+function readStateKey(from: Reader): string {
   const bytes = from.view('the key', STATE_KEY_BYTES)
   if ((bytes[0] ?? 0) >= 0x80) throw new WireError('the key is outside the state')
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
