@@ -113,8 +113,15 @@ export type Asked =
 
 /** Answers for the next calls; each may throw, or take its time. */
 export class FakeNode implements HalleyNode {
-  get ordered(): HalleyNode['ordered'] {
-    throw new Error('the fake has no ordered objects')
+  #ordered: (FakeNode & HalleyNode['ordered']) | undefined
+
+  /** A second fake, in a cluster without groups. */
+  get ordered(): FakeNode & HalleyNode['ordered'] {
+    this.#ordered ??= Object.assign(new FakeNode(), {
+      groups: async () => [],
+      recover: async () => ({ founded: true, groups: [] })
+    })
+    return this.#ordered
   }
 
   readonly id = 'nodeA'

@@ -380,6 +380,8 @@ export interface WriteResult extends Answer {
 /** See `halley inspect`. */
 export type Inspection = Omit<InspectedResponse, 'ok' | 'op' | 'context' | 'usage'> & {
   readonly context: string
+  /** For an ordered object: see GetResult. */
+  readonly revision?: number
   /** The limits of the node that was asked. */
   readonly limits?: ObjectLimits
 }

@@ -278,7 +278,7 @@ export class Client {
       quorum,
       spent,
       limits: this.#limits,
-      context: encodeContext(this.#key(key), context)
+      ...contextIn(this.#key(key), context)
     }
   }
 

@@ -15,7 +15,7 @@ export function httpApiPage(routes: readonly Route[], lines: readonly string[]):
     // HEAD is a GET without the body.
     if (method === 'HEAD') return []
     if (about === undefined) throw new Error(`${method} ${path} does not describe itself in its config`)
-    return [{ method, path, about }]
+    return about.isOrdered ? [] : [{ method, path, about }]
   })
   const missing = [...lines.flatMap((line) => undescribed(line, routes)), ...unexplainedCodes(described)]
   if (missing.length > 0)
@@ -28,6 +28,8 @@ A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.
 [tokens](security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. It has to give the right of the route, or a later one in
 the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}.
 
+- Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, answers have a
+  \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
 - A key in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - What JSON lacks is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](objects/values.md).
 - A route that takes parameters refuses those that are not listed here, so that no misspelt one is ignored.

@@ -103,7 +103,10 @@ function allowOrigin(
 ): Answer | undefined {
   setHeader('access-control-allow-origin', origin)
   if (method !== 'OPTIONS' || headers['access-control-request-method'] === undefined) {
-    setHeader('access-control-expose-headers', 'ETag, Halley-Context, Retry-After, X-Request-Id')
+    setHeader(
+      'access-control-expose-headers',
+      'ETag, Halley-Context, Halley-Revision, Retry-After, X-Request-Id'
+    )
     return undefined
   }
   return {

@@ -4,7 +4,7 @@
 // INTERNAL without details.
 import { type ErrorDetails, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
-import { type Answer, CONTEXT_HEADER } from '../call.ts'
+import { type Answer, versionHeaders } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { GatewayError, ObjectNotFound } from './errors.ts'
 import { statusOf } from './statuses.ts'
@@ -36,8 +36,7 @@ export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): 
 
 function errorHeaders(error: { readonly code: string }, { retryAfterMs }: ErrorDetails): Answer['headers'] {
   if (error.code === 'TOKEN_INVALID') return { 'www-authenticate': 'Bearer realm="halley"' }
-  if (error instanceof ObjectNotFound && error.context !== undefined)
-    return { [CONTEXT_HEADER]: error.context }
+  if (error instanceof ObjectNotFound && error.read !== undefined) return versionHeaders(error.read)
   return typeof retryAfterMs === 'number'
     ? { 'retry-after': String(Math.ceil(retryAfterMs / 1_000)) }
     : undefined

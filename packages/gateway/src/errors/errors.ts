@@ -1,5 +1,7 @@
 // Errors that the gateway itself raises, rather than the node. The codes are stable, because clients switch on them.
+
 import { CodedError, type FailureCode } from '@halley/model'
+import type { Versioned } from '../call.ts'
 
 /** docs/errors.md is generated from this table. statuses.ts has the HTTP statuses, together with those of the node's codes. */
 export const GATEWAY_ERRORS = {
@@ -122,11 +124,12 @@ export class GatewayError extends CodedError<GatewayErrorCode> {
 }
 
 export class ObjectNotFound extends GatewayError {
-  /** The context of the read, which a client can send with the put that creates the object. */
-  readonly context: string | undefined
+  /** The read that found nothing. A client can send its context with the put that creates the object. */
+  readonly read: Versioned | undefined
 
-  constructor(key: string, { what = 'object', context }: { what?: string; context?: string } = {}) {
-    super('NOT_FOUND', `there is no ${what} under ${JSON.stringify(key)}`)
-    this.context = context
+  constructor(key: string, { what = 'object', read }: { what?: string; read?: Versioned } = {}) {
+    const details = read?.revision === undefined ? {} : { revision: read.revision }
+    super('NOT_FOUND', `there is no ${what} under ${JSON.stringify(key)}`, details)
+    this.read = read
   }
 }

@@ -1,7 +1,7 @@
 // Keeps the last hour of metrics in memory, for the console and for operators without Prometheus: one sample every ten seconds.
 import { steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
-import { KEY_SPACES } from '../routes/key-spaces.ts'
+import { OBJECT_PATH, ORDERED_PATH } from '../routes/key-spaces.ts'
 
 const EVERY_MS = 10_000
 const SAMPLES = 360
@@ -54,7 +54,7 @@ export class LastHour {
 
   /** Records an answered request. @param route its pattern */
   answered(route: string, status: number, seconds: number): void {
-    if (!KEY_SPACES.some(({ object }) => object === route)) return
+    if (route !== OBJECT_PATH && route !== ORDERED_PATH) return
     const bucket = Math.ceil(Math.log((seconds * 1_000) / SHORTEST_MS) / Math.log(GROWTH))
     this.#durations[Math.min(BUCKETS - 1, Math.max(0, bucket))]!++
     if (status === 429 || status >= 500) this.#failed++

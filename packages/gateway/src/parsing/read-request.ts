@@ -11,6 +11,7 @@ import {
   fromJson,
   KEY_BYTES,
   ModelError,
+  orderedKey,
   parseJsonText,
   parseKey,
   type Value
@@ -100,7 +101,7 @@ export function readPut(call: Call): PutOptions {
 
 /** Whether the query asks for a `set`, which replaces all versions. @throws ModelError REQUEST_INVALID if the other options forbid it */
 export function isSet(call: Call, { code, context }: PutOptions, value: Value | undefined): value is Value {
-  if (!isTrue(readQuery(call), 'set')) return false
+  if (!readFlag(readQuery(call), 'set')) return false
   if (value !== undefined && code === undefined && context === undefined) return true
   throw invalid('with "set" a PUT has a value, but neither code nor a context')
 }
@@ -114,7 +115,7 @@ export function readDeploy(call: Call): DeployOptions {
   return {
     code,
     ...optional('signature', signature, 'a string', isString),
-    ...(isTrue(query, 'dryRun') ? { dryRun: true } : {}),
+    ...(readFlag(query, 'dryRun') ? { dryRun: true } : {}),
     ...callerOptions(call),
     ...requestIdOptions(call),
     ...retryOptions(call),
@@ -124,8 +125,10 @@ export function readDeploy(call: Call): DeployOptions {
   }
 }
 
-function isTrue(query: Record<string, string>, name: string): boolean {
-  if (query[name] === undefined || query[name] === 'false') return false
+/** A query parameter that is true or false; undefined if it is absent. */
+export function readFlag(query: Record<string, string>, name: string): boolean | undefined {
+  if (query[name] === undefined) return undefined
+  if (query[name] === 'false') return false
   if (query[name] === 'true' || query[name] === '') return true
   throw invalid(`the parameter "${name}" has to be "true", or absent`)
 }
@@ -248,7 +251,7 @@ function readContexts(
   if (tags === '*') return tags
   if (tags.length === 0)
     throw invalid('If-Match and If-None-Match need the ETag of an answer, or *; one of them is empty')
-  const key = readKey(call)
+  const key = call.about.isOrdered ? orderedKey(readKey(call)) : readKey(call)
   return tags
     .filter(isCompared)
     .map(contextOf)

@@ -12,6 +12,8 @@ export interface RouteDescription {
   readonly right: Right | 'none'
   /** The answer is a stream that does not end by itself. */
   readonly isEndless?: true
+  /** The route is the twin, for ordered objects, of one under /v1/objects. The manual describes both at once. */
+  readonly isOrdered?: true
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true
   /** Query parameters. */
@@ -68,6 +70,7 @@ export const ERRORS_OF = {
     'PROOF_INVALID',
     'PROOF_EXPIRED'
   ],
+  'an ordered object': ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'ORDERED_UNSUPPORTED', 'CONFLICT'],
   'a write': [
     'WRITE_QUORUM_UNMET',
     'CONTEXT_AHEAD',

@@ -2,10 +2,16 @@
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
 import { fromJson, ModelError, parseKey } from '@halley/model'
-import { type ExportedObject, type ExportedVersion, exportLine, type HalleyNode } from 'halley'
+import {
+  type ExportedObject,
+  type ExportedVersion,
+  type ExportPage,
+  exportLine,
+  type HalleyNode
+} from 'halley'
 import type { Call, Route } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import { readProperties, readQuery } from '../parsing/read-request.ts'
+import { readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
 const VERSION = {
@@ -22,20 +28,22 @@ const VERSION = {
 }
 
 const EXPORT: RouteDescription = {
-  does: 'Shows the objects of the whole network, a page at a time. [`halley export`](backup.md) gets all pages.',
+  does: 'Shows the objects of the whole network, a page at a time: first the always-writable ones, then the ordered ones. [`halley export`](backup.md) gets all pages.',
   right: 'operate',
   query: {
     next: 'the `next` of the previous page',
-    key: 'only this object'
+    key: 'only this object',
+    ordered: '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
   },
   statuses: { 200: 'always' },
   answer: {
     objects: 'of each: `key`, and the properties that `POST /v1/import` takes',
     unread: 'keys that are missing, because a copy could not be read',
     silent: 'nodes that did not answer, so that objects may be missing',
+    ordered: '`true` if the keys on this page are those of ordered objects',
     next: 'present if there is another page'
   },
-  errors: ['KEY_INVALID', 'NO_REPLICA'],
+  errors: ['KEY_INVALID', 'NO_REPLICA', 'NO_MAJORITY'],
   example: 'http://127.0.0.1:7070/v1/export'
 }
 
@@ -45,15 +53,20 @@ const IMPORT: RouteDescription = {
   query: { ifNoneMatch: '`*`: only if there is no object' },
   body: {
     key: 'name of the object',
+    ordered: '`true` for an ordered object. An old node refuses this property',
     ...VERSION,
     versions: 'instead of these, if there are concurrent versions: a list of them'
   },
   statuses: { 200: 'the object is durable, or it had expired' },
-  answer: { versions: 'names of the new versions; empty if the object had expired' },
+  answer: {
+    versions: 'names of the new versions; empty if the object had expired',
+    revision: 'of an ordered object'
+  },
   errors: [
     'a body',
     'a key',
     'the nodes that hold the object',
+    'an ordered object',
     'a write',
     'PRECONDITION_FAILED',
     'CONDITIONS_UNSUPPORTED',
@@ -92,10 +105,7 @@ export function exportRoutes(node: HalleyNode): Route[] {
       path: '/v1/export',
       about: EXPORT,
       answer: async (call) => {
-        const { next, key } = readQuery(call)
-        if (next !== undefined && key !== undefined)
-          throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
-        const { objects, ...page } = await (key === undefined ? node.export(next) : node.exportOne(key))
+        const { objects, ...page } = await exportPage(node, readQuery(call))
         return { status: 200, body: { objects: objects.map(exportLine), ...page } }
       }
     },
@@ -108,19 +118,64 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const { ifNoneMatch } = readQuery(call)
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
           throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
-        const { key, versions } = readObject(call)
-        const result = await node.import(key, versions, { ifAbsent: ifNoneMatch === '*' })
-        return { status: 200, body: { versions: result.versions } }
+        const { key, ordered, versions } = readObject(call)
+        const store = ordered ? node.ordered : node
+        const result = await store.import(key, versions, { ifAbsent: ifNoneMatch === '*' })
+        return { status: 200, body: { versions: result.versions, revision: result.revision } }
       }
     }
   ]
 }
 
+/**
+ * The cursor of a page of ordered objects: `ordered.SILENT.CURSOR`. It carries the nodes that were silent on the earlier pages, because
+ * each page reports all of them.
+ */
+const ORDERED_CURSOR = /^ordered\.([\w~]*)\.([\w-]*)$/
+
+function orderedCursor(silent: readonly string[], cursor = ''): string {
+  return `ordered.${silent.join('~')}.${cursor}`
+}
+
+async function exportPage(
+  node: HalleyNode,
+  query: Record<string, string>
+): Promise<ExportPage & { readonly ordered?: true }> {
+  const ordered = readFlag(query, 'ordered')
+  if (query.key !== undefined) {
+    if (query.next !== undefined) throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
+    return ordered ? { ...(await node.ordered.exportOne(query.key)), ordered } : node.exportOne(query.key)
+  }
+  const { next = ordered ? orderedCursor([]) : undefined } = query
+  const [, names, cursor] = ORDERED_CURSOR.exec(next ?? '') ?? []
+  if (names === undefined) {
+    const page = await node.export(next)
+    if (page.next !== undefined || ordered === false) return page
+    return (await node.ordered.groups()).length === 0 ? page : { ...page, next: orderedCursor(page.silent) }
+  }
+  const silent = names === '' ? [] : names.split('~')
+  const page = await node.ordered.export(cursor || undefined)
+  return {
+    ...page,
+    silent,
+    ordered: true,
+    ...(page.next !== undefined && { next: orderedCursor(silent, page.next) })
+  }
+}
+
 function readObject(call: Call): ExportedObject {
-  const { key, versions, ...only } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
-  if (versions === undefined) return { key: parseKey(key), versions: [readVersion(only)] }
+  const {
+    key,
+    ordered = false,
+    versions,
+    ...only
+  } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
+  if (typeof ordered !== 'boolean')
+    throw new ModelError('REQUEST_INVALID', '"ordered" has to be true or false')
+  const name = { key: parseKey(key), ...(ordered && { ordered }) }
+  if (versions === undefined) return { ...name, versions: [readVersion(only)] }
   if (Array.isArray(versions) && versions.length > 0 && Object.keys(only).length === 0)
-    return { key: parseKey(key), versions: versions.map(readVersion) }
+    return { ...name, versions: versions.map(readVersion) }
   throw new ModelError('REQUEST_INVALID', '"versions" has to be a list, and replaces the other properties')
 }
 

@@ -1,20 +1,21 @@
 // The key spaces that the gateway serves. Each gets all routes for objects, over HTTP, the fast path and WebSockets.
-import type { HalleyNode } from 'halley'
+import type { HalleyNode, ObjectStore } from 'halley'
+import type { Route } from '../call.ts'
+import { objectRoutes } from './objects.ts'
+import { watchRoute } from './watching.ts'
 
-/** The methods that the routes for objects call. */
-export type Store = Pick<
-  HalleyNode,
-  'get' | 'put' | 'set' | 'delete' | 'deploy' | 'inspect' | 'logs' | 'source' | 'watch' | 'keys'
->
+export const OBJECT_PATH = '/v1/objects/:key'
+export const ORDERED_PATH = '/v1/ordered/:key'
 
-interface KeySpace {
-  /** The path of one object. */
-  readonly object: string
-  /** The path that lists the keys. */
-  readonly listing: string
-  readonly store: (node: HalleyNode) => Store
+/** @param stopping ends all watches */
+export function keySpaceRoutes(node: HalleyNode, stopping: AbortSignal): Route[] {
+  const routesOf = (path: string, store: ObjectStore): Route[] => [
+    ...objectRoutes(path, store, node.id),
+    watchRoute(`${path}/watch`, store, stopping)
+  ]
+  return [...routesOf(OBJECT_PATH, node), ...routesOf(ORDERED_PATH, node.ordered).map(asOrdered)]
 }
 
-export const KEY_SPACES: readonly KeySpace[] = [
-  { object: '/v1/objects/:key', listing: '/v1/keys', store: (node) => node }
-]
+function asOrdered(route: Route): Route {
+  return { ...route, about: { ...route.about, isOrdered: true } }
+}

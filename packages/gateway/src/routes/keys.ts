@@ -1,37 +1,59 @@
-// The route that lists the keys stored at this node. It needs the right `operate`, because clients may keep an object secret by giving it
+// The routes that list keys. They need the right `operate`, because clients may keep an object secret by giving it
 // a key that nobody can guess.
-import type { HalleyNode } from 'halley'
-import type { Route } from '../call.ts'
-import { readQuery } from '../parsing/read-request.ts'
+import type { HalleyNode, ObjectStore } from 'halley'
+import type { Answer, Call, Route } from '../call.ts'
+import { readFlag, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
+
+const PAGE = {
+  prefix: 'only keys that begin with this text. Default: all',
+  after: 'only keys after this one: the `next` of the previous page. Default: from the start',
+  limit: 'maximum number of keys on the page, 1 to 1,000. Default: 100'
+}
+const NEXT = 'present if there may be more keys, even if this page has none'
 
 const KEYS: RouteDescription = {
   does: 'Lists the keys of the objects that this node has copies of, a page at a time. Other nodes are not asked.',
   right: 'operate',
-  query: {
-    prefix: 'only keys that begin with this text. Default: all',
-    after: 'only keys after this one: the `next` of the previous page. Default: from the start',
-    limit: 'maximum number of keys on the page, 1 to 1,000. Default: 100'
-  },
+  query: { ...PAGE, ordered: '`true`: the same as `GET /v1/ordered`' },
   statuses: { 200: 'always' },
   answer: {
     keys: 'of each, in the order of their UTF-8 bytes: `key`, the number of concurrent `versions`, and of the latest one `stateBytes`, `codeHash` (absent if it has no code) and `writtenAt`',
     unread: 'keys whose copies at this node are damaged',
-    next: 'present if there may be more keys, even if this page has none'
+    next: NEXT
   },
   errors: ['KEY_INVALID'],
   example: "'http://127.0.0.1:7070/v1/keys?prefix=col'"
 }
 
-export function keysRoute(path: string, store: Pick<HalleyNode, 'keys'>): Route {
-  return {
-    method: 'GET',
-    path,
-    about: KEYS,
-    answer: async (call) => {
-      const { limit, ...query } = readQuery(call)
-      const body = await store.keys({ ...query, ...(limit === undefined ? {} : { limit: Number(limit) }) })
-      return { status: 200, body }
-    }
-  }
+const ORDERED_KEYS: RouteDescription = {
+  does: 'Lists the keys of the ordered objects of the whole cluster, a page at a time.',
+  right: 'operate',
+  query: PAGE,
+  statuses: { 200: 'always' },
+  answer: {
+    keys: 'as for `GET /v1/keys`, each with its `revision`',
+    unread: 'keys whose objects are damaged',
+    next: NEXT
+  },
+  errors: ['KEY_INVALID', 'NO_MAJORITY'],
+  example: "'http://127.0.0.1:7070/v1/ordered?prefix=seat'"
+}
+
+export function keysRoutes(node: HalleyNode): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/keys',
+      about: KEYS,
+      answer: (call) => list(readFlag(readQuery(call), 'ordered') ? node.ordered : node, call)
+    },
+    { method: 'GET', path: '/v1/ordered', about: ORDERED_KEYS, answer: (call) => list(node.ordered, call) }
+  ]
+}
+
+async function list(store: ObjectStore, call: Call): Promise<Answer> {
+  const { limit, ordered: _, ...query } = readQuery(call)
+  const body = await store.keys({ ...query, ...(limit === undefined ? {} : { limit: Number(limit) }) })
+  return { status: 200, body }
 }

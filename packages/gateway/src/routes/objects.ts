@@ -11,8 +11,8 @@ import {
   VALUE_BYTES,
   WAIT_MS
 } from '@halley/model'
-import { type GetResult, type Inspection, showDot, toJson, type WriteResult } from 'halley'
-import { type Answer, type Call, CONTEXT_HEADER, type Route } from '../call.ts'
+import { type GetResult, type Inspection, type ObjectStore, showDot, toJson, type WriteResult } from 'halley'
+import { type Answer, type Call, type Route, type Versioned, versionHeaders } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
 import { endOfRound } from '../event-loop.ts'
 import {
@@ -28,7 +28,6 @@ import {
 } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
 import type { RouteDescription } from './description.ts'
-import type { Store } from './key-spaces.ts'
 import { peek } from './peek.ts'
 
 // Descriptions that several routes share.
@@ -58,10 +57,13 @@ const RETRY_HEADERS = {
 }
 const ANSWER_HEADERS = {
   'Halley-Context':
-    'names the versions in this answer: send it with the PUT or DELETE that is to supersede them'
+    'names the versions in this answer: send it with the PUT or DELETE that is to supersede them',
+  'Halley-Revision': 'for an ordered object: the same as `revision`'
 }
 const TAG = { ETag: 'identifies this answer, for `If-Match` and `If-None-Match`' }
+const REVISION = 'for an ordered object: a number that grows with each change, and serves as a fencing token'
 const WORK = {
+  revision: REVISION,
   usage: 'what the handlers used: `instructions`, `steps`, and `memory` in bytes',
   coordinator: 'id of the node that coordinated the request'
 }
@@ -203,6 +205,7 @@ const INSPECT: RouteDescription = {
     spent: 'how much of their budgets the object and its owner have used ([objects.md](objects.md#budgets))',
     limits:
       'of the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
+    revision: REVISION,
     coordinator: WORK.coordinator
   },
   errors: ['a key', 'the nodes that hold the object', 'NOT_FOUND'],
@@ -261,7 +264,7 @@ const DELETE: RouteDescription = {
 }
 
 /** @param path of one object, such as `/v1/objects/:key` */
-export function objectRoutes(path: string, store: Store, nodeId: string): Route[] {
+export function objectRoutes(path: string, store: ObjectStore, nodeId: string): Route[] {
   const routes: Route[] = [
     { method: 'PUT', path, about: PUT, answer: (call) => put(store, call) },
     { method: 'POST', path: `${path}/code`, about: DEPLOY, answer: (call) => deploy(store, call) },
@@ -275,7 +278,7 @@ export function objectRoutes(path: string, store: Store, nodeId: string): Route[
   return routes.map((route) => ({ ...route, isOnSockets: true }))
 }
 
-async function put(store: Store, call: Call): Promise<Answer> {
+async function put(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   const { value, ...options } = { ...readPut(call), signal: call.signal() }
   const written = isSet(call, options, value)
@@ -283,25 +286,25 @@ async function put(store: Store, call: Call): Promise<Answer> {
     : await store.put(key, value === undefined ? options : { ...options, value })
   // If a handler ran, the client does not know the stored value. The tag then differs from that of a get, which has to send the value.
   const tag = tagOf(written.context, ranHandler(written) ? 0 : 1)
-  return { status: 200, headers: tagged(written.context, tag), body: writtenBody(written) }
+  return { status: 200, headers: tagged(written, tag), body: writtenBody(written) }
 }
 
-async function deploy(store: Store, call: Call): Promise<Answer> {
+async function deploy(store: ObjectStore, call: Call): Promise<Answer> {
   const written = await store.deploy(readKey(call), { ...readDeploy(call), signal: call.signal() })
-  return withContext(written.context, writtenBody(written))
+  return withContext(written, writtenBody(written))
 }
 
-async function get(store: Store, call: Call): Promise<Answer> {
+async function get(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   const options = readGet(call)
   const isHead = call.method === 'HEAD'
   await endOfRound()
   const result = await (isHead ? peek(store, key, options) : store.get(key, options))
   const { context } = result
-  if (!result.found) throw new ObjectNotFound(key, { context })
-  if ('isWithheld' in result) return { status: 200, headers: tagged(context, tagOf(context)) }
+  if (!result.found) throw new ObjectNotFound(key, { read: result })
+  if ('isWithheld' in result) return { status: 200, headers: tagged(result, tagOf(context)) }
   const tag = tagOf(context, result.siblings?.length)
-  const headers = tagged(context, tag)
+  const headers = tagged(result, tag)
   const [status, body] = result.siblings === undefined ? [200, oneBody(result)] : [300, siblingsBody(result)]
   // A handler may answer differently each time, so its answers are always sent.
   if (ranHandler(result) || !hasTag(call, tag)) return { status, headers, body }
@@ -309,19 +312,19 @@ async function get(store: Store, call: Call): Promise<Answer> {
   return { status: 304, headers, body: isHead ? body : undefined }
 }
 
-async function inspect(store: Store, call: Call): Promise<Answer> {
+async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   readQuery(call)
   const inspection = await store.inspect(key)
   if (inspection.versions.length === 0) throw new ObjectNotFound(key)
-  return withContext(inspection.context, inspectBody(inspection))
+  return withContext(inspection, inspectBody(inspection))
 }
 
-function logs(store: Store, call: Call, node: string): Answer {
+function logs(store: ObjectStore, call: Call, node: string): Answer {
   return { status: 200, body: { node, ...store.logs(readKey(call), readAfter(call)) } }
 }
 
-async function source(store: Store, call: Call): Promise<Answer> {
+async function source(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   readQuery(call)
   const sources = await store.source(key)
@@ -329,19 +332,19 @@ async function source(store: Store, call: Call): Promise<Answer> {
   return { status: 200, body: { sources } }
 }
 
-async function remove(store: Store, call: Call): Promise<Answer> {
+async function remove(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   const { found, ...written } = await store.delete(key, { ...readDelete(call), signal: call.signal() })
   if (!found) throw new ObjectNotFound(key)
-  return withContext(written.context, writtenBody(written))
+  return withContext(written, writtenBody(written))
 }
 
 function writtenBody({ context: _, value, ...written }: WriteResult): object {
   return { ...written, ...(value === undefined ? {} : { value: toJson(value) }) }
 }
 
-function oneBody({ value, version, usage, coordinator }: GetResult): object {
-  return { value: toJson(value ?? null), version, usage, coordinator }
+function oneBody({ value, version, revision, usage, coordinator }: GetResult): object {
+  return { value: toJson(value ?? null), version, revision, usage, coordinator }
 }
 
 function siblingsBody({ siblings, context, usage, coordinator }: GetResult): object {
@@ -354,6 +357,7 @@ function inspectBody({
   replicas,
   quorum,
   spent,
+  revision,
   coordinator,
   limits = OBJECT_LIMITS
 }: Inspection): object {
@@ -367,6 +371,7 @@ function inspectBody({
     })),
     quorum,
     spent,
+    revision,
     coordinator,
     limits: {
       ...limits,
@@ -380,10 +385,12 @@ function ranHandler({ usage }: Pick<GetResult, 'usage'>): boolean {
   return usage.instructions > 0
 }
 
-function withContext(context: string, body: object): Answer {
-  return { status: 200, headers: { [CONTEXT_HEADER]: context }, body }
+function withContext(result: Versioned, body: object): Answer {
+  return { status: 200, headers: versionHeaders(result), body }
 }
 
-function tagged(context: string, tag: string): Answer['headers'] {
-  return { [CONTEXT_HEADER]: context, etag: `"${tag}"` }
+function tagged(result: Versioned, tag: string): Answer['headers'] {
+  const headers = versionHeaders(result)
+  headers.etag = `"${tag}"`
+  return headers
 }

@@ -7,12 +7,12 @@
 import { wallMs } from '@halley/clock'
 import { NO_CODE_PIN } from '@halley/model'
 import { type GetOptions, type GetResult, HalleyError, type HalleyNode } from 'halley'
+import type { Versioned } from '../call.ts'
 
 /** An object with an onGet, whose value HEAD does not reveal. */
-interface Withheld {
+interface Withheld extends Versioned {
   readonly isWithheld: true
   readonly found: boolean
-  readonly context: string
 }
 
 /** @throws HalleyError PIN_MISMATCH, and whatever a get throws */
@@ -20,20 +20,29 @@ export async function peek(
   node: Pick<HalleyNode, 'get' | 'inspect'>,
   key: string,
   // A proof is for handlers, and would not cover the pins that are added here.
-  { pin, proof: _, ...options }: GetOptions
+  { pin, proof: _, ...asked }: GetOptions
 ): Promise<GetResult | Withheld> {
+  // These gets have no effect. With the id, they would take the place of the GET that the client sends with it next.
+  const { idempotencyKey: _id, elapsedMs: _elapsed, ...options } = asked
   const getPinned = (hash: string) => node.get(key, { ...options, pin: hash }).catch(ignoreMismatch)
   const plain = pin === undefined ? await getPinned(NO_CODE_PIN) : undefined
   if (plain !== undefined) return plain
 
-  const { versions, context } = await node.inspect(key)
+  const { versions, context, revision } = await node.inspect(key)
   const live = versions.filter(({ kind, expiresAt = Infinity }) => kind === 'value' && expiresAt > wallMs())
   const hashes = live.map(({ codeHash = NO_CODE_PIN }) => codeHash)
   if (pin !== undefined && hashes.some((hash) => hash !== pin))
     throw new HalleyError('PIN_MISMATCH', `the object does not have the code ${pin}`, { pin })
   const [hash] = hashes
   const isOpen = hash !== undefined && !live.some(({ handlers }) => handlers.includes('onGet'))
-  return (isOpen ? await getPinned(hash) : undefined) ?? { isWithheld: true, found: live.length > 0, context }
+  return (
+    (isOpen ? await getPinned(hash) : undefined) ?? {
+      isWithheld: true,
+      found: live.length > 0,
+      context,
+      revision
+    }
+  )
 }
 
 function ignoreMismatch(error: unknown): undefined {

@@ -28,6 +28,7 @@ const WATCH: RouteDescription = {
     version: 'name of the version',
     siblings: 'if there are concurrent versions: `value` and `version` of each',
     context: 'for a PUT or DELETE that is to supersede these versions',
+    revision: 'for an ordered object: as for a get',
     error: 'in an event `error`: why the object does not answer right now. The events continue'
   },
   errors: ['a key', 'BUSY', 'JSON_INVALID'],
@@ -51,14 +52,15 @@ export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopp
 }
 
 /** A state as JSON. */
-export function stateBody({ found, value, version, siblings, context }: Change): object {
+export function stateBody({ found, value, version, siblings, context, revision }: Change): object {
   return {
     found,
     ...(found ? { value: toJson(value ?? null), version } : {}),
     ...(siblings === undefined
       ? {}
       : { siblings: siblings.map(({ value, version }) => ({ value: toJson(value), version })) }),
-    context
+    context,
+    revision
   }
 }
 

@@ -1,0 +1,55 @@
+// The operator's routes for the groups that hold ordered objects.
+import { ModelError } from '@halley/model'
+import type { OrderedObjects } from 'halley'
+import type { Route } from '../call.ts'
+import { readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const GROUPS: RouteDescription = {
+  does: 'Shows the groups that hold ordered objects, as their members report them now. There are none before the first ordered request.',
+  right: 'monitor',
+  statuses: { 200: 'always' },
+  answer: {
+    groups:
+      'of each: `group`, `state` (`serving`, `forming`, `electing`, or `lost` without a majority), `leader`, `members` (`node` and `state`), `outgoing` members during a change, the `revision` of the longest log, the `survivor` that has it, and `era`, which rises with each recovery'
+  },
+  example: 'http://127.0.0.1:7070/v1/groups'
+}
+
+const RECOVER: RouteDescription = {
+  does: 'Continues each group without a majority from its longest surviving log, which may lose acknowledged writes. Creates the groups if there are none. See `halley recover`.',
+  right: 'operate',
+  body: { dryRun: '`true`: change nothing, and answer with what would be done' },
+  statuses: { 200: 'all groups have a leader, or it was a dry run' },
+  answer: {
+    founded: 'whether there were no groups',
+    groups: 'those that had no majority, as in `GET /v1/groups`. One without a `survivor` begins empty'
+  },
+  errors: ['a body', 'NO_MAJORITY'],
+  example: `-X POST http://127.0.0.1:7070/v1/recover -H 'content-type: application/json' -d '{"dryRun": true}'`
+}
+
+export function groupRoutes(ordered: OrderedObjects): Route[] {
+  return [
+    {
+      method: 'GET',
+      path: '/v1/groups',
+      about: GROUPS,
+      answer: async (call) => {
+        readQuery(call)
+        return { status: 200, body: { groups: await ordered.groups() } }
+      }
+    },
+    {
+      method: 'POST',
+      path: '/v1/recover',
+      about: RECOVER,
+      answer: async (call) => {
+        const { dryRun = false } = readProperties(call, 'a recovery needs a body: {}, or {"dryRun": true}')
+        if (typeof dryRun !== 'boolean')
+          throw new ModelError('REQUEST_INVALID', '"dryRun" has to be true or false')
+        return { status: 200, body: await ordered.recover({ dryRun }) }
+      }
+    }
+  ]
+}
