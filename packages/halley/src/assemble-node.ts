@@ -126,7 +126,10 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     known,
     onKept: (kept) => {
       audience.kept = kept
-      feed({ type: 'order.beginnings', ...beginningsOf(kept, identity.id) })
+      feed({
+        type: 'order.beginnings',
+        ...beginningsOf(kept, identity.id, (options.bootstrap ?? []).length > 0)
+      })
     },
     onFailure: () => counters.add('addressBookFailures')
   })

@@ -103,7 +103,8 @@ export class Order {
     this.#router = new Router({
       ...init,
       founding,
-      founder: () => this.#beginnings.founder,
+      founder: () => this.#founder,
+      isAlone: () => this.#beginnings.isAlone,
       send: this.#send
     })
     this.#survey = new Survey({ router: this.#router, founding, now: init.now })
@@ -304,10 +305,18 @@ export class Order {
 
   // ── the founding ──
 
+  /**
+   * A node that has never had company founds nothing, unless it is meant to be alone. It may be the first node of an existing cluster, back
+   * on an empty disk, and would say that none of that cluster's objects exist.
+   */
+  get #founder(): NodeId | undefined {
+    const { founder, isAlone } = this.#beginnings
+    return isAlone && this.#init.options.quorum.n > 1 ? undefined : founder
+  }
+
   /** The founder asks around first: an operator may have founded the groups while it was away. */
   #foundIfFounder(): void {
-    if (this.#founding !== undefined || this.#beginnings.founder !== this.#init.self || this.#isAboutToFound)
-      return
+    if (this.#founding !== undefined || this.#founder !== this.#init.self || this.#isAboutToFound) return
     this.#isAboutToFound = true
     this.#survey.begin(() => {
       this.#isAboutToFound = false
@@ -338,7 +347,6 @@ export class Order {
       counts: this.counts,
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),
-      isAlone: () => this.#beginnings.isAlone,
       send: this.#send,
       led: (group, era, term, leader) => this.#router.led(group, era, term, leader),
       seek: (group, stray) => this.#router.find(group, { founds: false, stray }),

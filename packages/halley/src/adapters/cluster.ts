@@ -84,10 +84,13 @@ export async function clusterOptions({
   } as const
 }
 
-/** A node that has never shared its id made it up itself, whichever version it ran then. */
-export function beginningsOf({ id, maker, isShared }: Kept, self: string): Beginnings {
-  const isAlone = id !== undefined && !isShared
-  return { founder: isAlone ? self : maker, isAlone }
+/**
+ * A node that has never shared its id made it up itself, whichever version it ran then. If it was told to join others, it did so only
+ * because they were out of reach, and their cluster has a founder already.
+ */
+export function beginningsOf({ id, maker, isShared }: Kept, self: string, isJoining: boolean): Beginnings {
+  if (isShared) return { founder: maker, isAlone: false }
+  return { founder: id === undefined || isJoining ? undefined : self, isAlone: true }
 }
 
 /** A copy of a database may be older than the founding of ordered objects, so its node must not found them again. */

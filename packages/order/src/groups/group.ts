@@ -19,7 +19,6 @@ export interface Surroundings {
   readonly placement: Placement
   readonly counts: OrderCounts
   readonly prng: Prng
-  readonly isAlone: () => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
   readonly send: Send

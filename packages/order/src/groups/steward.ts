@@ -23,13 +23,12 @@ export interface Placement {
 
 export interface StewardInit {
   readonly group: number
+  readonly era: number
   readonly seat: Seat
   readonly leader: Leader
   readonly placement: Placement
   readonly options: OrderOptions
   readonly counts: OrderCounts
-  /** Whether this node has never been in a cluster with others. */
-  readonly isAlone: () => boolean
   readonly now: () => Millis
   readonly send: (to: NodeId, note: NoteBody) => void
 }
@@ -212,12 +211,11 @@ export class Steward {
     send(nodeOf(seat), { type: 'dismiss', seat, term: leader.term })
   }
 
-  /** A node that has had company does not serve by itself: it may be cut off, and would acknowledge writes with a single copy. */
+  /** The founder does not serve by itself, because it would acknowledge writes with a single copy. After a recovery, an operator has said so. */
   #finishForming(): void {
-    const { leader, options, isAlone } = this.#init
+    const { leader, options, era } = this.#init
     const { voters } = leader.members
-    const isKnownAlone = this.#list?.length === 1 && (isAlone() || options.placement === 'ring')
-    if (voters.length >= Math.min(2, options.quorum.n) || isKnownAlone) leader.append([], { voters })
+    if (voters.length >= Math.min(2, options.quorum.n) || era > 0) leader.append([], { voters })
   }
 
   #spread(first: Seat): void {

@@ -7,7 +7,7 @@
 //         └── `elsewhere`, a broken connection, silence ◄──┘
 //
 // A node that knows nothing of a group says just that. Only a leader can say that an object does not exist.
-import type { Failure, Millis, NodeId } from '@halley/model'
+import { type Failure, type Millis, mayTakeEffect, type NodeId } from '@halley/model'
 import type { Founding } from '../disk/layout.ts'
 import type { Placement } from '../groups/steward.ts'
 import type { NoteOf, Query, Result, Send } from '../notes.ts'
@@ -24,6 +24,8 @@ export interface RouterInit {
   readonly founding: () => Founding | undefined
   /** The node that may found the groups, if that is known. */
   readonly founder: () => NodeId | undefined
+  /** Whether this node has never been in a cluster with others. */
+  readonly isAlone: () => boolean
   readonly now: () => Millis
   readonly send: Send
 }
@@ -207,8 +209,9 @@ export class Router {
       route.heardAt = this.#init.now()
       route.findMs = FIND_MS.first
     }
+    const mayAct = query.kind === 'request' && mayTakeEffect(query.request)
     // Without a receipt, this answer says nothing about another sending, which could still take effect.
-    if (query.kind === 'request' && result.kind === 'response' && !result.isRecorded && pending.inDoubt > 1) {
+    if (mayAct && result.kind === 'response' && !result.isRecorded && pending.inDoubt > 1) {
       if (!isLatest || !result.response.ok) return void pending.inDoubt--
     }
     this.#end(pending, result)
@@ -310,8 +313,8 @@ export class Router {
   }
 
   #failure({ route, inDoubt, since }: Pending): Failure {
-    const { founding, founder, now } = this.#init
-    if (founding() === undefined) return unfounded(founder())
+    const { founding, founder, isAlone, now } = this.#init
+    if (founding() === undefined) return isAlone() && founder() === undefined ? ALONE : unfounded(founder())
     const members =
       route.members.length === 0
         ? 'none of its members answers'
@@ -370,6 +373,12 @@ export class Router {
     }
     return route
   }
+}
+
+const ALONE: Failure = {
+  code: 'FOUNDER_UNREACHABLE',
+  message:
+    'this node has not met another one yet, so it does not set up ordered objects. A node on its own is started with --n 1 --r 1 --w 1, and without --bootstrap'
 }
 
 function unfounded(founder: NodeId | undefined): Failure {
