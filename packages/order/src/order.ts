@@ -23,7 +23,7 @@ import {
   sha256
 } from '@halley/model'
 import type { Change, Disk } from './disk/journal.ts'
-import type { Founding } from './disk/layout.ts'
+import { FOUNDING_KEY, type Founding } from './disk/layout.ts'
 import { Seats } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
 import type { Listing, Note, NoteOf, Page, Query, Result } from './notes.ts'
@@ -170,12 +170,14 @@ export class Order {
   recover(done: (groups: readonly GroupView[]) => void): void {
     this.#survey.begin((groups) => {
       if (groups.length === 0) this.#seats?.found()
-      for (const { group, state, survivor = this.#init.self, era: found } of groups) {
+      for (const { group, state, survivor, revision, era: found } of groups) {
         if (state !== 'lost') continue
         // The random part decides between two recoveries that do not know of each other.
         const count = Math.floor(Math.max(found, this.#router.eraOf(group)) / 2 ** 16) + 1
         const era = count * 2 ** 16 + Number.parseInt(sha256(this.#unique()).slice(0, 4), 16)
-        this.#send(survivor, { type: 'recover', group, era })
+        // Only this node may begin an era without entries (groups/seats.ts).
+        const to = survivor !== undefined && revision > 0 ? survivor : this.#init.self
+        this.#send(to, { type: 'recover', group, era })
       }
       done(groups)
     })
@@ -314,13 +316,20 @@ export class Order {
     return isAlone && this.#init.options.quorum.n > 1 ? undefined : founder
   }
 
+  /** A damaged record of a founding cannot be read, but still shows that there was one. */
+  get #mayFound(): boolean {
+    const { self, disk } = this.#init
+    return this.#founding === undefined && this.#founder === self && disk.read(FOUNDING_KEY) === undefined
+  }
+
   /** The founder asks around first: an operator may have founded the groups while it was away. */
   #foundIfFounder(): void {
-    if (this.#founding !== undefined || this.#founder !== this.#init.self || this.#isAboutToFound) return
+    if (!this.#mayFound || this.#isAboutToFound) return
     this.#isAboutToFound = true
     this.#survey.begin(() => {
       this.#isAboutToFound = false
-      this.#seats?.found()
+      // The node may have joined another cluster meanwhile.
+      if (this.#mayFound) this.#seats?.found()
     })
   }
 

@@ -50,6 +50,8 @@ export class Seats {
   readonly #init: SeatsInit
   readonly #places = new Map<number, Place>()
   readonly #touched = new Set<number>()
+  /** The latest era that this node has begun in each group. A purge does not erase it, so a repeated `recover` begins none twice. */
+  readonly #recovered = new Map<number, number>()
   #founding: Founding | undefined
   #isFounding = false
   #beatAt: Millis = 0
@@ -157,7 +159,7 @@ export class Seats {
 
   receive(from: NodeId, note: Exclude<Note, { readonly type: 'ask' | 'answer' }>): void {
     const { group: index, era } = note
-    if (note.type === 'recover') return this.#recover(index, era)
+    if (note.type === 'recover') return this.#recover(from, index, era)
     const seated = this.groupAt(index, era)
     const place = this.#places.get(index)
     const group = era === place?.era ? seated : undefined
@@ -175,7 +177,9 @@ export class Seats {
       tellStanding()
     } else if (era < (place?.era ?? era)) tellStanding()
     else if (note.type === 'invite') this.#invited(note, (seat) => answer({ type: 'seated', seat }))
-    else if (note.type === 'raft' && note.to !== group?.raft.seat) answer({ type: 'vacant', seat: note.to })
+    else if (note.type === 'raft' && note.to !== group?.raft.seat)
+      // Until a purge is durable, a crash brings the seat back.
+      this.#afterWrites(() => answer({ type: 'vacant', seat: note.to }))
     else if (group !== undefined) this.#deliver(from, group, note)
   }
 
@@ -213,10 +217,14 @@ export class Seats {
    * Begins a new era from all that this node has of the group, committed or not. Revisions jump far ahead: members that are gone may have
    * handed out later ones than this node knows, and a fencing token must not be issued twice.
    */
-  #recover(index: number, era: number): void {
+  #recover(from: NodeId, index: number, era: number): void {
     const place = this.#places.get(index)
     const raft = this.groupOf(index)?.raft
     if (place?.is === 'changing' || era <= (place?.era ?? 0) || raft?.leaderSeat !== undefined) return
+    if (era <= (this.#recovered.get(index) ?? 0)) return
+    // Another node chose this one for its log. If that is gone, the note is late, and an empty era would wipe out the group.
+    if (from !== this.#init.self && (standingOf(place)?.last.index ?? 0) === 0) return
+    this.#recovered.set(index, era)
     this.#resign(index)
     this.#places.set(index, { is: 'changing', era })
     this.#afterWrites(() => {

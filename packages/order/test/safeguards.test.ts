@@ -1,0 +1,153 @@
+// Counterexamples of the models in test/model, replayed on one real core.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Change } from '../src/disk/journal.ts'
+import { FOUNDING_KEY, type Founding } from '../src/disk/layout.ts'
+import type { Note } from '../src/notes.ts'
+import { ORDER_DEFAULTS } from '../src/options.ts'
+import { Order } from '../src/order.ts'
+import { decodePacket, encodePackets } from '../src/wire/notes.ts'
+
+const FOUNDING: Founding = { id: '0123456789abcdef', groups: 1 }
+const AT = { group: 0, era: 0 }
+
+/** A node whose only peer is played by the test. */
+function start(stored = new Map<string, Uint8Array>()) {
+  const sent: Note[] = []
+  const writes: (readonly Change[])[] = []
+  let now = 0
+  const order = new Order({
+    self: 'self',
+    boot: 0,
+    secret: 'secret',
+    options: {
+      ...ORDER_DEFAULTS,
+      placement: 'xor',
+      quorum: { n: 3, r: 2, w: 2 },
+      requestTimeoutMs: 8_000,
+      ownerStorageBytes: 1e6,
+      storageBytes: 1e6
+    },
+    disk: {
+      read: (key) => stored.get(key),
+      scan: ({ after, before }) =>
+        [...stored].filter(([key]) => key > after && key < before).sort(([a], [b]) => (a < b ? -1 : 1))
+    },
+    placement: { list: (_, found) => found(['self', 'peer']), isOutdated: () => false, hasLeft: () => false },
+    now: () => now,
+    wall: () => now,
+    prove: (_, caller) => caller,
+    run: () => {},
+    news: () => {},
+    emit(effect) {
+      if (effect.type === 'order.write') writes.push(effect.changes)
+      if (effect.type === 'message.send' && effect.message.type === 'ordered')
+        sent.push(...(decodePacket(effect.message.body)?.notes ?? []))
+    }
+  })
+  order.beginnings = { founder: 'self', isAlone: false }
+  const sync = (): void => {
+    order.flush()
+    for (let changes = writes.shift(); changes !== undefined; changes = writes.shift()) {
+      for (const [key, value] of changes) value === null ? stored.delete(key) : stored.set(key, value)
+      order.written()
+      order.flush()
+    }
+  }
+  const receive = (note: Note, founding: Founding | undefined): void => {
+    for (const body of encodePackets({ founding, notes: [note] })) order.receive('peer', body)
+    order.flush()
+  }
+  const tell = (note: Note): void => {
+    receive(note, FOUNDING)
+    sync()
+  }
+  const last = <Type extends Note['type']>(type: Type) =>
+    sent.findLast((note): note is Note & { type: Type } => note.type === type)
+  return {
+    order,
+    sync,
+    receive,
+    tell,
+    last,
+    /** Returns the seat. */
+    invite(era = 0, term = 1): string {
+      tell({ ...AT, era, type: 'invite', term })
+      return last('seated')?.seat ?? assert.fail('not seated')
+    },
+    askToFound: () => receive({ ...AT, type: 'find', founds: true }, undefined),
+    wait(ms: number): void {
+      now += ms
+      order.tick(now)
+      sync()
+    }
+  }
+}
+
+function append(to: string, term: number): Note {
+  const entries = [{ term, changes: [] }]
+  const progress = { previous: { index: 0, term: 0 }, commit: 0, shared: 0, round: 1, isIdle: false }
+  return {
+    ...AT,
+    type: 'raft',
+    from: `${FOUNDING.id}peer`,
+    to,
+    message: { type: 'append', term, entries, ...progress }
+  }
+}
+
+test('the founder founds when its survey learns nothing', () => {
+  const node = start()
+  node.askToFound()
+  node.wait(2_000)
+  assert.equal(node.order.groups, ORDER_DEFAULTS.orderedGroups)
+})
+
+test('a founder that joins another cluster during its survey founds nothing', () => {
+  const node = start()
+  node.askToFound()
+  node.order.beginnings = { founder: 'peer', isAlone: false }
+  node.wait(2_000)
+  assert.equal(node.order.groups, undefined)
+})
+
+test('a founder whose record of the founding is damaged does not found again', () => {
+  const node = start(new Map([[FOUNDING_KEY, new Uint8Array(0)]]))
+  node.askToFound()
+  node.wait(2_000)
+  assert.equal(node.order.groups, undefined)
+})
+
+test('a dismissed seat is reported vacant only when its purge is durable', () => {
+  const node = start()
+  const seat = node.invite()
+  node.receive({ ...AT, type: 'dismiss', seat, term: 1 }, FOUNDING)
+  node.receive(append(seat, 2), FOUNDING)
+  assert.equal(node.last('vacant'), undefined)
+  node.sync()
+  assert.equal(node.last('vacant')?.seat, seat)
+})
+
+test('a survivor that was dismissed before `recover` arrives does not begin an empty era', () => {
+  const node = start()
+  const seat = node.invite()
+  node.tell(append(seat, 1))
+  node.tell({ ...AT, type: 'dismiss', seat, term: 1 })
+  node.tell({ ...AT, era: 1, type: 'recover' })
+  assert.equal(node.order.seats, 0)
+})
+
+test('a repeated `recover` does not begin its era again', () => {
+  const node = start()
+  const recover = () => {
+    node.tell(append(node.invite(), 1))
+    node.order.lost('peer')
+    node.tell({ ...AT, era: 1, type: 'recover' })
+    node.tell({ ...AT, type: 'find', founds: false })
+    return node.last('found')
+  }
+  const first = recover()
+  assert.equal(first?.era, 1)
+  node.tell({ ...AT, era: 1, type: 'dismiss', seat: first.standing?.seat as string, term: 9 })
+  assert.equal(recover()?.era, 0)
+})
