@@ -2,28 +2,11 @@
 //
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
-import { steadyMs } from '@halley/clock'
-import { Connection, type HttpRequest, pause, type Reply, type Terms } from './connection.ts'
-import { errorOf, HalleyError } from './errors.ts'
-import { checkGuards, checkKey, checkText } from './limits.ts'
-import { States } from './states.ts'
-import type {
-  Change,
-  DeleteOptions,
-  DeployOptions,
-  GetOptions,
-  GetResult,
-  PutOptions,
-  Sent,
-  SetOptions,
-  Updated,
-  UpdateOptions,
-  WatchOptions,
-  WriteResult
-} from './types.ts'
-import { type Inspected, type Storing, update } from './update.ts'
-import { type Terms as Claims, newId, prove, type Signed, type User } from './user.ts'
-import { fromJson, toJson, type Value } from './values.ts'
+import { Connection, type Transport } from './connection.ts'
+import { HalleyError } from './errors.ts'
+import { Hedging } from './hedging.ts'
+import { KeySpace } from './key-space.ts'
+import type { User } from './user.ts'
 
 export interface ClientOptions {
   /**
@@ -41,357 +24,31 @@ export interface ClientOptions {
   readonly timeoutMs?: number
 }
 
-/** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
-const SIGNED_MS = 240_000
-
-/** A node that reports no cluster name is asked again after this many milliseconds, because it may have been updated. */
-const UNNAMED_MS = 60_000
-
 /** @throws HalleyError REQUEST_INVALID if an entry of `nodes` is not an address */
 export function createClient(options: ClientOptions = {}): Client {
   return new Client(options)
 }
 
-export class Client {
-  readonly #connection: Connection
-  readonly #timeoutMs: number
-  readonly #user: User | undefined
-  readonly #cluster: string | undefined
-  /** The cluster's names as a node reported them, and how long they are cached. */
-  #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
-  /** A request id is this prefix and a counter. */
-  readonly #idPrefix = newId()
-  #calls = 0
+export class Client extends KeySpace {
+  /** The same methods for [ordered objects](ordered.md). Each call takes effect once, and is retried after any failure of a node. */
+  readonly ordered: KeySpace
+  readonly #connections: readonly Transport[]
 
   constructor({ nodes = ownServer(), token, user, cluster, timeoutMs = 10_000 }: ClientOptions) {
-    this.#cluster = cluster
-    this.#user = user
     const addresses = [nodes].flat().map(addressOf)
     if (addresses.length === 0)
       throw new HalleyError('REQUEST_INVALID', 'a client needs the address of a node')
-    this.#connection = new Connection(addresses, token)
-    this.#timeoutMs = timeoutMs
+    const connection = new Connection(addresses, token)
+    const hedging = new Hedging(addresses, token, timeoutMs)
+    super({ connection, isOrdered: false, user, cluster, timeoutMs })
+    this.ordered = new KeySpace({ connection: hedging, isOrdered: true, user, cluster, timeoutMs })
+    this.#connections = [connection, hedging]
   }
 
-  /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
-  async get<T = Value, P = Value>(key: string, options: GetOptions<Sent<P>> = {}): Promise<GetResult<T>> {
-    checkGuards(options, 'get')
-    const { pin, wait, signal, repeatable = false } = options
-    const payload = payloadOf(options)
-    const path = pathOf(key, { payload, wait: typeof wait === 'number' ? `${wait}ms` : wait })
-    const http = { method: 'GET', path, headers: headersOf({ pin }) } as const
-    const signed = { op: 'get', key, payload, pin } as const
-    // With `wait`, the node enforces the timeout.
-    const endMs = wait === undefined ? steadyMs() + this.#timeoutMs : Infinity
-    const ask = (isRepeatable: boolean) =>
-      this.#ask(http, signed, {
-        isRepeatable,
-        idempotencyKey: isRepeatable ? undefined : this.#nextId(),
-        timeoutMs: endMs - steadyMs(),
-        signal
-      })
-    let reply: Reply
-    try {
-      reply = await ask(repeatable)
-    } catch (error) {
-      // The nodes cannot rule out a second effect, perhaps because they run an earlier version. A get of an object without `onGet` has no
-      // effect, so it can be repeated.
-      const isInDoubt = error instanceof HalleyError && error.details.outcome !== undefined
-      if (!isInDoubt || steadyMs() >= endMs) throw error
-      const { versions } = await this.#inspect(key, signal, endMs - steadyMs())
-      if (versions.some(({ handlers }) => handlers.includes('onGet'))) throw error
-      reply = await ask(true)
-    }
-    const context = contextOf(reply)
-    return reply.status === 404 ? { found: false, context } : stateOf<T>(reply.body, context)
-  }
-
-  /**
-   * Yields the current state of an object, and then each later one. A slow loop skips states, but never the last one. It continues if the
-   * node fails, and ends when the signal is aborted or the client is closed.
-   */
-  watch<T = Value, P = Value>(
-    key: string,
-    options: WatchOptions<Sent<P>> = {}
-  ): AsyncIterableIterator<Change<T>, void> {
-    const left = new AbortController()
-    const states = new States<Change<T>>(() => left.abort())
-    const signals = [left.signal, ...(options.signal === undefined ? [] : [options.signal])]
-    const ended = AbortSignal.any(signals)
-    ended.addEventListener('abort', () => states.end())
-    this.#follow(key, options, ended, states).then(
-      () => states.end(),
-      (error) => states.end({ error })
-    )
-    return states
-  }
-
-  async #follow<T>(
-    key: string,
-    options: WatchOptions<unknown>,
-    ended: AbortSignal,
-    states: States<Change<T>>
-  ): Promise<void> {
-    checkGuards(options, 'get')
-    const { pin } = options
-    const payload = payloadOf(options)
-    const path = pathOf(key, { payload }, '/watch')
-    let last: Record<string, string> = {}
-    let before: Change<T> = { found: false, context: '' }
-    let isInterrupted = false
-    let silence: ReturnType<typeof setTimeout> | undefined
-    const interrupted = () => {
-      isInterrupted = true
-      const message = 'no node answers at present; the watch resumes when one does'
-      states.show({ ...before, error: new HalleyError('NODE_UNREACHABLE', message) })
-    }
-    const onPart = (reply: Reply) => {
-      clearTimeout(silence)
-      const { status, body, headers } = reply
-      // The state is still the last one that was shown.
-      if (status === 304 && !isInterrupted) return
-      isInterrupted = false
-      if (status < 300) {
-        last = { ...headers }
-        before = stateOf<T>(body, body.context as string)
-      }
-      states.show(status < 400 ? before : { ...before, error: errorOf(reply) })
-    }
-    while (!ended.aborted && !this.#connection.isClosed) {
-      const headers = { ...headersOf({ pin }), ...last }
-      // The node ends the watch when the signature is too old.
-      const signal =
-        this.#user === undefined ? ended : AbortSignal.any([ended, AbortSignal.timeout(SIGNED_MS)])
-      const terms = { isRepeatable: false, timeoutMs: Infinity, signal, onPart }
-      if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
-      try {
-        await this.#ask({ method: 'GET', path, headers }, { op: 'get', key, payload, pin }, terms)
-      } catch (error) {
-        const isLost =
-          error instanceof HalleyError && /^(TIMEOUT|STOPPING|NODE_UNREACHABLE)$/.test(error.code)
-        if (!isLost && !signal.aborted) throw error
-      } finally {
-        clearTimeout(silence)
-      }
-      await pause(0)
-    }
-  }
-
-  /** Stores a value, or an object with code. */
-  put<T = Value>(key: string, options: PutOptions<Sent<T>>): Promise<WriteResult> {
-    return this.#store(key, options)
-  }
-
-  /** Sets a value, whatever was there before. The `onUpdate` of an object with code decides, as for a put. */
-  set<T = Value>(key: string, value: Sent<T>, options: SetOptions = {}): Promise<WriteResult> {
-    return this.#store(key, { ...options, value }, 'set')
-  }
-
-  /** Gives an object new code, and keeps its state. If there is no object, it is created. The token needs the right `operate`. */
-  deploy(key: string, { dryRun, ...options }: DeployOptions): Promise<WriteResult> {
-    return this.#store(key, options, dryRun ? 'rehearse' : 'deploy')
-  }
-
-  /**
-   * Changes a value: `change` gets the current one, or undefined if there is none, and returns the new one. If somebody else writes
-   * meanwhile, `change` runs again with the new value. The lifetime and N, R and W stay as they are, unless the options give them.
-   * Nothing is written if nothing changes.
-   *
-   * For values without code. The handlers of an object make such changes themselves.
-   * @param change gets all concurrent versions as its second argument, if there are several, and returns one value for them
-   * @throws HalleyError CONFLICT if there are several and `change` has not read them; TIMEOUT if other writers keep winning, or if it is
-   * not known whether the value was written
-   */
-  update<T = Value>(
-    key: string,
-    change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
-    options: UpdateOptions = {}
-  ): Promise<Updated<T>> {
-    const { signal } = options
-    const object: Storing<T> = {
-      get: () => this.get<T>(key, signal && { signal }),
-      set: (value, terms) => this.#store(key, { ...terms, value }, 'set'),
-      inspect: () => this.#inspect(key, signal, this.#timeoutMs)
-    }
-    return update(object, change, options, this.#timeoutMs)
-  }
-
-  /** Deletes an object; its `onDelete` may refuse. If there is none, `found` is false. */
-  async delete<P = Value>(
-    key: string,
-    options: DeleteOptions<Sent<P>> = {}
-  ): Promise<WriteResult & { readonly found: boolean }> {
-    checkGuards(options, 'delete')
-    const { context, ifMatch, ifNoneMatch } = options
-    const payload = payloadOf(options)
-    const bound = { context, ifMatch, ifNoneMatch }
-    const http = { method: 'DELETE', path: pathOf(key, { payload }), headers: headersOf(bound) } as const
-    const reply = await this.#ask(http, { op: 'delete', key, payload, ...bound }, this.#termsOf(options))
-    return reply.status === 404
-      ? { found: false, versions: [], context: '' }
-      : { ...resultOf(reply), found: true }
-  }
-
-  /** Closes the connection. Requests in flight fail with STOPPING. */
+  /** Closes the connections. Requests in flight fail with STOPPING. */
   close(): void {
-    this.#connection.close()
+    for (const connection of this.#connections) connection.close()
   }
-
-  async #store(key: string, options: PutOptions<unknown>, over?: Signed['over']): Promise<WriteResult> {
-    const { signal: _, repeatable: __, ifAbsent, context, pin, update, ifMatch, ...rest } = options
-    const { ifNoneMatch, code, signature, value: given, ...claims } = rest
-    const [method, path] = {
-      put: ['PUT', pathOf(key)],
-      set: ['PUT', pathOf(key, { set: 'true' })],
-      deploy: ['POST', pathOf(key, {}, '/code')],
-      rehearse: ['POST', pathOf(key, { dryRun: 'true' }, '/code')]
-    }[over ?? 'put'] as [HttpRequest['method'], string]
-    if (typeof code === 'string') checkText(code, 'code', 'CODE_TOO_LARGE')
-    const value = given === undefined ? undefined : toJson(given, 'the value')
-    const bound = { context, pin, update, ifMatch, ifNoneMatch: ifAbsent ? '*' : ifNoneMatch }
-    const http = { method, path, headers: headersOf(bound), body: { value, code, signature, ...claims } }
-    const terms = this.#termsOf(over === 'rehearse' ? { ...options, repeatable: true } : options)
-    const signed = { op: 'put', key, value, code, signature, over, ...bound } as const
-    return resultOf(checked(await this.#ask(http, signed, terms, claims)))
-  }
-
-  #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): Terms {
-    // A write that names the version it replaces is safe to repeat, because it fails the second time. No other condition, and no context,
-    // keeps a handler from running again.
-    const isRepeatable = repeatable || ifMatch !== '*'
-    const idempotencyKey = repeatable ? undefined : this.#nextId()
-    return { isRepeatable, idempotencyKey, timeoutMs: this.#timeoutMs, signal }
-  }
-
-  #nextId(): string {
-    return this.#idPrefix + (this.#calls++).toString(36)
-  }
-
-  async #inspect(key: string, signal: AbortSignal | undefined, timeoutMs: number): Promise<Inspected> {
-    const http = { method: 'GET', path: pathOf(key, {}, '/inspect') } as const
-    const reply = foundOrNot(await this.#connection.ask(http, { isRepeatable: true, timeoutMs, signal }))
-    return reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
-  }
-
-  /**
-   * Sends a request, signed if there is a user.
-   * @throws HalleyError unless the answer is a success, or NOT_FOUND
-   */
-  async #ask(http: HttpRequest, signed: Signed, terms: Terms, claims?: Claims): Promise<Reply> {
-    const user = this.#user
-    if (user === undefined) return foundOrNot(await this.#connection.ask(http, terms))
-    const endMs = steadyMs() + terms.timeoutMs
-    const ask = async () => {
-      const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
-      const headers = { ...http.headers, 'halley-proof': await prove(user, signed, { ...claims, aud }) }
-      return this.#connection.ask({ ...http, headers }, { ...terms, timeoutMs: endMs - steadyMs() })
-    }
-    const reply = await ask()
-    if (reply.status !== 403 || errorOf(reply).details.claim !== 'aud') return foundOrNot(reply)
-    // The cluster has other names now, for example because its secret was replaced.
-    this.#audience = undefined
-    return foundOrNot(await ask())
-  }
-
-  /**
-   * The cluster names to sign for (the claim `aud`). Undefined if the node reports none: it runs an earlier version, or has only just
-   * started.
-   */
-  #namesOfCluster(): Promise<Claims['aud']> {
-    if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
-    const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
-    const names = this.#connection
-      .ask({ method: 'GET', path: '/v1/hello' }, terms)
-      .then((reply) => (reply.status === 404 ? undefined : (checked(reply).body.audience as Claims['aud'])))
-    const audience = { names, untilMs: Infinity }
-    this.#audience = audience
-    names.then(
-      (found) => {
-        if (found === undefined) audience.untilMs = steadyMs() + UNNAMED_MS
-      },
-      // The requests that wait for the names get the error.
-      () => {
-        audience.untilMs = 0
-      }
-    )
-    return names
-  }
-}
-
-function resultOf(reply: Reply): WriteResult {
-  const { value, ...written } = reply.body
-  const answered = value === undefined ? {} : { value: fromJson(value) }
-  return { ...(written as unknown as WriteResult), ...answered, context: contextOf(reply) }
-}
-
-/** Decodes the state in an answer. */
-function stateOf<T>(body: Reply['body'], context: string): GetResult<T> {
-  const { siblings, value, found = true, ...rest } = body as unknown as GetResult<unknown>
-  if (!found) return { found, context }
-  const all = siblings?.map((one) => ({ ...one, value: fromJson(one.value) as T }))
-  const last = all?.at(-1) ?? { value: fromJson(value) as T }
-  return { ...rest, found, ...last, ...(all && { siblings: all }), context }
-}
-
-/** The payload in its JSON form, if there is one. */
-function payloadOf({ payload }: { readonly payload?: unknown }): unknown {
-  return payload === undefined ? undefined : toJson(payload, 'the payload', 'payload')
-}
-
-function pathOf(
-  key: string,
-  { payload, ...query }: Readonly<Record<string, unknown>> = {},
-  rest = ''
-): string {
-  checkKey(key)
-  const texts = { ...query, ...(payload !== undefined && { payload: JSON.stringify(payload) }) }
-  const parameters = Object.entries(texts)
-    .filter(([, text]) => text !== undefined)
-    .map(([name, text]) => `${name}=${encodeURIComponent(String(text))}`)
-  const path = `/v1/objects/${encodeURIComponent(key)}${rest}`
-  return parameters.length === 0 ? path : `${path}?${parameters.join('&')}`
-}
-
-type Conditions = Pick<PutOptions, 'context' | 'pin' | 'update' | 'ifMatch' | 'ifNoneMatch'>
-
-function headersOf({
-  context,
-  pin,
-  update,
-  ifMatch,
-  ifNoneMatch
-}: { readonly [N in keyof Conditions]: Conditions[N] | undefined }) {
-  return {
-    ...(context !== undefined && { 'halley-context': context }),
-    ...(pin !== undefined && { 'halley-pin': pin }),
-    ...(update && { 'halley-update': 'true' }),
-    ...(ifMatch !== undefined && { 'if-match': tagsOf(ifMatch) }),
-    ...(ifNoneMatch !== undefined && { 'if-none-match': tagsOf(ifNoneMatch) })
-  }
-}
-
-function tagsOf(contexts: string | readonly string[]): string {
-  return contexts === '*'
-    ? '*'
-    : [contexts]
-        .flat()
-        .map((context) => `"${context}"`)
-        .join(', ')
-}
-
-function contextOf({ headers }: Reply): string {
-  return headers?.['halley-context'] ?? ''
-}
-
-/** @throws HalleyError if the answer is an error */
-function checked(reply: Reply): Reply {
-  if (reply.status >= 400) throw errorOf(reply)
-  return reply
-}
-
-/** @throws HalleyError if the answer is an error other than NOT_FOUND */
-function foundOrNot(reply: Reply): Reply {
-  return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
 }
 
 /**

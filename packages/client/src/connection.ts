@@ -23,11 +23,24 @@ export interface HttpRequest {
 export interface Terms extends Pick<Carried, 'onPart'> {
   /** The request is idempotent. */
   readonly isRepeatable: boolean
+  /** The caller retries, so the first failure ends the request. */
+  readonly isSentOnce?: boolean
   /** The id by which nodes recognize a retry. */
   readonly idempotencyKey?: string | undefined
   /** Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout. */
   readonly timeoutMs: number
   readonly signal: AbortSignal | undefined
+}
+
+/** How a key space reaches the nodes. */
+export interface Transport {
+  readonly isClosed: boolean
+  /**
+   * Resolves with a node's answer, which may be an error.
+   * @throws HalleyError if no answer comes, or the signal's reason if it aborts
+   */
+  ask(http: HttpRequest, terms: Terms): Promise<Reply>
+  close(): void
 }
 
 interface Request extends Terms, Carried {
@@ -48,19 +61,17 @@ interface Request extends Terms, Carried {
   error: HalleyError | undefined
 }
 
-/** The request was refused before anything was done. */
-const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL'])
 /** Transient errors that occur before any handler has changed anything. */
 const BEFORE_ANY_EFFECT = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
 /** Transient errors: a retry, at another node if there is one, may succeed. */
 const TRANSIENT = new Set([...BEFORE_ANY_EFFECT, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
 /** Refusals of a retry that say nothing about earlier attempts. */
-const INCONCLUSIVE = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
+export const INCONCLUSIVE = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
 
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
 const MAX_IN_FLIGHT = 256
 
-export class Connection {
+export class Connection implements Transport {
   readonly #nodes: readonly string[]
   readonly #token: string | undefined
   readonly #times: typeof TIMES
@@ -87,10 +98,10 @@ export class Connection {
     this.#at = Math.floor(Math.random() * nodes.length)
   }
 
-  /**
-   * Resolves with a node's answer, which may be an error.
-   * @throws HalleyError if no answer comes, or the signal's reason if it aborts
-   */
+  get isOpen(): boolean {
+    return this.#link?.isOpen === true
+  }
+
   ask(http: HttpRequest, terms: Terms): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs } = terms
@@ -184,7 +195,7 @@ export class Connection {
 
   #answered(link: Link<Request>, request: Request, reply: Reply): void {
     this.#failures = 0
-    if (reply.status < 400) request.done(reply)
+    if (reply.status < 400 || request.isSentOnce) request.done(reply)
     else this.#failed(link, request, reply)
     this.#sendWaiting(steadyMs())
   }
@@ -197,8 +208,7 @@ export class Connection {
       this.#waiting.add(request)
       return
     }
-    // A gateway that is stopping sets `retryAfterMs` if it has not begun the request.
-    const isRefused = REFUSED.has(code) || (code === 'STOPPING' && details.retryAfterMs !== undefined)
+    const isRefused = isRefusal(error)
     const hasId = request.idempotencyKey !== undefined
     // With an id, every retry would get the same answer in these two cases.
     const isRemembered = hasId && (code === 'WRITE_QUORUM_UNMET' || details.outcome !== undefined)
@@ -249,9 +259,10 @@ export class Connection {
       } else request.done(unknownOutcome(request.http))
     }
     link.sent.clear()
-    if (isFinal) {
-      for (const request of this.#waiting) request.done(lastError(request, error))
-      this.#waiting.clear()
+    for (const request of this.#waiting) {
+      if (!isFinal && !request.isSentOnce) continue
+      this.#waiting.delete(request)
+      request.done(lastError(request, error))
     }
     this.#sendWaiting(nowMs)
   }
@@ -288,6 +299,15 @@ export class Connection {
   }
 }
 
+/** Whether the request was refused before anything was done. A gateway that is stopping shows that with `retryAfterMs`. */
+export function isRefusal({ code, details }: HalleyError): boolean {
+  return (
+    code === 'BUSY' ||
+    code === 'CONNECTIONS_FULL' ||
+    (code === 'STOPPING' && details.retryAfterMs !== undefined)
+  )
+}
+
 /** Whether a node of an earlier version has refused the request because of its id. */
 function refusesIds({ code, message }: HalleyError): boolean {
   return code === 'REQUEST_INVALID' && message.startsWith('unknown header "idempotency-key"')
@@ -302,7 +322,7 @@ function lastError({ http, mayHaveRun }: Request, error: HalleyError): HalleyErr
   return mayHaveRun && http.method !== 'GET' ? unknownOutcome(http) : error
 }
 
-function unknownOutcome({ method, path }: HttpRequest): HalleyError {
+export function unknownOutcome({ method, path }: HttpRequest): HalleyError {
   const message =
     method === 'GET'
       ? `no node answered ${path.slice(0, 200)} in time`
@@ -311,7 +331,7 @@ function unknownOutcome({ method, path }: HttpRequest): HalleyError {
 }
 
 /** Milliseconds until the next attempt: exponential backoff, with jitter so that clients do not all retry at the same moment. */
-function backoffMs(attempts: number): number {
+export function backoffMs(attempts: number): number {
   return Math.min(5_000, 50 * 2 ** attempts) * (0.5 + Math.random())
 }
 

@@ -13,6 +13,11 @@ export const CLIENT_ERRORS = {
     advice: 'Check that the addresses in `nodes` are right, and that a node runs there.',
     retry: true
   },
+  ORDERED_ABSENT: {
+    means: 'the node runs a version without ordered objects',
+    advice: 'Update that node, or ask another one.',
+    retry: false
+  },
   SECRET_INVALID: {
     means: 'the text given to `createUser` is not the secret of a user',
     advice: 'Keep `user.secret` as it is, or make a new user.',

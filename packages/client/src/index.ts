@@ -1,5 +1,6 @@
 export { Client, type ClientOptions, createClient } from './client.ts'
 export { HalleyError } from './errors.ts'
+export type { KeySpace } from './key-space.ts'
 export type {
   Change,
   DeleteOptions,

@@ -84,6 +84,8 @@ export type WatchOptions<T = Value> = Pick<GetOptions<T>, 'payload' | 'pin' | 's
 interface Answer {
   /** Names the versions in this answer, for a write that is based on it. */
   readonly context: string
+  /** For an ordered object: a number that grows with each change, also across deletions. It serves as a fencing token. */
+  readonly revision?: number
   /** What the handlers used. */
   readonly usage?: { readonly instructions: number; readonly steps: number; readonly memory: number }
   /** The node that coordinated the request. */
@@ -120,7 +122,7 @@ export interface WriteResult extends Answer {
   readonly concurrent?: readonly string[]
 }
 
-export interface Updated<T> {
+export interface Updated<T> extends Pick<Answer, 'revision'> {
   /** What is stored. */
   readonly value: T
   /** The context of the stored version. */

@@ -35,15 +35,16 @@ export async function update<T>(
   const { ttl = 'keep', n, r, w } = options
   const isValueOnly = ttl === 'keep' && (n ?? r ?? w) === undefined
   for (let attempts = 0; ; attempts++) {
-    const { found, value: before, context, siblings = [] } = await object.get()
+    const read = await object.get()
+    const { found, value: before, context, siblings = [] } = read
     // Serialized first, because `change` may mutate its argument.
     const text = found && siblings.length === 0 && isValueOnly ? textOf(before) : undefined
     const value = await applyChange(change, before, siblings)
-    if (textOf(value) === text) return { value, context }
+    if (textOf(value) === text) return updated(value, read)
     try {
       const terms = found ? { ...(await quorumFor(object, options)), ifMatch: context } : { ifAbsent: true }
       const written = await replace(object, value, { ...options, ...terms, ttl })
-      return { value, context: written.context }
+      return updated(value, written)
     } catch (error) {
       if (!hasCode(error, 'PRECONDITION_FAILED')) throw error
       if (steadyMs() > endMs)
@@ -51,6 +52,10 @@ export async function update<T>(
       await pause(attempts)
     }
   }
+}
+
+function updated<T>(value: T, { context, revision }: GetResult<T> | WriteResult): Updated<T> {
+  return { value, context, ...(revision !== undefined && { revision }) }
 }
 
 /**

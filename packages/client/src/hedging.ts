@@ -1,0 +1,242 @@
+// Sends requests for ordered objects. Nodes give a request with an id one effect, wherever its attempts arrive, so every failure is retried.
+//
+// A node without a majority looks healthy, and needs most of a request's time to refuse. So the client does not wait for that: it hedges,
+// by sending the request to the next node as well. The node that answers first gets the next requests.
+import { steadyMs } from '@halley/clock'
+import {
+  backoffMs,
+  Connection,
+  type HttpRequest,
+  INCONCLUSIVE,
+  isRefusal,
+  type Reply,
+  type Terms,
+  type Transport,
+  unknownOutcome
+} from './connection.ts'
+import { errorOf, HalleyError } from './errors.ts'
+
+/** Milliseconds without an answer after which the next node is asked as well. */
+const HEDGE_MS = 1_000
+
+/** Pauses stop growing after this many rounds, at about 400 ms, because an election is over within seconds. */
+const BACKOFF_ROUNDS = 3
+
+export class Hedging implements Transport {
+  readonly connections: readonly Connection[]
+  /** How long a request without a timeout is retried after its first failure. */
+  readonly retryMs: number
+  /** The index of the node that is asked first. */
+  preferred: number
+  isClosed = false
+  readonly #calls = new Set<Call>()
+
+  constructor(nodes: readonly string[], token: string | undefined, retryMs: number) {
+    this.connections = nodes.map((node) => new Connection([node], token))
+    this.retryMs = retryMs
+    this.preferred = Math.floor(Math.random() * nodes.length)
+  }
+
+  async ask(http: HttpRequest, terms: Terms): Promise<Reply> {
+    const { signal } = terms
+    signal?.throwIfAborted()
+    const call = new Call(this, http, terms)
+    const abort = () => call.fail(signal?.reason)
+    signal?.addEventListener('abort', abort)
+    this.#calls.add(call)
+    try {
+      return await call.start()
+    } finally {
+      signal?.removeEventListener('abort', abort)
+      this.#calls.delete(call)
+    }
+  }
+
+  close(): void {
+    this.isClosed = true
+    for (const call of this.#calls)
+      call.fail(new HalleyError('STOPPING', 'this client was closed before the answer came'))
+    for (const connection of this.connections) connection.close()
+  }
+}
+
+/** One request, with at most one attempt in flight at each node. */
+class Call {
+  readonly #nodes: Hedging
+  readonly #http: HttpRequest
+  readonly #terms: Terms
+  readonly #startMs = steadyMs()
+  /** The attempts in flight, by the index of their node. */
+  readonly #attempts = new Map<number, AbortController>()
+  /** Nodes of a version without ordered objects. */
+  readonly #outdated = new Set<number>()
+  #resolve = (_: Reply) => {}
+  #reject = (_: unknown) => {}
+  #next: number
+  #failures = 0
+  #firstFailureMs: number | undefined
+  /** An attempt that has ended may have been executed. */
+  #mayHaveRun = false
+  /** A watch has had an answer. */
+  #hasBegun = false
+  /** The most telling failure so far. */
+  #reason: HalleyError | undefined
+  #timer: ReturnType<typeof setTimeout> | undefined
+  #deadline: ReturnType<typeof setTimeout> | undefined
+
+  constructor(nodes: Hedging, http: HttpRequest, terms: Terms) {
+    this.#nodes = nodes
+    this.#http = http
+    this.#terms = terms
+    this.#next = nodes.preferred
+  }
+
+  start(): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      this.#resolve = resolve
+      this.#reject = reject
+      const { timeoutMs } = this.#terms
+      // A longer timer would overflow, and fire at once.
+      if (timeoutMs < 2 ** 31) this.#deadline = setTimeout(() => this.#giveUp(), timeoutMs)
+      this.#send()
+    })
+  }
+
+  fail(error: unknown): void {
+    this.#stop()
+    this.#reject(error)
+  }
+
+  get #isInDoubt(): boolean {
+    return this.#mayHaveRun || this.#attempts.size > 0
+  }
+
+  #send(): void {
+    const { connections } = this.#nodes
+    const at = connections
+      .map((_, step) => (this.#next + step) % connections.length)
+      .find((at) => !this.#attempts.has(at) && !this.#outdated.has(at))
+    if (at === undefined) return
+    this.#next = at + 1
+    const { idempotencyKey, timeoutMs, onPart } = this.#terms
+    const elapsedMs = this.#isInDoubt ? Math.floor(steadyMs() - this.#startMs) + 1 : 0
+    const id = idempotencyKey && { 'idempotency-key': idempotencyKey, 'halley-elapsed': String(elapsedMs) }
+    const http = { ...this.#http, headers: { ...this.#http.headers, ...id } }
+    const attempt = new AbortController()
+    this.#attempts.set(at, attempt)
+    const ended = (outcome: Reply | HalleyError) => {
+      if (this.#attempts.get(at) !== attempt) return
+      this.#attempts.delete(at)
+      this.#ended(at, outcome, idempotencyKey !== undefined && elapsedMs === 0)
+    }
+    const watched = (reply: Reply) => {
+      this.#hasBegun = true
+      onPart?.(reply)
+      if (!isLeaderless(reply) || connections.length - this.#outdated.size === 1) return
+      ended(reply)
+      attempt.abort()
+    }
+    const terms = {
+      isRepeatable: false,
+      isSentOnce: true,
+      timeoutMs,
+      signal: attempt.signal,
+      onPart: watched
+    }
+    connections[at]?.ask(http, terms).then(ended, ended)
+    // A watch or a later reply belongs to one connection.
+    if (timeoutMs < Infinity && connections.length > 1) this.#sendIn(HEDGE_MS)
+  }
+
+  #sendIn(ms: number): void {
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => this.#send(), ms)
+  }
+
+  /** @param isFirst the attempt told the node that there was none before it */
+  #ended(at: number, outcome: Reply | HalleyError, isFirst: boolean): void {
+    if (outcome instanceof Error) {
+      const isLost = /^(TIMEOUT|NODE_UNREACHABLE|CONNECTIONS_FULL|STOPPING)$/.test(outcome.code)
+      return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
+    }
+    if (outcome.status >= 400) {
+      const error = errorOf(outcome)
+      if (error.code === 'ROUTE_UNKNOWN' && this.#http.path.startsWith('/v1/ordered/')) {
+        this.#outdated.add(at)
+        return this.#retry(at, outdated())
+      }
+      // With `outcome`, a TIMEOUT is what every retry would get.
+      const isLate = error.code === 'TIMEOUT' && error.details.outcome === undefined
+      if (outcome.status === 503 || error.code === 'BUSY' || isLate) return this.#retry(at, error)
+      // Nodes do not record these failures, so another attempt may still succeed.
+      const isUnrecorded = INCONCLUSIVE.test(error.code) || outcome.status === 500 || outcome.status === 507
+      if (isUnrecorded && this.#isInDoubt) return this.#giveUp(error)
+    }
+    // Nor do they record a first get that changes nothing. A later attempt might take something that nobody would receive, so its answer
+    // is the one that counts.
+    if (isFirst && this.#http.method === 'GET' && this.#isInDoubt) {
+      this.#mayHaveRun = true
+      this.#next = at
+      return this.#sendIn(0)
+    }
+    this.#nodes.preferred = at
+    this.#stop()
+    this.#resolve(outcome)
+  }
+
+  #retry(at: number, error: HalleyError): void {
+    const nodes = this.#nodes
+    const count = nodes.connections.length
+    if (nodes.preferred === at) nodes.preferred = (at + 1) % count
+    if (this.#hasBegun) return this.fail(error)
+    const { code, details } = error
+    const isUntouched = /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|ORDERED_ABSENT)$/.test(code)
+    this.#mayHaveRun ||= details.outcome !== undefined || !(isUntouched || isRefusal(error))
+    if (this.#reason === undefined || !VAGUE.test(code) || this.#reason.code === 'ORDERED_ABSENT')
+      this.#reason = error
+    this.#firstFailureMs ??= steadyMs()
+    const { timeoutMs, onPart } = this.#terms
+    const isOverdue =
+      timeoutMs === Infinity && onPart === undefined && steadyMs() - this.#firstFailureMs > nodes.retryMs
+    if (isOverdue || this.#outdated.size === count) return this.#giveUp()
+    // All nodes are tried without delay, and then again with backoff.
+    const rounds = ++this.#failures / count
+    const pauseMs = Number.isInteger(rounds) ? backoffMs(Math.min(rounds - 1, BACKOFF_ROUNDS)) : 0
+    this.#sendIn(Math.max(pauseMs, code === 'BUSY' ? Number(details.retryAfterMs ?? 0) : 0))
+  }
+
+  /** Fails with the reason. A request that may still take effect must not look like one that was refused. */
+  #giveUp(reason = this.#reason): void {
+    const isSent = [...this.#attempts.keys()].some((at) => this.#nodes.connections[at]?.isOpen)
+    if (!this.#mayHaveRun && !isSent)
+      return this.fail(reason ?? new HalleyError('NODE_UNREACHABLE', 'no node answers'))
+    if (reason?.details.outcome !== undefined) return this.fail(reason)
+    if (reason === undefined || VAGUE.test(reason.code)) return this.fail(unknownOutcome(this.#http))
+    const code = LEADERLESS.test(reason.code) ? reason.code : 'TIMEOUT'
+    const message = `one attempt got no answer, and may still take effect; another one failed: ${reason.message}`
+    this.fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
+  }
+
+  #stop(): void {
+    clearTimeout(this.#timer)
+    clearTimeout(this.#deadline)
+    for (const attempt of this.#attempts.values()) attempt.abort()
+    this.#attempts.clear()
+  }
+}
+
+const LEADERLESS = /^(NO_MAJORITY|FOUNDER_UNREACHABLE)$/
+
+/** Failures that say nothing about the cluster. */
+const VAGUE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|ORDERED_ABSENT)$/
+
+function isLeaderless(reply: Reply): boolean {
+  return reply.status >= 400 && LEADERLESS.test(errorOf(reply).code)
+}
+
+function outdated(): HalleyError {
+  return new HalleyError(
+    'ORDERED_ABSENT',
+    'the node runs a version of Halley without ordered objects; update it'
+  )
+}
