@@ -1,6 +1,7 @@
 // A cluster of real nodes, each behind a proxy. Nodes only announce the address of their proxy, so that all their connections pass through
 // it.
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout } from 'node:timers/promises'
 import { freePort } from '../support/program.ts'
@@ -9,6 +10,8 @@ import { Proxies } from './proxies.ts'
 
 /** Outgoing sockets are not bound to this address. So a node's port stays free while the node is down. */
 const HOST = '127.0.0.2'
+
+const WRONG_CLOCK = new URL('./wrong-clock.ts', import.meta.url)
 
 /** How long a node may take to answer on a busy machine. */
 const ANSWER_MS = 30_000
@@ -30,6 +33,8 @@ export interface ClusterSettings {
   readonly names: readonly string[]
   readonly placement: 'xor' | 'ring'
   readonly seed: string
+  /** Whether `setClock` works. Nodes then take longer to start. */
+  readonly hasClocks?: boolean
 }
 
 export class Cluster {
@@ -39,12 +44,14 @@ export class Cluster {
   /** Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy. */
   readonly faults: string[] = []
   readonly #placement: string
+  readonly #hasClocks: boolean
   readonly #members = new Map<string, Member>()
   readonly #addresses = new Map<string, readonly string[]>()
 
-  private constructor({ names, placement, seed }: ClusterSettings, processes: Processes) {
+  private constructor({ names, placement, seed, hasClocks = false }: ClusterSettings, processes: Processes) {
     this.names = names
     this.#placement = placement
+    this.#hasClocks = hasClocks
     this.processes = processes
     this.proxies = new Proxies(seed)
   }
@@ -152,6 +159,17 @@ export class Cluster {
     this.#member(name).paused = false
   }
 
+  /** Sets the wall clock of a node that is up, until it is restarted. */
+  setClock(name: string, aheadMs: number): void {
+    assert.ok(this.#hasClocks, 'the cluster was started without clocks')
+    writeFileSync(this.#clockFile(name), String(aheadMs))
+    this.#member(name).up?.process.kill('SIGUSR2')
+  }
+
+  #clockFile(name: string): string {
+    return `${this.processes.folderOf(name)}.clock`
+  }
+
   /** Starts the nodes that are down, and waits until all nodes are connected. */
   async acquainted(): Promise<void> {
     await this.up(...this.names)
@@ -213,7 +231,9 @@ export class Cluster {
       ...['--announce', `/ip4/127.0.0.1/tcp/${member.proxyPort}`],
       ...more
     ]
+    const withClock = ['env', `NODE_OPTIONS=--import=${WRONG_CLOCK}`, `CLOCK_FILE=${this.#clockFile(name)}`]
     const starting = this.processes.start(name, others, flags, {
+      within: this.#hasClocks ? withClock : [],
       listen: `/ip4/${HOST}/tcp/${member.port}`,
       onError: (text) => this.#said(name, text),
       onSpawn: (pid) => this.proxies.lead(name, { pid, host: HOST, port: member.port })

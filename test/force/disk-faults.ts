@@ -1,6 +1,6 @@
 // Injects disk faults into real nodes: full disks and damaged data files.
 import { execFileSync } from 'node:child_process'
-import { closeSync, fstatSync, openSync, readSync, statSync, truncateSync, writeSync } from 'node:fs'
+import { closeSync, fstatSync, openSync, readSync, rmSync, statSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Prng } from '@halley/model'
 
@@ -30,6 +30,11 @@ export function freeDisk(pid: number | undefined): void {
 /** Sets the soft limit, which can be raised again. */
 function limitFiles(pid: number | undefined, bytes: string): void {
   if (pid !== undefined) execFileSync('prlimit', ['--pid', String(pid), `--fsize=${bytes}:`])
+}
+
+/** Removes the data file of a node that is down. */
+export function removeFile(folder: string): void {
+  rmSync(join(folder, FILE))
 }
 
 export const DAMAGES = ['bytes', 'leaf', 'branch', 'short'] as const

@@ -1,7 +1,7 @@
 // The faults that can be injected into a cluster of real nodes. Each returns a function that heals it.
 import type { Prng } from '@halley/model'
 import type { Cluster } from './cluster.ts'
-import { damageFile, fillDisk, freeDisk, lockDisk } from './disk-faults.ts'
+import { damageFile, fillDisk, freeDisk, lockDisk, removeFile } from './disk-faults.ts'
 
 /** A fault that has begun. */
 export interface Struck {
@@ -35,16 +35,20 @@ function minority(names: readonly string[]): number {
   return Math.floor((names.length - 1) / 2)
 }
 
-const kill: Fault = {
-  name: 'kill',
-  least: 2_000,
-  most: 4_000,
-  async strike(cluster, prng) {
-    const out = some(minority(cluster.names), cluster.names, prng)
-    await cluster.kill(...out)
-    return { what: `kill -9 ${out.join(' ')}`, out, heal: () => cluster.up(...out) }
+function killOf(name: string, count: (names: readonly string[]) => number): Fault {
+  return {
+    name,
+    least: 2_000,
+    most: 4_000,
+    async strike(cluster, prng) {
+      const out = some(count(cluster.names), cluster.names, prng)
+      await cluster.kill(...out)
+      return { what: `kill -9 ${out.join(' ')}`, out, heal: () => cluster.up(...out) }
+    }
   }
 }
+
+const kill = killOf('kill', minority)
 
 const blackout: Fault = {
   name: 'blackout',
@@ -80,6 +84,37 @@ const partition: Fault = {
     await cluster.proxies.between(few, many, { cut: true })
     const heal = (): Promise<void> => cluster.proxies.between(few, many, {})
     return { what: `${few.join(' ')} | ${many.join(' ')}`, out: few, heal }
+  }
+}
+
+const partial: Fault = {
+  name: 'partial',
+  least: 2_000,
+  most: 5_000,
+  async strike({ proxies, names }, prng) {
+    // At least one node still reaches all others.
+    const apart = some(2 + prng.below(names.length - 2), names, prng)
+    const left = apart.slice(0, 1 + prng.below(apart.length - 1))
+    const right = others(apart, left)
+    await proxies.between(left, right, { cut: true })
+    const what = `${left.join(' ')} | ${right.join(' ')}, while ${others(names, apart).join(' ')} reach both`
+    return { what, out: [], heal: () => proxies.between(left, right, {}) }
+  }
+}
+
+const clock: Fault = {
+  name: 'clock',
+  least: 2_000,
+  most: 4_000,
+  async strike(cluster, prng) {
+    const wrong = some(minority(cluster.names), cluster.names, prng).map(
+      (name) => [name, prng.pick([-1, 1]) * prng.pick([20, 900, 86_400, 40_000_000])] as const
+    )
+    for (const [name, seconds] of wrong) cluster.setClock(name, 1_000 * seconds)
+    const heal = async (): Promise<void> => {
+      for (const [name] of wrong) cluster.setClock(name, 0)
+    }
+    return { what: wrong.map(([name, seconds]) => `${name} is ${seconds} s ahead`).join(', '), out: [], heal }
   }
 }
 
@@ -221,19 +256,37 @@ const readOnly: Fault = {
   }
 }
 
-const replace: Fault = {
-  name: 'replace',
-  least: 2_000,
-  most: 4_000,
+const wipe: Fault = {
+  name: 'wipe',
+  least: 100,
+  most: 500,
   async strike(cluster, prng) {
-    const out = some(1, cluster.names, prng)
-    const [name] = out as [string]
-    const id = await cluster.lose(name)
-    const heal = async (): Promise<void> => {
-      await cluster.forget(id)
-      await cluster.up(name)
+    const name = prng.pick(cluster.names)
+    await cluster.kill(name)
+    removeFile(cluster.processes.folderOf(name))
+    return {
+      what: `${name} loses its data, and keeps its identity`,
+      out: [name],
+      heal: () => cluster.up(name)
     }
-    return { what: `${name} is lost with its disk, and a new node replaces it`, out, heal }
+  }
+}
+
+/** @param chosen the node to replace. Default: any */
+export function replacementOf(chosen?: string): Fault {
+  return {
+    name: 'replace',
+    least: 2_000,
+    most: 4_000,
+    async strike(cluster, prng) {
+      const name = chosen ?? prng.pick(cluster.names)
+      const id = await cluster.lose(name)
+      const heal = async (): Promise<void> => {
+        await cluster.forget(id)
+        await cluster.up(name)
+      }
+      return { what: `${name} is lost with its disk, and a new node replaces it`, out: [name], heal }
+    }
   }
 }
 
@@ -264,11 +317,13 @@ const FAULTS: readonly Fault[] = [
   damage
 ]
 
+export const ORDERED_FAULTS: readonly Fault[] = [...FAULTS, killOf('kill-one', () => 1), partial, clock, wipe]
+
 /**
  * Returns all faults, or those named, in a random order. Each occurs once, so that no second disk is damaged before the first is repaired.
  */
-export function drawFaults(prng: Prng, names?: readonly string[]): Fault[] {
-  const meant = FAULTS.filter(({ name }) => names === undefined || names.includes(name))
+export function drawFaults(prng: Prng, names?: readonly string[], all = FAULTS): Fault[] {
+  const meant = all.filter(({ name }) => names === undefined || names.includes(name))
   return some(meant.length, meant, prng)
 }
 
@@ -278,7 +333,7 @@ export const OPERATION = ['restart', 'kill', 'partition', 'full-disk', 'read-onl
 /** The faults of this name: a restart of each node, or one fault. */
 export function faultsCalled(name: string, nodes: readonly string[]): Fault[] {
   if (name === 'restart') return nodes.map(restartOf)
-  const fault = [...FAULTS, readOnly, replace].find((one) => one.name === name)
+  const fault = [...FAULTS, readOnly, replacementOf()].find((one) => one.name === name)
   if (fault === undefined) throw new Error(`no such fault: ${name}`)
   return [fault]
 }

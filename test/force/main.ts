@@ -1,11 +1,13 @@
 // npm run force -- --minutes 10 [--seed S] [--placement xor|ring] [--faults kill,pause]
 //
-// Runs rounds of faults against real nodes until the time is up. `npm run force -- operate` is in operate.ts.
+// Runs rounds of faults against real nodes until the time is up. `npm run force -- operate` is in operate.ts, and
+// `npm run force -- ordered` in ordered/run.ts.
 import { parseArgs } from 'node:util'
 import { createPrng } from '@halley/model'
 import { Cluster } from './cluster.ts'
 import { drawFaults } from './faults.ts'
 import { operate, type Row, tableOf } from './operate.ts'
+import { runOrdered } from './ordered/run.ts'
 import { detailsOf, summaryOf } from './report.ts'
 import { playRound, type Round } from './round.ts'
 
@@ -20,8 +22,12 @@ const { values, positionals } = parseArgs({
   }
 })
 const [mode = 'random', ...more] = positionals
-if (!['random', 'operate'].includes(mode) || more.length > 0)
-  throw new Error(`unknown words: ${positionals.join(' ')}`)
+const run = new Map([
+  ['random', runRounds],
+  ['operate', runOperation],
+  ['ordered', runOrderedObjects]
+]).get(mode)
+if (run === undefined || more.length > 0) throw new Error(`unknown words: ${positionals.join(' ')}`)
 if (values.json && mode !== 'operate') throw new Error('--json needs operate')
 const { seed } = values
 const placement = placementOf(values.placement ?? (mode === 'operate' ? 'ring' : 'xor'))
@@ -40,8 +46,17 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
 /** With --json, only the result is on standard output. */
 const say = (line: string): void => void (values.json ? process.stderr : process.stdout).write(`${line}\n`)
 say(`seed ${seed}, placement ${placement}`)
-const violations = mode === 'operate' ? await runOperation() : await runRounds()
-process.exitCode = violations > 0 ? 1 : 0
+const names = ['n0', 'n1', 'n2', 'n3', 'n4']
+process.exitCode = (await run()) > 0 ? 1 : 0
+
+async function runOrderedObjects(): Promise<number> {
+  const cluster = await Cluster.start({ names, placement, seed, hasClocks: true })
+  try {
+    return (await runOrdered(cluster, { seed, forMs: minutes * 60_000, faults, say })).length
+  } finally {
+    await cluster.close()
+  }
+}
 
 async function runOperation(): Promise<number> {
   const rows: Row[] = []
@@ -55,11 +70,7 @@ async function runOperation(): Promise<number> {
 }
 
 async function runRounds(): Promise<number> {
-  const cluster = await Cluster.start({
-    names: ['n0', 'n1', 'n2', 'n3', 'n4'],
-    placement,
-    seed
-  })
+  const cluster = await Cluster.start({ names, placement, seed })
   const until = performance.now() + minutes * 60_000
   const rounds: Round[] = []
   printResult = () => summaryOf(rounds).forEach(say)

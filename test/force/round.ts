@@ -106,7 +106,7 @@ export async function checkAgain(cluster: Cluster, { history }: Round): Promise<
   return check({ ...history, lastLook: await look(cluster, keys) })
 }
 
-async function strike(fault: Fault, cluster: Cluster, prng: Prng): Promise<Episode> {
+export async function strike(fault: Fault, cluster: Cluster, prng: Prng): Promise<Episode> {
   const from = performance.now()
   const { what, out, heal } = await fault.strike(cluster, prng)
   await setTimeout(fault.least + prng.below(fault.most - fault.least))
@@ -180,10 +180,10 @@ function late({ calls }: History, episodes: readonly Episode[]): Violation[] {
     })
 }
 
-function faultsOf(cluster: Cluster): Violation[] {
+export function faultsOf(cluster: Cluster): Violation[] {
   return cluster.faults.splice(0).map((message) => ({ check: 'unbroken', key: '', message }))
 }
 
-function seconds(ms: number): string {
+export function seconds(ms: number): string {
   return (ms / 1_000).toFixed(1)
 }
