@@ -1,0 +1,167 @@
+// Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have forgotten something must not vote.
+import assert from 'node:assert/strict'
+import { cp, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { test } from 'node:test'
+import { openLmdbStorage } from '@halley/storage'
+import { until } from '../../../test/support/wait.ts'
+import { saveCopy } from '../src/index.ts'
+import { IMPATIENT, Nodes } from './ordered-nodes.ts'
+
+/** Saves the folder of a node that runs. The returned function puts that in place of the folder, once the node has stopped. */
+type Saving = (nodes: Nodes, name: string) => Promise<() => Promise<void>>
+
+function saving(save: (nodes: Nodes, name: string, to: string) => Promise<void>): Saving {
+  return async (nodes, name) => {
+    const [folder, saved] = [nodes.folderOf(name), nodes.folderOf(`${name}-saved`)]
+    await save(nodes, name, saved)
+    await cp(join(folder, 'identity.key'), join(saved, 'identity.key'))
+    return async () => {
+      await rm(folder, { recursive: true })
+      await rename(saved, folder)
+    }
+  }
+}
+
+const nothing = saving(async () => {})
+const backup = saving((nodes, name, to) => saveCopy(to, Readable.from(nodes.at(name).copy())))
+const copy = saving(async (nodes, name, to) => {
+  await nodes.stop(name)
+  await cp(nodes.folderOf(name), to, { recursive: true })
+  await nodes.start(name)
+})
+
+for (const [what, save] of [
+  ['an empty folder', nothing],
+  ['its backup', backup],
+  ['an old copy of its folder', copy]
+] as const)
+  test(`a node on ${what} completes no majority that lacks a write, and returns as a newcomer`, async () => {
+    await using nodes = new Nodes()
+    await nodes.start('abc')
+    await nodes.found()
+    const { id } = nodes.at('b')
+    const restore = await save(nodes, 'b')
+    await nodes.stop('c')
+    assert.equal(await nodes.draw('a'), 1)
+    await nodes.stop()
+    await restore()
+    await nodes.start('c', IMPATIENT)
+    await nodes.start('b')
+    assert.deepEqual([nodes.at('b').id, nodes.logged('b', 'seats-dropped')], [id, save !== nothing])
+    await assert.rejects(nodes.at('c').ordered.get('tickets'), { code: 'NO_MAJORITY' })
+    assert.ok((await nodes.at('c').ordered.groups()).every(({ state }) => state === 'lost'))
+    await nodes.start('a')
+    await nodes.whole()
+    await nodes.stop('a')
+    assert.equal(await nodes.draw('b'), 2)
+  })
+
+test('a copied folder keeps its seats if it is declared as moved', async () => {
+  await using nodes = new Nodes()
+  await nodes.start('abc')
+  await nodes.found()
+  await nodes.stop()
+  await cp(nodes.folderOf('b'), nodes.folderOf('m'), { recursive: true })
+  await nodes.start('m', { moved: true })
+  await nodes.start('c')
+  assert.equal(await nodes.draw('c'), 1)
+})
+
+test('a cluster that is restored from backups continues after `recover`, with later revisions', async () => {
+  await using nodes = new Nodes()
+  await nodes.start('abc')
+  await nodes.found()
+  assert.equal(await nodes.draw('a', 'saved'), 1)
+  const restores = await Promise.all([...'abc'].map((name) => backup(nodes, name)))
+  const unsaved = await nodes.at('a').ordered.put('tickets', { value: 0 })
+  await nodes.stop()
+  for (const restore of restores) await restore()
+  await nodes.start('a', IMPATIENT)
+  await nodes.start('bc')
+  await assert.rejects(nodes.at('a').ordered.get('tickets'), { code: 'NO_MAJORITY' })
+  assert.equal((await nodes.at('b').ordered.recover()).groups.length, 2)
+  assert.equal(await nodes.draw('c', 'saved'), 1)
+  const next = await nodes.at('c').ordered.put('tickets', { value: 0 })
+  assert.equal(next.value, 2)
+  assert.ok(Number(next.revision) > Number(unsaved.revision))
+  await nodes.whole()
+})
+
+const PRECIOUS = 'a value that can be found in the file'
+
+/** Changes a bit wherever the data file has the value. */
+async function damage(folder: string): Promise<void> {
+  // Opening the database moves its last writes into the data file.
+  await (await openLmdbStorage({ folder })).close()
+  const file = join(folder, 'halley.mdb')
+  const content = await readFile(file)
+  assert.ok(content.includes(PRECIOUS))
+  for (let at = content.indexOf(PRECIOUS); at >= 0; at = content.indexOf(PRECIOUS)) content[at]! ^= 1
+  await writeFile(file, content)
+}
+
+test('a damaged log costs its seat, and nothing else', async () => {
+  await using nodes = new Nodes()
+  await nodes.start('abc')
+  await nodes.found()
+  // The others keep their logs for the member that is away.
+  await nodes.stop('c')
+  await nodes.at('a').ordered.put('precious', { value: PRECIOUS })
+  await nodes.stop()
+  await damage(nodes.folderOf('b'))
+  await nodes.start('bca')
+  assert.ok(nodes.logged('b', 'seat-damaged'))
+  await nodes.whole()
+  await nodes.stop('a')
+  assert.equal((await nodes.at('b').ordered.get('precious')).value, PRECIOUS)
+})
+
+/** Stores the value, and has it dropped from the logs by writes that follow. */
+async function applyPrecious(nodes: Nodes, members: number): Promise<void> {
+  const { ordered } = nodes.at('a')
+  await ordered.put('precious', { value: PRECIOUS })
+  await nodes.whole(members)
+  // A checkpoint is due after 1,000 entries at the latest.
+  for (let round = 0; round < 11; round++)
+    await Promise.all(Array.from({ length: 100 }, (_, at) => ordered.set(`filler ${at}`, round)))
+}
+
+const SHORT_LOGS = { tuning: { orderedGroups: 1, logEntries: 1 } }
+
+test('a value that is damaged at the leader is served by another member, and replaced', async () => {
+  await using nodes = new Nodes(SHORT_LOGS)
+  await nodes.start('abc')
+  await applyPrecious(nodes, 3)
+  const leader = nodes.nameOf((await nodes.at('a').lookup('ordered group 0'))[0])
+  await nodes.stop(leader)
+  await damage(nodes.folderOf(leader))
+  await nodes.start(leader)
+  const { id, ordered } = nodes.at(leader)
+  const readAtLeader = async (): Promise<boolean> => {
+    const { value, coordinator } = await ordered.get('precious')
+    assert.equal(value, PRECIOUS)
+    return coordinator === id
+  }
+  await until(readAtLeader)
+  assert.equal(nodes.at(leader).status().counters.seatsLost, 1)
+})
+
+test('a damaged value without another copy is an error, until it is imported', async () => {
+  await using nodes = new Nodes(SHORT_LOGS)
+  await nodes.start('a')
+  await applyPrecious(nodes, 1)
+  await nodes.stop()
+  await damage(nodes.folderOf('a'))
+  await nodes.start('a')
+  const { ordered } = nodes.at('a')
+  await assert.rejects(ordered.get('precious'), {
+    code: 'STORAGE_FAILED',
+    message: /Import it from a backup/
+  })
+  assert.deepEqual((await ordered.keys({ prefix: 'p' })).unread, ['precious'])
+  assert.equal((await ordered.get('filler 0')).value, 10)
+  await ordered.import('precious', [{ value: 'restored' }])
+  assert.equal((await ordered.get('precious')).value, 'restored')
+})
