@@ -153,9 +153,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits)
   const ordered = orderedObjects({
     client: new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, orderedKey),
-    requests,
+    survey: (type) => requests.survey(type, feed),
+    page: (group, listing) => requests.list(group, listing, feed),
     logs,
-    feed,
     groups: () => node.groups
   })
   return new RunningNode({

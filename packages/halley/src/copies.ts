@@ -1,8 +1,10 @@
 // Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads the objects in such folders without starting a node.
 import { wallMs } from '@halley/clock'
 import { type Key, keyBytes, keyFromBytes, mergeToFit, type ObjectRecord } from '@halley/model'
+import { recordsOnDisks } from '@halley/node'
 import type { Entry, Storage } from '@halley/storage'
 import { readCopy } from './adapters/disk.ts'
+import { orderDisk } from './adapters/order-disk.ts'
 import { HalleyError, publicError } from './errors.ts'
 import { type ExportedObject, exported } from './exports.ts'
 
@@ -22,6 +24,7 @@ export async function saveCopy(folder: string, bytes: AsyncIterable<Uint8Array>)
 
 /**
  * The objects in the data folders of one or several nodes, which must not be running. Where the nodes differ, their versions are merged.
+ * Ordered objects follow, each from the longest log of its group.
  * Damaged copies are skipped. If an object has no intact copy, the error is thrown after everything readable has been yielded.
  * @param keys only these objects; none means all
  * @throws HalleyError FOLDER_IN_USE, DAMAGED, CORRUPT_VALUE, …
@@ -40,6 +43,12 @@ export async function* readCopies(
       damaged.delete(key)
       const object = exported(key, record, wallMs())
       if (object !== undefined) yield object
+    }
+    for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
+      if (keys.length > 0 && !keys.includes(key)) continue
+      if (record === undefined) damaged.add(key)
+      const object = record && exported(key, record, wallMs())
+      if (object !== undefined) yield { ...object, ordered: true }
     }
     if (damaged.size === 0) return
     const message = `all copies of these objects are damaged: ${[...damaged].join(', ')}; the others were read`

@@ -10,20 +10,13 @@ import {
   keyFromBytes,
   liveSiblings,
   type Millis,
-  ModelError,
-  parseKey
+  ModelError
 } from '@halley/model'
 import type { Storage } from '@halley/storage'
 import { readCopy } from './adapters/disk.ts'
+import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 
-export interface KeysOptions {
-  /** Only keys that begin with this text. Default: all. */
-  readonly prefix?: string
-  /** Only keys after this one, which need not exist. Default: from the first key on. */
-  readonly after?: string
-  /** Most keys of the page, 1 to 1,000. Default: 100. */
-  readonly limit?: number
-}
+export type { KeysOptions }
 
 /** An object of which the node has a copy. */
 export interface ListedKey {
@@ -47,9 +40,6 @@ export interface KeysPage {
   /** Present if there may be further keys, even if this page has none: the `after` of the next page. */
   readonly next?: string
 }
-
-const DEFAULT_LIMIT = 100
-const MOST_KEYS = 1_000
 
 /** Reading a small copy takes as long as reading this many bytes of a large one. */
 const COPY_BYTES = 4 * 1024
@@ -86,18 +76,6 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
     await setImmediate()
   }
   return { keys, unread }
-}
-
-/** The options with their defaults. @throws ModelError KEY_INVALID, REQUEST_INVALID */
-export function checkKeysOptions({
-  prefix = '',
-  after = '',
-  limit = DEFAULT_LIMIT
-}: KeysOptions): Required<KeysOptions> {
-  if (!Number.isInteger(limit) || limit < 1 || limit > MOST_KEYS)
-    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MOST_KEYS}`)
-  for (const text of [prefix, after]) if (text !== '') parseKey(text)
-  return { prefix, after, limit }
 }
 
 function read(key: Key, value: Uint8Array, now: Millis): ListedKey | 'damaged' | undefined {

@@ -2,22 +2,22 @@
 // objects. Listings and exports ask the leader of each group.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
-import { keyBytes, ModelError, orderedKey, parseKey } from '@halley/model'
-import { type GroupView, groupOf, type Input, type Listing, type Page } from '@halley/node'
-import type { OperatorRequests } from './adapters/operator-requests.ts'
+import { type Failure, keyBytes, ModelError, orderedKey, parseKey } from '@halley/model'
+import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
 import type { Logged, OrderedObjects, Recovery } from './api.ts'
 import type { Client } from './client.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportPage, exported } from './exports.ts'
-import { checkKeysOptions, type KeysOptions, type KeysPage } from './keys.ts'
+import type { KeysPage } from './keys.ts'
+import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
 
 export interface OrderedParts {
   /** A client for the ordered key space. */
   readonly client: Client
-  readonly requests: OperatorRequests
+  readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
+  readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
   readonly logs: Logs
-  readonly feed: (input: Input) => void
   /** The number of groups, if the node knows of their founding. */
   readonly groups: () => number | undefined
 }
@@ -30,16 +30,16 @@ const RECOVERY_MS = 10_000
 
 export function orderedObjects({
   client,
-  requests,
+  survey,
+  page: ask,
   logs,
-  feed,
   groups: known
 }: OrderedParts): OrderedObjects {
-  const groups = (): Promise<readonly GroupView[]> => requests.survey('order.survey', feed)
+  const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not found the groups, so that a cluster without ordered objects stays without them.
   const count = async (): Promise<number> => known() ?? (await groups()).length
   const list = async (group: number, listing: Listing): Promise<Page> => {
-    const page = await requests.list(group, listing, feed)
+    const page = await ask(group, listing)
     if ('code' in page) throw errorOf(page)
     return page
   }
@@ -102,7 +102,7 @@ export function orderedObjects({
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
-    const before = await requests.survey(dryRun ? 'order.survey' : 'order.recover', feed)
+    const before = await survey(dryRun ? 'order.survey' : 'order.recover')
     const recovery = { founded: before.length === 0, groups: before.filter(({ state }) => state === 'lost') }
     if (dryRun || (!recovery.founded && recovery.groups.length === 0)) return recovery
     for (const until = steadyMs() + RECOVERY_MS; steadyMs() < until; await pause(100)) {

@@ -10,6 +10,8 @@ export {
   type OrderChange,
   type OrderDisk,
   type Page,
+  recordOnDisk,
+  recordsOnDisks,
   withoutSeats
 } from '@halley/order'
 export type { Collected, Collection, CopyCount, HintsState } from '@halley/replication'
@@ -20,6 +22,7 @@ export type { Input } from './inputs.ts'
 export { Node, type NodeInit } from './node.ts'
 export { undeliverable } from './older-peers.ts'
 export { NODE_DEFAULTS, type NodeOptions, type Placement } from './options.ts'
+export { groupName } from './ordered.ts'
 export type { Way } from './request/plan.ts'
 export { signedPart, type Verifier } from './request/proofs.ts'
 export type { Seen } from './watchers.ts'

@@ -96,6 +96,7 @@ export class Order {
   readonly #queries = new LruMap<string, true>(QUERIES_REMEMBERED)
   readonly #foreigners = new LruMap<NodeId, true>(100)
   #drawn = 0
+  #tickedAt: Millis = Number.NEGATIVE_INFINITY
 
   constructor(init: OrderInit) {
     const founding = (): Founding | undefined => this.#founding
@@ -219,10 +220,13 @@ export class Order {
 
   deadline(): Deadline | undefined {
     const at = Math.min(this.#seats?.deadline ?? this.#reopenAt, this.#router.deadline, this.#survey.deadline)
-    return at === Number.POSITIVE_INFINITY ? undefined : { at, reason: 'ordered objects' }
+    if (at === Number.POSITIVE_INFINITY) return undefined
+    // Work that a tick has left, or has caused, waits for the next millisecond, so that other inputs get their turn.
+    return { at: Math.max(Math.ceil(at), this.#tickedAt + 1), reason: 'ordered objects' }
   }
 
   tick(now: Millis): void {
+    this.#tickedAt = now
     if (this.#seats === undefined && now >= this.#reopenAt) this.#open()
     if (this.#seats?.tick()) for (const node of this.#outbox.keys()) this.#urgent.add(node)
     this.#router.tick()

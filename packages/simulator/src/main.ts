@@ -5,6 +5,7 @@
 //   node packages/simulator/src/main.ts --shrink 7              the smallest plan that fails as the seed does
 //   node packages/simulator/src/main.ts --seeds 1..200          many runs; the exit code is 1 if any failed
 //   … --seeds 1..200 --digest                                   also a hash of each run, to compare before and after a refactoring
+//   … --ordered                                                 the same for worlds with ordered objects, which have seeds of their own
 //   node packages/simulator/src/main.ts --minutes 10            new seeds until the time is up; failures are kept as tests
 //   node packages/simulator/src/main.ts --measure NAME          a measurement, as JSON (see measure/)
 import { readFileSync } from 'node:fs'
@@ -15,9 +16,8 @@ import { runAll } from './cli/pool.ts'
 import { summary, Tally } from './cli/report.ts'
 import type { Figures } from './measure/large-world.ts'
 import { measure } from './measure/measure.ts'
-import { drawPlan } from './plan/draw/plan.ts'
 import { readPlan } from './plan/plan-text.ts'
-import { type RunResult, runPlan, runSeed } from './run/run.ts'
+import { planOf, type RunResult, runPlan, runSeed } from './run/run.ts'
 import { line } from './world/trace-text.ts'
 
 /** How many failures of one search are shrunk and kept. The others most likely have the same cause. */
@@ -39,7 +39,7 @@ async function main(): Promise<number> {
     case 'plan':
       return show(runPlan(readPlan(readFileSync(command.file, 'utf8'))), command.trace)
     case 'shrink':
-      process.stdout.write(small(drawPlan(command.seed, { fair: command.fair })).text)
+      process.stdout.write(small(planOf(command.seed, { fair: command.fair })).text)
       return 0
     case 'seeds':
       return seeds(command)
@@ -70,23 +70,30 @@ function figures({ name, rest }: Command & { what: 'measure' }): number {
   return 0
 }
 
-async function seeds({ from, to, digest, fair, workers }: Command & { what: 'seeds' }): Promise<number> {
+async function seeds({
+  family,
+  from,
+  to,
+  digest,
+  fair,
+  workers
+}: Command & { what: 'seeds' }): Promise<number> {
   let at = from
-  const next = (): string | undefined => (at <= to ? String(at++) : undefined)
-  const tally = new Tally(fair)
+  const next = (): string | undefined => (at <= to ? family + at++ : undefined)
+  const tally = new Tally(fair, family)
   await runAll(next, { fair, digest, workers, about: to - from + 1 }, (run) => tally.note(run))
   return tally.conclude()
 }
 
-async function hunt({ minutes, fair, workers }: Command & { what: 'hunt' }): Promise<number> {
+async function hunt({ minutes, family, fair, workers }: Command & { what: 'hunt' }): Promise<number> {
   const until = Date.now() + minutes * 60_000
   let at = Math.floor(Math.random() * 1_000_000_000)
-  const next = (): string | undefined => (Date.now() < until ? String(at++) : undefined)
-  const tally = new Tally(fair)
+  const next = (): string | undefined => (Date.now() < until ? family + at++ : undefined)
+  const tally = new Tally(fair, family)
   await runAll(next, { fair, digest: false, workers, about: Number.POSITIVE_INFINITY }, (run) =>
     tally.note(run)
   )
   for (const seed of tally.failed.slice(0, KEPT))
-    console.log(`seed ${seed} is kept in ${keep(drawPlan(seed, { fair }))}`)
+    console.log(`seed ${seed} is kept in ${keep(planOf(seed, { fair }))}`)
   return tally.conclude()
 }

@@ -17,12 +17,13 @@ import {
   EMPTY_RECORD,
   type GetRequest,
   type InspectRequest,
+  isOrdered,
   type Key,
   type Millis,
   type NodeId,
   type PutRequest
 } from '@halley/model'
-import { NODE_DEFAULTS, type NodeOptions, type Seen } from '@halley/node'
+import { NODE_DEFAULTS, type NodeOptions, recordOnDisk, type Seen } from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import { exactly } from './world/latency.ts'
@@ -30,7 +31,14 @@ import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
 import { type Handle, handleAtOnce, type Rejecting } from './world/sandbox.ts'
 import type { TraceEvent } from './world/trace.ts'
 import { line } from './world/trace-text.ts'
-import { type Said, SIMULATED_DEFAULTS, World, type WorldOptions } from './world/world.ts'
+import {
+  type Question,
+  type Report,
+  type Said,
+  SIMULATED_DEFAULTS,
+  World,
+  type WorldOptions
+} from './world/world.ts'
 
 export interface SimulationOptions {
   /** The seed of all randomness. Default: `scenario`. */
@@ -101,6 +109,10 @@ export interface Simulation {
   get(node: NodeId, request: Without<GetRequest>): Call
   delete(node: NodeId, request: Without<DeleteRequest>): Call
   inspect(node: NodeId, request: Without<InspectRequest>): Call
+  /** An operator asks `node` about ordered objects. `report` is absent until it has answered, and `broken` says that it crashed before. */
+  question(node: NodeId, question: Question): { readonly report?: Report; readonly broken: boolean }
+  /** The number of groups of ordered objects, if the node is up and knows of their founding. */
+  groups(node: NodeId): number | undefined
   /** Lets time pass, or ends earlier if `stop` returns true. */
   advance(ms: Millis, stop?: () => boolean): void
   /** The node's wall clock, in milliseconds since the epoch. */
@@ -235,6 +247,19 @@ export function createSimulation({
     get: (node, request) => ask(node, { op: 'get', ...request }),
     delete: (node, request) => ask(node, { op: 'delete', ...request }),
     inspect: (node, request) => ask(node, { op: 'inspect', ...request }),
+    question: (node, question) => {
+      const asked: { report?: Report; broken: boolean } = { broken: false }
+      world.question(node, question, {
+        told: (report) => {
+          asked.report = report
+        },
+        broken: () => {
+          asked.broken = true
+        }
+      })
+      return asked
+    },
+    groups: (node) => world.host(node).groups,
     advance: (ms, stop) => world.agenda.run(world.agenda.now + ms, stop),
     clock: (node) => world.host(node).reading,
     coordinates: (node) => world.host(node).coordinates,
@@ -263,7 +288,8 @@ export function createSimulation({
     },
     copy: (node, key) => {
       const { gone, disk } = world.host(node)
-      return gone ? { record: EMPTY_RECORD, local: null } : disk.copy(key)
+      if (gone) return { record: EMPTY_RECORD, local: null }
+      return isOrdered(key) ? { record: recordOnDisk(disk.order, key), local: null } : disk.copy(key)
     }
   }
 }

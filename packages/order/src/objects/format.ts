@@ -63,6 +63,16 @@ export const OBJECT = format<{ readonly codeHash: string | undefined; readonly v
 
 export const CODE = format(writeCode, readCode)
 
+/** The version that is stored under `KEYS.object + name`, with its code. @throws Damaged */
+export function readVersion(
+  state: { read(key: string): Uint8Array | undefined },
+  name: string,
+  bytes: Uint8Array
+): Sibling {
+  const { codeHash, version } = OBJECT.decode(bytes)
+  return codeHash === undefined ? version : { ...version, code: CODE.decode(state.read(KEYS.code + name)) }
+}
+
 export const BYTES = format<number>(
   (to, bytes) => to.whole(bytes),
   (from) => from.whole('the bytes')

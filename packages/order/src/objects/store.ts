@@ -26,7 +26,7 @@ import type { Listed, Listing, Page, Presence } from '../notes.ts'
 import type { OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
-import { BYTES, CLOCKS, CODE, KEYS, keyText, MARK, OBJECT, textKey } from './format.ts'
+import { BYTES, CLOCKS, CODE, KEYS, keyText, MARK, OBJECT, readVersion, textKey } from './format.ts'
 import { View } from './view.ts'
 
 export interface StoreInit {
@@ -159,7 +159,7 @@ export class Store {
     for (const [name, value] of this.view.scan(span)) {
       if (seen++ === limit || bytes >= PAGE_BYTES) return { objects, unread, next: last }
       last = keyText(name.slice(1))
-      const version = unlessDamaged(() => this.#decode(name.slice(1), value))
+      const version = unlessDamaged(() => readVersion(this.view, name.slice(1), value))
       if (version === undefined) unread.push(last)
       else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) > this.time) {
         const { dot, state, writtenAt, code } = version
@@ -183,7 +183,7 @@ export class Store {
     if (cached !== undefined) return cached.version
     const name = textKey(bareKey(key))
     const bytes = this.view.read(KEYS.object + name)
-    const version = bytes === undefined ? undefined : this.#decode(name, bytes)
+    const version = bytes === undefined ? undefined : readVersion(this.view, name, bytes)
     this.#remember(key, version)
     return version
   }
@@ -191,13 +191,6 @@ export class Store {
   #remember(key: Key, version: Sibling | undefined): void {
     if ((version?.state.length ?? 0) <= VALUE_BYTES) this.#cache.set(key, { version })
     else this.#cache.delete(key)
-  }
-
-  #decode(name: string, bytes: Uint8Array): Sibling {
-    const { codeHash, version } = OBJECT.decode(bytes)
-    return codeHash === undefined
-      ? version
-      : { ...version, code: CODE.decode(this.view.read(KEYS.code + name)) }
   }
 
   #changes(draft: Draft): Change[] {

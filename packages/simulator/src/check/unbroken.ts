@@ -1,9 +1,9 @@
 // Checks that nodes stay sound: they do not throw, others can decode their messages, and their deadlines advance.
 import { MALFORMED } from '../world/trace.ts'
-import type { Checker, Violation } from './story.ts'
+import type { Story, Violation } from './story.ts'
 
 /** A node never throws, never fails an assertion, and never sends a message that cannot be decoded. */
-export const unbroken: Checker = ({ events }) => {
+export function unbroken({ events }: Pick<Story, 'events'>): Violation[] {
   const check = 'unbroken'
   const found: Violation[] = []
   for (const event of events) {
@@ -20,7 +20,7 @@ export const unbroken: Checker = ({ events }) => {
 }
 
 /** A node that is woken at its deadline names a later one, or none. Otherwise a driver would wake it in an endless loop. */
-export const progress: Checker = ({ events }) => {
+export function progress({ events }: Pick<Story, 'events'>): Violation[] {
   const violations: Violation[] = []
   for (const event of events) {
     if (event.type !== 'ticked' || event.next === undefined || event.next > event.now) continue

@@ -1,8 +1,9 @@
 // Parses and validates the arguments of the simulator's command line.
 import { parseArgs } from 'node:util'
+import { ORDERED_SEED } from '../plan/plan.ts'
 
 export const USAGE =
-  'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --workers N sets the number of threads'
+  'use --seed N [--trace], --plan FILE [--trace], --shrink N, --seeds A..B [--digest], --minutes M or --measure NAME; --fair runs without faults; --ordered draws worlds with ordered objects; --workers N sets the number of threads'
 
 export type Command =
   | { readonly what: 'seed'; readonly seed: string; readonly trace: boolean; readonly fair: boolean }
@@ -10,13 +11,21 @@ export type Command =
   | { readonly what: 'shrink'; readonly seed: string; readonly fair: boolean }
   | {
       readonly what: 'seeds'
+      /** What the seeds begin with. */
+      readonly family: string
       readonly from: number
       readonly to: number
       readonly digest: boolean
       readonly fair: boolean
       readonly workers: number
     }
-  | { readonly what: 'hunt'; readonly minutes: number; readonly fair: boolean; readonly workers: number }
+  | {
+      readonly what: 'hunt'
+      readonly minutes: number
+      readonly family: string
+      readonly fair: boolean
+      readonly workers: number
+    }
   | { readonly what: 'measure'; readonly name: string; readonly rest: readonly string[] }
 
 /**
@@ -40,21 +49,23 @@ export function readCommand(args: string[], threads: number): Command {
       workers: { type: 'string', default: String(threads) },
       trace: { type: 'boolean', default: false },
       digest: { type: 'boolean', default: false },
-      fair: { type: 'boolean', default: false }
+      fair: { type: 'boolean', default: false },
+      ordered: { type: 'boolean', default: false }
     }
   })
   const { seed, plan, shrink, seeds, minutes, trace, digest, fair } = values
+  const family = values.ordered ? ORDERED_SEED : ''
   if ([seed, plan, shrink, seeds, minutes].filter((value) => value !== undefined).length !== 1)
     throw new Error('name exactly one thing to run')
   if (trace && seed === undefined && plan === undefined) throw new Error('--trace goes with --seed or --plan')
   if (digest && seeds === undefined) throw new Error('--digest goes with --seeds')
-  if (seed !== undefined) return { what: 'seed', seed: String(whole('--seed', seed)), trace, fair }
+  if (seed !== undefined) return { what: 'seed', seed: family + whole('--seed', seed), trace, fair }
   if (plan !== undefined) return { what: 'plan', file: plan, trace }
-  if (shrink !== undefined) return { what: 'shrink', seed: String(whole('--shrink', shrink)), fair }
+  if (shrink !== undefined) return { what: 'shrink', seed: family + whole('--shrink', shrink), fair }
   const workers = Math.max(1, whole('--workers', values.workers))
-  if (minutes === undefined) return { what: 'seeds', ...range(seeds ?? ''), digest, fair, workers }
+  if (minutes === undefined) return { what: 'seeds', ...range(seeds ?? ''), family, digest, fair, workers }
   if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes takes a number, not "${minutes}"`)
-  return { what: 'hunt', minutes: Number(minutes), fair, workers }
+  return { what: 'hunt', minutes: Number(minutes), family, fair, workers }
 }
 
 function range(seeds: string): { from: number; to: number } {

@@ -1,6 +1,8 @@
 // What the command line prints about runs: a summary of one run, or the failures and the totals of many.
 import type { NodeId } from '@halley/model'
 import type { Way } from '@halley/node'
+import { ORDERED_WAYS } from '../ordered/ways.ts'
+import { ORDERED_SEED } from '../plan/plan.ts'
 import { type RunResult, runSeed } from '../run/run.ts'
 import { digestRun } from '../world/digest.ts'
 import { hashOf } from '../world/trace-text.ts'
@@ -16,7 +18,7 @@ export interface Report {
   readonly requests: number
   /** Acknowledged puts and deletes. */
   readonly writes: number
-  readonly ways: readonly Way[]
+  readonly ways: RunResult['ways']
   /** Present if it was asked for (world/digest.ts). */
   readonly digest?: string
 }
@@ -81,8 +83,12 @@ export function summary({ plan, trace, violations, tookMs }: RunResult): string 
 
 /** A failed seed: the first violation, and the command that repeats the run. */
 export function failure({ seed, failed, first }: Report, fair: boolean): string {
-  const again = `npm run sim -- --seed ${seed}${fair ? ' --fair' : ''} --trace`
+  const again = `npm run sim -- ${seed.startsWith(ORDERED_SEED) ? '--ordered ' : ''}--seed ${numberOf(seed)}${fair ? ' --fair' : ''} --trace`
   return `seed ${seed} failed: ${failed.join(', ')}\n  ${first}\n  ${again}`
+}
+
+function numberOf(seed: string): number {
+  return Number.parseInt(seed.replace(ORDERED_SEED, ''), 10)
 }
 
 /** All ways of a request. The type keeps the list complete. */
@@ -104,6 +110,7 @@ const COVERING_RUNS = 1_000
 /** Counts runs, and prints each one that failed as soon as it ends. */
 export class Tally {
   readonly #fair: boolean
+  readonly #expected: readonly string[]
   readonly #failed: string[] = []
   readonly #digests: string[] = []
   readonly #ways = new Set<string>()
@@ -111,13 +118,14 @@ export class Tally {
   #requests = 0
   #writes = 0
 
-  constructor(fair: boolean) {
+  constructor(fair: boolean, family = '') {
+    this.#expected = family === ORDERED_SEED ? ORDERED_WAYS : WAYS
     this.#fair = fair
   }
 
   /** The seeds that failed, in ascending order. */
   get failed(): readonly string[] {
-    return this.#failed.sort((a, b) => Number(a) - Number(b))
+    return this.#failed.sort((a, b) => numberOf(a) - numberOf(b))
   }
 
   note(run: Report): void {
@@ -134,13 +142,12 @@ export class Tally {
   /** Prints the totals, and returns the exit code. */
   conclude(): number {
     const { failed } = this
-    for (const line of this.#digests.sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10)))
-      console.log(line)
+    for (const line of this.#digests.sort((a, b) => numberOf(a) - numberOf(b))) console.log(line)
     const which = failed.length === 0 ? '' : `: ${failed.join(' ')}`
     console.log(
       `${this.#runs} ${this.#runs === 1 ? 'seed' : 'seeds'}, ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
     )
-    const missed = WAYS.filter((way) => !this.#ways.has(way))
+    const missed = this.#expected.filter((way) => !this.#ways.has(way))
     if (this.#runs < COVERING_RUNS || missed.length === 0) return failed.length === 0 ? 0 : 1
     console.log(`no request took these ways: ${missed.join(', ')}`)
     return 1

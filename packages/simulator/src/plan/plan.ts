@@ -68,6 +68,12 @@ export interface ClientStep {
   readonly retries?: number
   /** The connection breaks this long after the first attempt was sent. No answer to that attempt reaches the client. */
   readonly lostMs?: Millis
+  /** For an ordered object: the write has `If-Match` with the context that the client last received. */
+  readonly matching?: boolean
+  /** For an ordered object: instead of a get, the client lists this many objects of its group. */
+  readonly listed?: number
+  /** For a get of an ordered object: how long the client waits for a later reply. */
+  readonly waitMs?: Millis
   /** The node does not notice that the connection broke. */
   readonly unnoticed?: boolean
 }
@@ -137,6 +143,25 @@ export type FaultStep =
   | (Lasting & { readonly do: 'broken-disk'; readonly node: NodeId })
   /** A copy is damaged. It cannot be read until it is written again. */
   | (At & { readonly do: 'corrupt'; readonly node: NodeId; readonly key: Key })
+  /** The node restarts on an empty disk, with the same id. */
+  | (At & { readonly do: 'wipe'; readonly node: NodeId })
+  /** One of the values that the node stores for ordered objects is damaged. */
+  | (At & { readonly do: 'damage'; readonly node: NodeId; readonly which: number })
+  /** An operator forces the recovery of the groups that seem lost from this node. */
+  | (At & { readonly do: 'recover'; readonly node: NodeId })
+  | Aim
+
+/** From `atMs` on, a blow follows `afterMs` after some leader has sent a message of this kind, up to `times` times (ordered/aims.ts). */
+export interface Aim extends Lasting {
+  readonly do: 'aim'
+  readonly on: 'heartbeat' | 'entry' | 'election' | 'change' | 'snapshot'
+  readonly blow: 'crash' | 'stall' | 'isolate' | 'mute' | 'split' | 'wipe' | 'restore'
+  readonly afterMs: Millis
+  readonly times: number
+}
+
+/** Seeds that begin with this letter draw worlds with ordered objects, which have clients and checks of their own (ordered/). */
+export const ORDERED_SEED = 'o'
 
 /** Whether the plan is calm: it has no faults, losses or slow messages. */
 export function isCalm({ faults, world: { links, disk } }: Plan): boolean {

@@ -3,12 +3,23 @@ import type { Millis, NodeId } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Host } from '../world/host.ts'
 import { steady } from '../world/latency.ts'
-import type { World } from '../world/world.ts'
+import type { Report, World } from '../world/world.ts'
 
 /** How long after the last fault an operator removes the dead nodes of a ring. */
 const OPERATOR_MS = 10_000
 
+const HARMS: ReadonlySet<FaultStep['do']> = new Set(['die', 'remove', 'restore', 'wipe', 'damage'])
+
+/** An operator has forced a recovery of these groups of ordered objects, or has founded all of them. */
+export interface Recovery {
+  readonly at: Millis
+  readonly groups: 'all' | readonly number[]
+}
+
 export class Faults {
+  readonly recoveries: Recovery[] = []
+  /** The nodes that have lost data, once for each time. */
+  readonly harms: NodeId[] = []
   readonly #plan: Plan
   readonly #world: World
   /** When each sleeping node wakes. */
@@ -22,7 +33,7 @@ export class Faults {
 
   /** Call this when the first nodes have just started. */
   begin(): void {
-    for (const step of this.#plan.faults) this.#later(FOUNDING_MS + step.atMs, () => this.#strike(step))
+    for (const step of this.#plan.faults) this.#later(FOUNDING_MS + step.atMs, () => this.strike(step))
   }
 
   /** Whether all sleeps of the plan are over. */
@@ -57,7 +68,20 @@ export class Faults {
     for (const { id, gone } of this.#world.hosts.values()) if (gone) this.#remove(id)
   }
 
-  #strike(step: FaultStep): void {
+  recover(node: NodeId, done = (): void => {}): void {
+    const told = (report: Report): void => {
+      const found = report.type === 'operator.surveyed' ? report.groups : []
+      const lost = found.filter(({ state }) => state === 'lost').map(({ group }) => group)
+      if (found.length === 0 || lost.length > 0)
+        this.recoveries.push({ at: this.#world.agenda.now, groups: found.length === 0 ? 'all' : lost })
+      done()
+    }
+    this.#world.question(node, { type: 'order.recover' }, { told, broken: done })
+  }
+
+  strike(step: FaultStep): void {
+    if (this.#over) return
+    if ('node' in step && HARMS.has(step.do)) this.harms.push(step.node)
     switch (step.do) {
       case 'join':
         return this.#join(step.node, step.via)
@@ -93,6 +117,15 @@ export class Faults {
         return this.#later(step.forMs, () => this.#world.links.slow(step.node, 1))
       case 'corrupt':
         return this.#at(step.node)?.disk.corrupt(step.key)
+      case 'wipe':
+        return this.#replaceDisk(step.node, () => this.#world.host(step.node).disk.wipe())
+      case 'damage':
+        return this.#at(step.node)?.disk.order.damage(step.which)
+      case 'recover':
+        // At a node that knows of no groups, this would found a second set, which nothing makes good.
+        return this.#at(step.node)?.groups === undefined ? undefined : this.recover(step.node)
+      case 'aim':
+        return
       default:
         return this.#disk(step)
     }
@@ -127,14 +160,15 @@ export class Faults {
 
   #restore({ node, forMs }: FaultStep & { do: 'restore' }): void {
     const restore = this.#at(node)?.disk.backUp()
-    if (restore === undefined) return
-    this.#later(forMs, () => {
-      const { gone, left } = this.#world.host(node)
-      if (gone || left) return
-      this.#crash(node)
-      restore()
-      this.#start(node)
-    })
+    if (restore !== undefined) this.#later(forMs, () => this.#replaceDisk(node, restore))
+  }
+
+  #replaceDisk(node: NodeId, replace: () => void): void {
+    const host = this.#at(node)
+    if (host === undefined || host.gone || host.left) return
+    this.#crash(node)
+    replace()
+    this.#start(node)
   }
 
   // A suspended machine is also cut off, because on a real network, connections to it would break.

@@ -7,12 +7,15 @@
 // - reading: every key is read three times through several nodes, so that old preference lists are renewed.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
-import { createPrng, type Millis, type NodeId } from '@halley/model'
+import { createPrng, isOrdered, type Millis, type NodeId } from '@halley/model'
 import type { Way } from '@halley/node'
 import { violations } from '../check/check.ts'
 import type { Violation } from '../check/story.ts'
+import { drawOrderedPlan } from '../ordered/draw.ts'
+import { runOrdered } from '../ordered/run.ts'
+import type { OrderedWay } from '../ordered/ways.ts'
 import { drawPlan, type Wishes } from '../plan/draw/plan.ts'
-import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
+import { FOUNDING_MS, ORDERED_SEED, type Plan } from '../plan/plan.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { Build, Host } from '../world/host.ts'
 import type { Phase, Trace } from '../world/trace.ts'
@@ -25,7 +28,7 @@ export interface RunResult {
   readonly trace: Trace
   readonly violations: readonly Violation[]
   /** The ways that requests have taken (packages/node/src/request/plan.ts). */
-  readonly ways: readonly Way[]
+  readonly ways: readonly (Way | OrderedWay)[]
   /** Virtual milliseconds that passed. */
   readonly tookMs: Millis
 }
@@ -39,7 +42,11 @@ const REST_MS = 10_000
 
 /** Runs the plan that `seed` draws. Tests pass a faulty node as `build`, to see whether the checkers notice. */
 export function runSeed(seed: string, wishes: Wishes = {}, build?: Build): RunResult {
-  return runPlan(drawPlan(seed, wishes), build)
+  return runPlan(planOf(seed, wishes), build)
+}
+
+export function planOf(seed: string, wishes: Wishes): Plan {
+  return seed.startsWith(ORDERED_SEED) ? drawOrderedPlan(seed, wishes.fair === true) : drawPlan(seed, wishes)
 }
 
 /** Runs a plan. Equal plans give equal traces. */
@@ -49,6 +56,8 @@ export function runPlan(plan: Plan, build?: Build): RunResult {
   const phase = (name: Phase): void => world.trace.add('', { type: 'phase', name })
 
   startFounders(plan, world)
+  if (plan.keys.some(({ key }) => isOrdered(key)))
+    return { plan, ...runOrdered(plan, world), trace: world.trace, tookMs: world.agenda.now }
   const faults = new Faults(plan, world)
   faults.begin()
   world.agenda.run(FOUNDING_MS)

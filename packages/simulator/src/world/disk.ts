@@ -7,10 +7,11 @@
 //
 // Faults make the disk slow, full or broken, and damage copies.
 import type { Key, Membership, Millis, NodeId, Prng } from '@halley/model'
-import type { Effect, Input } from '@halley/node'
+import { type Effect, type Input, type OrderChange, withoutSeats } from '@halley/node'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { draw, type Latency, steady } from './latency.ts'
+import { OrderMap } from './order-disk.ts'
 import type { Trace } from './trace.ts'
 
 export interface DiskOptions {
@@ -37,6 +38,8 @@ export type Unreadable = 'CORRUPT_VALUE' | 'READ_FAILED'
 export type Store = Extract<Effect, { type: 'storage.store' }>['store'] & {
   /** The members of the ring. Such a store contains nothing else. */
   readonly membership?: Membership
+  /** Changes to the groups of ordered objects. Such a store contains nothing else. */
+  readonly order?: readonly OrderChange[]
 }
 
 type Done = (durable: boolean) => void
@@ -62,6 +65,9 @@ export class Disk {
   readonly #prng: Prng
   index = new KeyIndex()
   timers = new TimerIndex()
+  order = new OrderMap()
+  /** Whether the disk was restored from a backup, or replaced by an empty one. */
+  isReplaced = false
   /** When the node last noted that it was up. */
   uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
   membership: Membership | undefined
@@ -153,11 +159,22 @@ export class Disk {
    * Makes a backup. The returned function restores it, while the node is down. To the checkers, each copy that has changed since is damaged,
    * and then stored as it was, which may be damaged as well.
    */
-  backUp(): () => void {
-    const { index, timers, uptime, membership, epoch } = this
-    const saved = { index: index.copy(), timers: timers.copy(), uptime, membership, epoch }
-    const [copies, debts, damaged] = [new Map(this.#copies), new Map(this.#debts), new Set(this.#damaged)]
-    const hints = new Map([...this.#hints].map(([home, keys]) => [home, new Set(keys)]))
+  backUp(from: Disk = this): () => void {
+    const { index, timers, uptime, membership, epoch } = from
+    const order = from.order.copy()
+    // As a real node does when it starts on a backup.
+    order.apply(withoutSeats(order))
+    const saved = {
+      index: index.copy(),
+      timers: timers.copy(),
+      uptime,
+      membership,
+      epoch,
+      order,
+      isReplaced: true
+    }
+    const [copies, debts, damaged] = [new Map(from.#copies), new Map(from.#debts), new Set(from.#damaged)]
+    const hints = new Map([...from.#hints].map(([home, keys]) => [home, new Set(keys)]))
     return () => {
       const keys = new Set([...this.#copies.keys(), ...copies.keys()])
       const changed = [...keys].filter((key) => copies.get(key) !== this.#copies.get(key))
@@ -175,6 +192,11 @@ export class Disk {
         if (damaged.has(key)) this.#trace.add(this.#node, { type: 'damaged', key })
       }
     }
+  }
+
+  /** Empties the disk, while the node is down. */
+  wipe(): void {
+    this.backUp(new Disk(this.#node, this.#options, this.#agenda, this.#trace, this.#prng))()
   }
 
   /** Ends all faults of the disk. Damaged copies stay damaged. */
@@ -257,6 +279,7 @@ export class Disk {
   #apply({ store, askedAt }: Pending): void {
     const { key, record, local, hints, unhints, index, unindex, wake, unwake, forgotten, epoch, membership } =
       store
+    if (store.order !== undefined) return this.order.apply(store.order)
     if (membership !== undefined) {
       this.membership = membership
       return

@@ -13,6 +13,7 @@ import {
   type NodeId
 } from '@halley/model'
 import {
+  type Beginnings,
   type Effect,
   type Input,
   InputQueue,
@@ -32,6 +33,8 @@ export interface NodeLike {
   step(input: Input, now: Millis, wall: Millis): Effect[]
   deadline(): Deadline | undefined
   readonly load: Load
+  /** The number of groups of ordered objects, if the node knows of their founding. */
+  readonly groups?: number | undefined
   readonly waysTaken?: ReadonlySet<Way>
   readonly peers?: { readonly coordinates: { readonly own: Coordinate | undefined } }
 }
@@ -49,6 +52,8 @@ export interface HostInit {
   readonly profile: RingStart['profile']
   /** In a ring: the nodes that it asks for the members. */
   readonly seeds: readonly NodeId[]
+  /** Who may found the groups of ordered objects. */
+  readonly beginnings: () => Beginnings
   readonly build: Build
   readonly agenda: Agenda
   readonly trace: Trace
@@ -90,6 +95,10 @@ export class Host {
     return this.#node?.load
   }
 
+  get groups(): number | undefined {
+    return this.#node?.groups
+  }
+
   /** The ways that requests have taken at this node, in all its lives. */
   get ways(): readonly Way[] {
     return [...this.#earlierWays, ...(this.#node?.waysTaken ?? [])]
@@ -121,15 +130,21 @@ export class Host {
       epoch: this.disk.epoch,
       uptime: this.disk.uptime,
       options,
+      disk: this.disk.order,
       verifier: VERIFIER
     })
     trace.add(id, { type: 'started', actor, clock: clock.options })
+    this.tellBeginnings()
     if (options.placement === 'ring') this.#enterRing()
     for (const [home, keys] of this.disk.hints())
       for (const key of keys) this.take({ type: 'storage.hinted', home, key })
     this.take({ type: 'storage.owed', debts: this.disk.debts() })
     this.take(this.disk.timers.page())
     this.#readIndex(this.life)
+  }
+
+  tellBeginnings(): void {
+    this.take({ type: 'order.beginnings', ...this.#init.beginnings() })
   }
 
   #enterRing(): void {

@@ -49,7 +49,7 @@ interface Result {
 
 type Timers = Extract<Outcome, { stateChanged: boolean }>['timers']
 
-type Handlers = Readonly<Record<string, (event: Event) => Result>>
+export type Handlers = Readonly<Record<string, (event: Event) => Result>>
 
 export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   /** Has code, but no handlers. */

@@ -12,6 +12,7 @@ import {
   type Value
 } from '@halley/model'
 import type { Effect } from '@halley/node'
+import { ORDERED_PROGRAMS } from '../ordered/programs.ts'
 import type { Agenda } from './agenda.ts'
 import type { Host } from './host.ts'
 import { draw, type Latency } from './latency.ts'
@@ -129,7 +130,8 @@ function resumeProgram({ chain, results, invocation }: Resumption): Outcome {
 }
 
 function runProgram(invocation: Invocation, results: readonly CallResult[]): Outcome {
-  const handlers = PROGRAMS[programOf(invocation.source)]
+  const program = programOf(invocation.source)
+  const handlers = PROGRAMS[program] ?? ORDERED_PROGRAMS[program]
   if (handlers === undefined) return failed('CODE_INVALID', 'the source names no program')
   const state = propertiesOf(invocation.state)
   const local = propertiesOf(invocation.local)

@@ -14,6 +14,7 @@ import {
   toJson,
   type VersionVector
 } from '@halley/model'
+import { showNotes } from '../ordered/notes-text.ts'
 import type { TraceEvent } from './trace.ts'
 
 export function line(event: TraceEvent): string {
@@ -121,6 +122,8 @@ function showMessage(message: Message): string {
       return `${head} ${showRecord(message.record)}`
     case 'write':
       return `${head} ${message.key} ${showRecord(message.record)}${message.hint === undefined ? '' : ` for ${message.hint}`}`
+    case 'ordered':
+      return showNotes(message.body)
     case 'failed':
       return `${head} ${message.failure.code}`
     default:

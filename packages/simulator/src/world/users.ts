@@ -16,7 +16,7 @@ export interface Signing {
   readonly signer: string
   readonly id: string
   readonly at: Millis
-  readonly ttlMs: Millis | undefined
+  readonly ttlMs: Millis | 'keep' | undefined
 }
 
 export function sign(request: ClientRequest, { user, signer, id, at, ttlMs }: Signing): string {

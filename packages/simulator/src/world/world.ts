@@ -21,6 +21,7 @@ import {
   sha256
 } from '@halley/model'
 import {
+  type Beginnings,
   type Effect,
   type Input,
   NODE_DEFAULTS,
@@ -81,6 +82,20 @@ export interface Watcher {
   broken(): void
 }
 
+/** An operator's question about ordered objects, without its id. */
+export type Question =
+  | { readonly type: 'order.survey' | 'order.recover' }
+  | Omit<Input & { type: 'order.list' }, 'id'>
+
+export type Report = Extract<Effect, { type: 'operator.surveyed' | 'operator.listed' }>
+
+/** An operator who waits for the answer to one question. */
+export interface Operator {
+  told(report: Report): void
+  /** The node crashed before it answered. */
+  broken(): void
+}
+
 /** The ids of watchers start here, apart from those of requests. */
 const FIRST_WATCHER = 1_000_000_000
 
@@ -97,6 +112,7 @@ export class World {
   readonly #sandbox: Sandbox
   readonly #calls = new Calls<Caller>(1)
   readonly #watchers = new Calls<Watcher>(FIRST_WATCHER)
+  readonly #operators = new Calls<Operator>(1)
   readonly #neighbours: Neighbours
 
   constructor(
@@ -149,6 +165,7 @@ export class World {
       options: node,
       profile: profileOf(this.#prng.fork(`profile of ${id}`)),
       seeds: contacts,
+      beginnings: () => this.#beginningsAt(id),
       build: this.#build,
       agenda,
       trace,
@@ -157,6 +174,8 @@ export class World {
       perform: (performer, effect) => this.#perform(performer, effect)
     })
     this.hosts.set(id, host)
+    // The first node is not alone any more.
+    if (this.hosts.size === 2) this.hosts.values().next().value?.tellBeginnings()
     if (behindNat) this.links.nat.hide(id)
     for (const contact of contacts) this.overlay.meet(id, contact)
     this.start(id)
@@ -235,6 +254,13 @@ export class World {
     return true
   }
 
+  /** An operator asks a node about ordered objects. */
+  question(node: NodeId, question: Question, operator: Operator): void {
+    const host = this.host(node)
+    if (host.isUp) host.take({ ...question, id: this.#operators.open(node, operator) })
+    else operator.broken()
+  }
+
   /** The node notices that the connection of a client is closed. */
   hangUp(node: NodeId, caller: Caller): void {
     const id = this.#calls.find(node, caller)
@@ -266,6 +292,14 @@ export class World {
         )
       case 'storage.store':
         return host.disk.store(effect.store, (durable) => host.answer(life, written(effect.id, durable)))
+      case 'order.write':
+        return host.disk.store(
+          { key: 'the groups', hints: [], unhints: [], order: effect.changes },
+          (durable) => host.answer(life, { type: durable ? 'order.written' : 'order.unwritten' })
+        )
+      case 'operator.surveyed':
+      case 'operator.listed':
+        return this.#operators.take(host.id, effect.id)?.told(effect)
       case 'storage.remember':
         host.disk.uptime = effect.uptime
         return
@@ -301,9 +335,17 @@ export class World {
     }
   }
 
+  /** The first node has made up the cluster's id. It forgets that when its disk is replaced. */
+  #beginningsAt(id: NodeId): Beginnings {
+    const [first] = this.hosts.keys()
+    const founder = id === first && this.host(id).disk.isReplaced ? undefined : first
+    return { founder, isAlone: this.hosts.size === 1 }
+  }
+
   #broken(node: NodeId): void {
     this.#calls.broken(node)
     this.#watchers.broken(node)
+    this.#operators.broken(node)
   }
 
   #keepMembership(host: Host, membership: Membership): void {

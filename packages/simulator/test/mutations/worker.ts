@@ -35,7 +35,7 @@ parentPort?.postMessage(firstFailure())
 
 function firstFailure(): Verdict {
   for (let seed = from; seed <= to; seed++) {
-    const [violation] = runSeed(String(seed)).violations
+    const [violation] = runSeed(`${mutation.file.startsWith('order/') ? 'o' : ''}${seed}`).violations
     if (violation !== undefined) return { seed, check: violation.check, message: violation.message }
   }
   return {}

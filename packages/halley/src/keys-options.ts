@@ -1,0 +1,26 @@
+// The options of a listing of keys, in both key spaces.
+import { ModelError, parseKey } from '@halley/model'
+
+export interface KeysOptions {
+  /** Only keys that begin with this text. Default: all. */
+  readonly prefix?: string
+  /** Only keys after this one, which need not exist. Default: from the first key on. */
+  readonly after?: string
+  /** Most keys of the page, 1 to 1,000. Default: 100. */
+  readonly limit?: number
+}
+
+const DEFAULT_LIMIT = 100
+const MOST_KEYS = 1_000
+
+/** The options with their defaults. @throws ModelError KEY_INVALID, REQUEST_INVALID */
+export function checkKeysOptions({
+  prefix = '',
+  after = '',
+  limit = DEFAULT_LIMIT
+}: KeysOptions): Required<KeysOptions> {
+  if (!Number.isInteger(limit) || limit < 1 || limit > MOST_KEYS)
+    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MOST_KEYS}`)
+  for (const text of [prefix, after]) if (text !== '') parseKey(text)
+  return { prefix, after, limit }
+}

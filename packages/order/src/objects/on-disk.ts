@@ -1,0 +1,56 @@
+// Reads ordered objects straight from the disks of members, for restoring a backup and for tools that show replicas. Nodes never read objects
+// this way. Each object is as of the last entry in a member's log, which may not have been committed.
+import { bareKey, EMPTY_RECORD, type Key, type ObjectRecord } from '@halley/model'
+import { type Disk, Journal, under } from '../disk/journal.ts'
+import { FOUNDING, FOUNDING_KEY, groupKeys, MOST_GROUPS, SEAT, unlessDamaged } from '../disk/layout.ts'
+import { ORDER_DEFAULTS } from '../options.ts'
+import { groupOf } from '../order.ts'
+import { Log } from '../raft/log.ts'
+import { isBehind } from '../raft/raft.ts'
+import { KEYS, keyText, readVersion, textKey } from './format.ts'
+import { View } from './view.ts'
+
+/** One member's copy. Empty if the node has no data of the key's group. @throws Damaged */
+export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
+  const founding = disk.read(FOUNDING_KEY)
+  const view = founding && latestView([disk], groupOf(key, FOUNDING.decode(founding).groups))
+  return view === undefined ? EMPTY_RECORD : recordIn(view, textKey(bareKey(key)))
+}
+
+/** All objects by their keys as clients see them, each from the longest log of its group. A damaged one has no record. */
+export function* recordsOnDisks(disks: readonly Disk[]): Iterable<[string, ObjectRecord | undefined]> {
+  for (let group = 0; group < MOST_GROUPS; group++) {
+    const view = latestView(disks, group)
+    if (view === undefined) continue
+    for (const [key] of view.scan(under(KEYS.object))) {
+      const name = key.slice(KEYS.object.length)
+      yield [keyText(name), unlessDamaged(() => recordIn(view, name))]
+    }
+  }
+}
+
+function latestView(disks: readonly Disk[], group: number): View | undefined {
+  const keys = groupKeys(group)
+  let best: { readonly era: number; readonly log: Log } | undefined
+  for (const disk of disks) {
+    // Nothing takes the journal's changes, so the disk stays as it is.
+    const found = unlessDamaged(() => ({
+      era: SEAT.decode(disk.read(keys.seat)).era,
+      log: new Log(new Journal(disk), keys, ORDER_DEFAULTS)
+    }))
+    if (found === undefined) continue
+    if (
+      best === undefined ||
+      (found.era === best.era ? isBehind(best.log.last, found.log.last) : found.era > best.era)
+    )
+      best = found
+  }
+  return best && new View(best.log)
+}
+
+function recordIn(view: View, name: string): ObjectRecord {
+  const bytes = view.read(KEYS.object + name)
+  if (bytes === undefined) return EMPTY_RECORD
+  const version = readVersion(view, name, bytes)
+  return { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] }
+}

@@ -1,0 +1,242 @@
+// What has to hold after all faults have healed. Each stage gets some time, and ends as soon as it holds:
+//
+//   all groups serve ──► each key takes a write and a read ──► members, leaders and disks are as the placement says
+//      ▲      │ a majority's disks were destroyed
+//      └── the operator recovers
+import { createPrng, isOrdered, type Millis, type NodeId, type Prng } from '@halley/model'
+import { type GroupView, groupName, Ring, standingOf } from '@halley/node'
+import type { Violation } from '../check/story.ts'
+import type { ClientStep, Plan } from '../plan/plan.ts'
+import type { Faults } from '../run/faults.ts'
+import type { Host } from '../world/host.ts'
+import { nearestToKey } from '../world/network/overlay.ts'
+import type { World } from '../world/world.ts'
+import { type Call, itemsOf, OrderedClient } from './clients.ts'
+import { isTick, TICKS } from './programs.ts'
+
+/** Time for all groups to serve, for a request after that, and for the rest. The last includes a ring's removal of dead nodes. */
+const SERVING_MS = 15_000
+const REQUEST_MS = 5_000
+const TIDY_MS = 70_000
+
+const LOOK_MS = 1_000
+
+export class Aftermath {
+  readonly #plan: Plan
+  readonly #world: World
+  readonly #faults: Faults
+  readonly #history: Call[]
+  readonly #prng: Prng
+  #clients = 0
+
+  constructor(plan: Plan, world: World, faults: Faults, history: Call[]) {
+    this.#plan = plan
+    this.#world = world
+    this.#faults = faults
+    this.#history = history
+    this.#prng = createPrng(`${plan.seed}/aftermath`)
+  }
+
+  /** @param isWatched says what a watcher has yet to see */
+  run(isWatched: () => string | undefined): Violation[] {
+    const stages: [string, () => string | undefined][] = [
+      ['serving', () => this.#within(SERVING_MS, () => this.#unserved())],
+      ['served', () => this.#unanswered()],
+      ['tidy', () => this.#within(TIDY_MS, () => this.#leftovers() ?? this.#misplaced())],
+      ['timers', () => this.#within(SERVING_MS, () => this.#unticked())],
+      ['watched', () => this.#within(SERVING_MS, isWatched)]
+    ]
+    for (const [check, stage] of stages) {
+      const message = stage()
+      if (message !== undefined) return [{ check, message, at: this.#world.agenda.now }]
+    }
+    return []
+  }
+
+  /** Returns what is still wrong when the time is over. A recovery starts the time again. */
+  #within(ms: Millis, wrong: () => string | undefined): string | undefined {
+    const { agenda } = this.#world
+    const since = agenda.now
+    for (;;) {
+      const message = wrong()
+      const recoveredAt = this.#faults.recoveries.slice(0, RECOVERIES).at(-1)?.at ?? since
+      if (message === undefined || agenda.now > Math.max(since, recoveredAt) + ms) return message
+      agenda.run(agenda.now + LOOK_MS)
+    }
+  }
+
+  #unserved(): string | undefined {
+    const groups = this.#survey()
+    const harmed = new Set(this.#faults.harms)
+    if (groups.length === 0) {
+      const [founder = ''] = this.#plan.nodes
+      if (harmed.has(founder) || this.#world.host(founder).left) this.#recover()
+      else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
+      return 'the groups were never founded'
+    }
+    const lost = groups.filter(({ state }) => state === 'lost')
+    if (lost.length > 0 && lost.every((group) => isDestroyed(group, harmed))) this.#recover()
+    const group = groups.find(({ state }) => state !== 'serving')
+    return group && showGroup(group)
+  }
+
+  #recover(): void {
+    let isDone = false
+    this.#faults.recover(this.#anyNode(), () => {
+      isDone = true
+    })
+    this.#world.agenda.run(this.#world.agenda.now + REQUEST_MS, () => isDone)
+  }
+
+  #unanswered(): string | undefined {
+    const steps = this.#keys.flatMap(({ key }): Step[] => [
+      { op: 'get', key },
+      { op: 'put', key, tag: 'last' },
+      { op: 'get', key }
+    ])
+    const call = this.#ask(steps).find(({ start, end, response }) => {
+      const isDamaged = response?.ok === false && response.failure.code === 'STORAGE_FAILED'
+      return end - start > REQUEST_MS && !(isDamaged && this.#mayLoseValues)
+    })
+    const outcome = call?.response?.ok === false ? call.response.failure.message : 'it took too long'
+    return call && `${call.id} at ${call.step.node}: ${outcome}`
+  }
+
+  /** One damaged value is made good by another member. */
+  get #mayLoseValues(): boolean {
+    const { founders, world } = this.#plan
+    return (
+      Math.min(founders, world.node.quorum.n) < 2 ||
+      this.#faults.harms.length > 1 ||
+      this.#faults.recoveries.length > 0
+    )
+  }
+
+  #unticked(): string | undefined {
+    // A timer that was set by a clock far ahead is due much later.
+    if (this.#plan.faults.some((step) => step.do === 'clock' || step.do === 'damage')) return undefined
+    const keys = this.#keys.filter(({ program }) => program === 'ticking-list')
+    const call = this.#ask(keys.map(({ key }) => ({ op: 'get', key }))).find(
+      ({ response }) => itemsOf(response)?.filter(isTick).length !== TICKS
+    )
+    return call && `${call.id} shows [${itemsOf(call.response)?.join(' ')}] instead of ${TICKS} ticks`
+  }
+
+  /** The nodes that should be the members of a group, the leader first. */
+  #homesOf(group: number): NodeId[] {
+    const { placement, quorum, partitions } = this.#plan.world.node
+    const live = this.#live
+    const ids = live.map(({ id }) => id)
+    if (placement === 'xor') return nearestToKey(groupName(group), ids, quorum.n)
+    const ring = new Ring('', partitions)
+    ring.make(live[0]?.disk.membership?.members.filter(({ status }) => status === 'joined') ?? [])
+    return ring
+      .list(groupName(group))
+      .filter((id) => ids.includes(id))
+      .slice(0, quorum.n)
+  }
+
+  #misplaced(): string | undefined {
+    const group = this.#survey().find(({ group, state, leader, members, outgoing }) => {
+      const homes = this.#homesOf(group)
+      const current = members.filter((member) => member.state === 'current').map(({ node }) => node)
+      const isRight = current.length === homes.length && homes.every((node) => current.includes(node))
+      const hasSpare = members.length > homes.length && homes.length === this.#plan.world.node.quorum.n
+      return state !== 'serving' || outgoing !== undefined || leader !== homes[0] || !isRight || hasSpare
+    })
+    return group && `${showGroup(group)}, but its homes are ${this.#homesOf(group.group).join(' ')}`
+  }
+
+  /** Reads the disks, by the layout in packages/order/src/disk/layout.ts. */
+  #leftovers(): string | undefined {
+    const { orderedGroups, receiptMs } = this.#plan.world.node
+    const leaving = [...this.#world.hosts.values()].find((host) => host.isUp && !this.#live.includes(host))
+    if (leaving !== undefined && count(leaving, 'G') > 0)
+      return `${leaving.id} is leaving, and still has data of groups`
+    for (let group = 0; group < orderedGroups; group++) {
+      const [prefix, homes] = [`G${String.fromCharCode(group)}`, this.#homesOf(group)]
+      for (const host of this.#live) {
+        const what = `${host.id} keeps, of group ${group},`
+        if (!homes.includes(host.id) && count(host, prefix) > 0)
+          return `${what} data, but is none of ${homes}`
+        const isFull = homes.length === this.#plan.world.node.quorum.n
+        if (isFull && count(host, `${prefix}l`) > 0) return `${what} entries that all members have applied`
+        if (2 * receiptMs < TIDY_MS && count(host, `${prefix}dr`) > 0) return `${what} old receipts`
+      }
+    }
+    return undefined
+  }
+
+  #survey(): readonly GroupView[] {
+    const { agenda } = this.#world
+    let groups: readonly GroupView[] | undefined
+    this.#world.question(
+      this.#anyNode(),
+      { type: 'order.survey' },
+      {
+        told: (report) => {
+          if (report.type === 'operator.surveyed') groups = report.groups
+        },
+        broken: () => {}
+      }
+    )
+    agenda.run(agenda.now + REQUEST_MS, () => groups !== undefined)
+    return groups ?? [{ group: -1, state: 'electing', members: [], revision: 0, era: 0 }]
+  }
+
+  /** Has a new client make these requests, one after the other. */
+  #ask(steps: readonly Step[]): Call[] {
+    const planned = steps.map((step) => ({
+      ...step,
+      thinkMs: 0,
+      node: this.#anyNode(),
+      knowing: false,
+      retries: 2
+    }))
+    const name = `z${this.#clients++}`
+    const client = new OrderedClient({ name, steps: planned }, this.#plan, this.#world, this.#history)
+    const before = this.#history.length
+    client.begin()
+    this.#world.agenda.run(Number.POSITIVE_INFINITY, () => client.isDone)
+    return this.#history.slice(before).filter(({ id }) => id.startsWith(name))
+  }
+
+  get #keys(): Plan['keys'] {
+    return this.#plan.keys.filter(({ key }) => isOrdered(key))
+  }
+
+  /** The nodes that are up, and are not leaving the ring. */
+  get #live(): Host[] {
+    const hosts = [...this.#world.hosts.values()]
+    const hasLeft = (id: NodeId): boolean =>
+      hosts.some(({ isUp, disk }) => isUp && ['leaving', 'left'].includes(standingOf(disk.membership, id)))
+    return hosts.filter(({ id, isUp }) => isUp && !hasLeft(id))
+  }
+
+  #anyNode(): NodeId {
+    return this.#prng.pick(this.#live).id
+  }
+}
+
+type Step = Pick<ClientStep, 'op' | 'key' | 'tag'>
+
+/** Recoveries that get time of their own. */
+const RECOVERIES = 6
+
+/** Whether faults have taken so many of the group's disks that it cannot have a majority. */
+function isDestroyed({ members, outgoing }: GroupView, harmed: ReadonlySet<NodeId>): boolean {
+  const isShort = (set: GroupView['members']): boolean =>
+    2 * set.filter(({ node, state }) => state === 'current' || !harmed.has(node)).length <= set.length
+  return harmed.size > 0 && (isShort(members) || (outgoing !== undefined && isShort(outgoing)))
+}
+
+function count({ disk }: Host, prefix: string): number {
+  return [...disk.order.scan({ after: prefix, before: `${prefix}\xff` })].length
+}
+
+function showGroup({ group, state, leader, members, outgoing }: GroupView): string {
+  const shown = (set: GroupView['members']): string =>
+    set.map(({ node, state }) => `${node}:${state}`).join(' ')
+  const before = outgoing === undefined ? '' : `${shown(outgoing)} → `
+  return `group ${group} is ${state} under ${leader ?? 'nobody'} with ${before}${shown(members)}`
+}

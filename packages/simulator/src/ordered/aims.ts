@@ -1,0 +1,67 @@
+// Faults that wait for a leader to be at its most vulnerable: just elected, changing the members, or sending a snapshot. Faults at random
+// times would hit these few milliseconds too rarely.
+import { createPrng, type NodeId, type Prng } from '@halley/model'
+import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
+import type { Faults } from '../run/faults.ts'
+import type { World } from '../world/world.ts'
+import type { Moment } from './eavesdropper.ts'
+
+/** How long one follower is cut off before another one loses its disk. Meanwhile entries are committed without it. */
+const LAGGING_MS = 1_200
+
+export class Aims {
+  readonly #world: World
+  readonly #faults: Faults
+  readonly #prng: Prng
+  /** How often each has yet to strike. */
+  readonly #left: Map<Aim, number>
+
+  constructor({ seed, faults: steps }: Plan, world: World, faults: Faults) {
+    this.#world = world
+    this.#faults = faults
+    this.#prng = createPrng(`${seed}/aims`)
+    this.#left = new Map(steps.flatMap((step) => (step.do === 'aim' ? [[step, step.times]] : [])))
+  }
+
+  notice(moment: Moment): void {
+    const { agenda } = this.#world
+    for (const [aim, left] of this.#left) {
+      if (aim.on !== moment.is || left === 0 || agenda.now < FOUNDING_MS + aim.atMs) continue
+      this.#left.set(aim, left - 1)
+      agenda.after(aim.afterMs, () => this.#strike(aim, moment))
+      return
+    }
+  }
+
+  #strike({ blow, forMs }: Aim, { leader, voters, newcomers }: Moment): void {
+    const time = { atMs: 0, forMs }
+    const faults = this.#faults
+    const followers = voters.filter((node) => node !== leader)
+    switch (blow) {
+      case 'crash':
+      case 'stall':
+        return faults.strike({ ...time, do: blow, node: leader })
+      case 'isolate':
+        return faults.strike({ ...time, do: 'partition', from: [leader] })
+      case 'mute':
+        return faults.strike({ ...time, do: 'cut', from: [leader], to: [...this.#world.hosts.keys()] })
+      case 'split':
+        return faults.strike({ ...time, do: 'partition', from: [leader, ...newcomers] })
+      default:
+        if (followers.length > 0) this.#forget(blow, leader, followers, forMs)
+    }
+  }
+
+  /** A follower forgets entries that only the leader shares with it, and the leader is cut off. */
+  #forget(blow: 'wipe' | 'restore', leader: NodeId, followers: readonly NodeId[], forMs: number): void {
+    const faults = this.#faults
+    const node = this.#prng.pick(followers)
+    const lagging = followers.filter((other) => other !== node).slice(0, followers.length >> 1)
+    faults.strike({ atMs: 0, do: 'partition', from: lagging, forMs: LAGGING_MS })
+    if (blow === 'restore') faults.strike({ atMs: 0, do: 'restore', node, forMs: LAGGING_MS })
+    this.#world.agenda.after(LAGGING_MS, () => {
+      faults.strike({ atMs: 0, do: 'partition', from: [leader], forMs })
+      if (blow === 'wipe') faults.strike({ atMs: 0, do: 'wipe', node })
+    })
+  }
+}

@@ -1,0 +1,120 @@
+// Generates the faults of a world with ordered objects. Nothing limits how many strike at once, so some worlds lose a majority for good.
+import type { Millis, NodeId, Prng } from '@halley/model'
+import type { Aim, FaultStep } from '../plan/plan.ts'
+
+export interface FaultWishes {
+  readonly nodes: readonly NodeId[]
+  readonly founders: number
+  /** About how long the clients are busy. */
+  readonly spanMs: Millis
+  readonly isRing: boolean
+  readonly fair: boolean
+}
+
+/** A fault without its time. */
+type Untimed<Step = FaultStep> = Step extends unknown ? Omit<Step, 'atMs'> : never
+
+export function drawFaults(prng: Prng, wishes: FaultWishes): FaultStep[] {
+  const { nodes, founders, spanMs, fair } = wishes
+  const joins = nodes
+    .slice(founders)
+    .map((node): FaultStep => ({ atMs: prng.below(spanMs), do: 'join', node, via: nodes[0] as NodeId }))
+  // Each world has only some kinds of fault, so that each kind is frequent somewhere.
+  const kinds = KINDS.filter(() => prng.chance(0.3))
+  const faults = Array.from({ length: fair ? 0 : 1 + prng.below(8) }, (): FaultStep => {
+    // The first request founds the groups.
+    const atMs = prng.below(prng.chance(0.1) ? 300 : spanMs)
+    const forMs = 1 + prng.below(prng.pick([300, 3_000, 6_000]))
+    const draw = kinds.length === 0 || prng.chance(0.25) ? drawAim : prng.pick(kinds)
+    return { atMs, ...draw({ prng, node: prng.pick(nodes), forMs, ...wishes }) }
+  })
+  return [...joins, ...faults].sort((a, b) => a.atMs - b.atMs)
+}
+
+/** One long fault of one node or one link, after the groups have formed. */
+export function drawSingleFault(prng: Prng, nodes: readonly NodeId[]): FaultStep {
+  const node = prng.pick(nodes)
+  const other = prng.pick(nodes.filter((one) => one !== node))
+  const time = { atMs: 5_000 + prng.below(2_000), forMs: 12_000 }
+  return prng.pick<FaultStep>([
+    { ...time, do: prng.pick(['crash', 'stall', 'full-disk'] as const), node },
+    { ...time, do: 'partition', from: [node] },
+    { ...time, do: 'cut', from: [node], to: prng.pick([[other], nodes]) },
+    { ...time, do: 'cut', from: nodes, to: [node] },
+    { ...time, do: 'flap', from: node, to: other, downMs: prng.pick([2_000, 12_000]), upMs: 500 }
+  ])
+}
+
+type Kind = (
+  drawn: FaultWishes & { readonly prng: Prng; readonly node: NodeId; readonly forMs: Millis }
+) => Untimed
+
+const KINDS: readonly Kind[] = [
+  ({ node, forMs }) => ({ do: 'crash', node, forMs }),
+  ({ node, forMs }) => ({ do: 'stall', node, forMs }),
+  ({ node, forMs }) => ({ do: 'sleep', node, forMs }),
+  ({ prng, nodes, forMs }) => ({ do: 'partition', from: someOf(prng, nodes), forMs }),
+  ({ prng, nodes, forMs }) => ({ do: 'cut', from: someOf(prng, nodes), to: someOf(prng, nodes), forMs }),
+  ({ prng, nodes, node, forMs }) => ({
+    do: 'flap',
+    from: node,
+    to: prng.pick(nodes),
+    downMs: 100 + prng.below(4_000),
+    upMs: 50 + prng.below(1_000),
+    forMs
+  }),
+  ({ prng, nodes, node }) => ({ do: 'break', from: node, to: prng.pick(nodes) }),
+  ({ prng, node, forMs }) => ({ do: 'slow-links', node, factor: 5 + prng.below(100), forMs }),
+  ({ prng, node }) => ({
+    do: 'clock',
+    node,
+    byMs: prng.pick([-1, 1]) * prng.below(prng.pick([5_000, 100_000, 86_400_000]))
+  }),
+  ({ prng, node, forMs }) => ({ do: 'slow-disk', node, addMs: prng.below(2_000), forMs }),
+  ({ prng, node, forMs }) => ({ do: prng.pick(['full-disk', 'broken-disk'] as const), node, forMs }),
+  ({ node, forMs }) => ({ do: 'restore', node, forMs }),
+  ({ node }) => ({ do: 'wipe', node }),
+  ({ prng, node }) => ({ do: 'damage', node, which: prng.below(1_000) }),
+  // Two nodes stay, because a node that has had company does not form a group by itself.
+  ({ prng, nodes, node, isRing, forMs }) =>
+    nodes.indexOf(node) >= nodes.length - 2
+      ? { do: 'crash', node, forMs }
+      : { do: isRing ? prng.pick(['die', 'leave', 'leave', 'remove'] as const) : 'die', node },
+  ({ prng, node, forMs }) => (prng.chance(0.3) ? { do: 'recover', node } : { do: 'stall', node, forMs })
+]
+
+const drawAim: Kind = ({ prng, forMs }): Untimed<Aim> => {
+  const on = prng.pick([
+    'heartbeat',
+    'entry',
+    'election',
+    'election',
+    'change',
+    'change',
+    'snapshot'
+  ] as const)
+  const blow = prng.pick([
+    'crash',
+    'stall',
+    'isolate',
+    'isolate',
+    'mute',
+    'split',
+    'wipe',
+    'restore'
+  ] as const)
+  return {
+    do: 'aim',
+    on,
+    blow: on === 'change' && prng.chance(0.5) ? 'split' : blow,
+    afterMs: prng.below(prng.pick([1, 10, 60])),
+    forMs: prng.chance(0.7) ? 1_500 + prng.below(3_500) : forMs,
+    times: on === 'election' && blow !== 'wipe' && blow !== 'restore' ? 1 + prng.below(4) : 1
+  }
+}
+
+/** At least one of the nodes. */
+function someOf(prng: Prng, nodes: readonly NodeId[]): NodeId[] {
+  const sure = prng.pick(nodes)
+  return nodes.filter((node) => node === sure || prng.chance(0.25))
+}

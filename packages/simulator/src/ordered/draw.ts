@@ -1,0 +1,138 @@
+// Generates the plan of a world with ordered objects. These worlds are a family of their own, with their own seeds: short, with few groups,
+// and with limits so small that snapshots and changes of members happen within seconds.
+import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
+import type { NodeOptions } from '@halley/node'
+import { withOddKeys } from '../plan/draw/extremes.ts'
+import { drawWorld } from '../plan/draw/world.ts'
+import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
+import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
+import { drawFaults, drawSingleFault } from './draw-faults.ts'
+
+export function drawOrderedPlan(seed: string, fair: boolean): Plan {
+  const prng = createPrng(`${seed}/ordered plan`)
+  // A single fault leaves every majority intact, so requests have to be served while it lasts.
+  const isSingle = !fair && prng.chance(0.12)
+  const count = isSingle ? 3 + prng.below(3) : prng.pick([1, 2, 3, 3, 3, 4, 4, 4, 5, 5, 5, 6, 7])
+  // A node on its own founds the groups only with N = 1.
+  const n = isSingle ? 3 : count === 1 ? 1 : prng.pick([1, 2, 3, 3, 3, 3, 3, 3, 5, 5])
+  const nodes = Array.from({ length: count }, (_, at) => `n${at}`)
+  const founders = isSingle || prng.chance(0.55) ? count : 1 + prng.below(count)
+  const spanMs = (isSingle ? 10_000 : 4_000) + prng.below(10_000)
+  const world = drawOrderedWorld(prng.fork('world'), count, n, fair || isSingle)
+  const keys = drawKeys(prng.fork('keys'))
+  const isRing = world.node.placement === 'ring'
+  const faults = isSingle
+    ? [drawSingleFault(prng.fork('faults'), nodes)]
+    : drawFaults(prng.fork('faults'), { nodes, founders, spanMs, isRing, fair })
+  const plan = withOddKeys(prng.fork('odd keys'), {
+    seed,
+    nodes,
+    founders,
+    behindNat: [],
+    clocks: nodes.map(() => ({ offsetMs: prng.below(1_000) - 500, drift: (prng.next() - 0.5) * 0.002 })),
+    world,
+    keys,
+    clients: drawClients(prng.fork('clients'), nodes, keys, spanMs),
+    watchers: prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : [],
+    faults
+  })
+  return withMarks(plan, prng.chance(0.15) ? plan.keys.slice(1, 2) : [])
+}
+
+function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): WorldOptions {
+  const world = drawWorld(prng, { nodes, calm, forgetAfterMs: 20_000 })
+  const { placement, partitions, gossipEveryMs, preferenceAgeMs } = world.node
+  const majority = (n >> 1) + 1
+  const replaceAfterMs = prng.pick([1_600, 2_500, 4_000])
+  const node: NodeOptions = {
+    ...SIMULATED_DEFAULTS,
+    placement,
+    partitions,
+    gossipEveryMs,
+    preferenceAgeMs: Math.min(preferenceAgeMs, 5_000),
+    quorum: { n, r: majority, w: majority },
+    requestTimeoutMs: calm ? 5_000 : 2_000 + prng.below(3_000),
+    orderedGroups: prng.pick([1, 1, 1, 2, 2, 3]),
+    replaceAfterMs,
+    ringReplaceAfterMs: replaceAfterMs,
+    // Longer than any message can be delayed: one that arrives after its receipt has gone is run again.
+    receiptMs: prng.chance(0.1) ? 20_000 : SIMULATED_DEFAULTS.receiptMs,
+    logEntries: prng.pick([0, 3, 20, 1_000]),
+    pieceBytes: prng.pick([1, 300, 2_000, SIMULATED_DEFAULTS.pieceBytes])
+  }
+  // Round trips stay well below the timeout of elections, as they have to.
+  const latency = { ...world.links.latency, spreadMs: Math.min(world.links.latency.spreadMs, 30) }
+  return { ...world, node, links: { ...world.links, latency, farthest: Math.min(world.links.farthest, 3) } }
+}
+
+function drawKeys(prng: Prng): KeyPlan[] {
+  return Array.from({ length: 1 + prng.below(4) }, (_, at) => {
+    const program = prng.pick([undefined, undefined, 'list', 'list', 'ticking-list'])
+    return { key: `k${at}`, ...(program === undefined ? {} : { program }) }
+  })
+}
+
+function drawClients(
+  prng: Prng,
+  nodes: readonly NodeId[],
+  keys: readonly KeyPlan[],
+  spanMs: Millis
+): ClientPlan[] {
+  const hasLargeValues = prng.chance(0.03)
+  return Array.from({ length: 2 + prng.below(4) }, (_, at) => {
+    const name = `c${at}`
+    // A client that stays with its node keeps asking it after the node was cut off.
+    const home = prng.chance(0.5) ? prng.pick(nodes) : undefined
+    const isUser = prng.chance(0.1)
+    const length = 6 + prng.below(12)
+    const steps = Array.from({ length }, (_, number): ClientStep => {
+      const { key, program } = prng.pick(keys)
+      const tag = `${name}.${number}`
+      return {
+        thinkMs: prng.below(prng.chance(0.3) ? 20 : Math.floor((2.5 * spanMs) / length)),
+        node: home ?? prng.pick(nodes),
+        key,
+        knowing: false,
+        ...(program === undefined ? drawPlainStep(prng, tag, hasLargeValues) : drawListStep(prng, tag)),
+        ...(isUser ? { proof: prng.chance(0.9) ? 'signed' : 'forged' } : {}),
+        retries: prng.pick([0, 2, 6, 6]),
+        ...(prng.chance(0.2) ? { lostMs: prng.below(prng.pick([30, 300, 1_500])) } : {})
+      }
+    })
+    return { name, steps }
+  })
+}
+
+type Action = Pick<ClientStep, 'op'> & Partial<ClientStep>
+
+function drawPlainStep(prng: Prng, tag: string, hasLargeValues: boolean): Action {
+  if (prng.chance(0.4)) return { op: 'get', ...(prng.chance(0.2) ? { listed: 1 + prng.below(4) } : {}) }
+  const condition = prng.pick([{}, {}, { knowing: true }, { matching: true }])
+  if (prng.chance(0.2)) return { op: 'delete', ...condition }
+  return {
+    op: 'put',
+    tag,
+    ...(prng.chance(0.15) ? { absent: true } : condition),
+    ...(prng.chance(0.2) ? { ttlMs: 100 + prng.below(3_000) } : {}),
+    ...(hasLargeValues && prng.chance(0.3) ? { padding: prng.pick([2, 10]) * VALUE_BYTES } : {})
+  }
+}
+
+function drawListStep(prng: Prng, tag: string): Action {
+  if (prng.chance(0.3)) return { op: 'get' }
+  if (prng.chance(0.06)) return { op: 'delete' }
+  if (prng.chance(0.6)) return { op: 'put', tag, code: true }
+  return { op: 'get', tag, ...(prng.chance(0.2) ? { waitMs: 200 + prng.below(1_500) } : {}) }
+}
+
+/** Makes all keys ordered but those that stay always writable. */
+function withMarks(plan: Plan, unmarked: readonly KeyPlan[]): Plan {
+  const mark = <T extends { readonly key: string }>(part: T): T =>
+    unmarked.some(({ key }) => key === part.key) ? part : { ...part, key: orderedKey(part.key) }
+  return {
+    ...plan,
+    keys: plan.keys.map(mark),
+    clients: plan.clients.map((client) => ({ ...client, steps: client.steps.map(mark) })),
+    watchers: plan.watchers.map(mark)
+  }
+}

@@ -1,0 +1,187 @@
+// Checks what the clients of an ordered world have seen, object by object.
+import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
+import type { Violation } from '../check/story.ts'
+import type { KeyPlan, Plan } from '../plan/plan.ts'
+import { type Call, isDecision, itemsOf } from './clients.ts'
+import { findAnomaly, IMPOSSIBLE, type Operation, type State } from './linearizable.ts'
+import { isTick } from './programs.ts'
+
+/** @param recoveredAt when an operator first forced a recovery of the key's group. That may lose writes, so only earlier calls count. */
+export function checkHistory(
+  plan: Plan,
+  history: readonly Call[],
+  recoveredAt: (key: string) => Millis
+): Violation[] {
+  return plan.keys.flatMap((key) => {
+    if (!isOrdered(key.key)) return []
+    const until = recoveredAt(key.key)
+    const all = history.filter(({ step }) => step.key === key.key)
+    const calls = all
+      .filter(({ start }) => start < until)
+      .map((call) => (call.end < until ? call : { ...call, end: Number.POSITIVE_INFINITY }))
+    const found = {
+      linearizable: findAnomaly(operationsOf(calls, key, clockSlack(plan))),
+      revisions: checkRevisions(calls.filter(isDecided)),
+      'one story': checkLists(calls.filter(isDecided)),
+      'first answer': until === Number.POSITIVE_INFINITY ? checkRepeats(calls) : undefined,
+      answers: checkFailures(all, plan)
+    }
+    return Object.entries(found).flatMap(([check, message]) =>
+      message === undefined ? [] : [{ check, message: `${bareKey(key.key).slice(-20)}: ${message}` }]
+    )
+  })
+}
+
+function isDecided({ end }: Call): boolean {
+  return Number.isFinite(end)
+}
+
+// ── the model ──
+
+function operationsOf(calls: readonly Call[], { program }: KeyPlan, slackMs: Millis): Operation[] {
+  const decided = calls.filter(isDecided)
+  /** For each item that a client has seen, the items before it. */
+  const seen = new Map(
+    decided.flatMap(({ response }) => {
+      const items = itemsOf(response)?.filter((item) => !isTick(item)) ?? []
+      return items.map((item, at) => [item, items.slice(0, at).join()] as const)
+    })
+  )
+  return calls.flatMap((call): Operation[] => {
+    const { id, step, start, end, response } = call
+    const shown = itemsOf(response)?.filter((item) => !isTick(item))
+    const result = isDecided(call) ? resultOf(response as ClientResponse, shown) : 'unknown'
+    const name = `${id} (${step.op} ${step.tag ?? ''} from ${start.toFixed(1)} to ${end.toFixed(1)}: ${result})`
+    const common = { name, start, end, isOptional: !isDecided(call) && !seen.has(step.tag ?? '') }
+    const read: Operation['apply'] = (state) => (state?.items.join() === shown?.join() ? state : IMPOSSIBLE)
+    if (call.isVoid) return []
+    if (step.op === 'get' && step.tag === undefined)
+      return isDecided(call) ? [{ ...common, apply: read }] : []
+    if (program === undefined || step.op === 'delete')
+      return [{ ...common, apply: (state) => write(call, state, common.isOptional, slackMs) }]
+    const append: Operation['apply'] = (state) => {
+      const [items, tag] = [state?.items ?? [], step.tag ?? '']
+      const fits =
+        (seen.get(tag) ?? items.join()) === items.join() && (state !== undefined || step.op !== 'get')
+      return fits ? { items: [...items, tag] } : IMPOSSIBLE
+    }
+    if (!isDecided(call)) return [{ ...common, apply: append }]
+    if (shown === undefined) return [{ ...common, apply: read }]
+    // A later reply shows the list as it was at some later moment of the call.
+    if (step.waitMs !== undefined) return [append, read].map((apply) => ({ ...common, apply }))
+    const apply: Operation['apply'] = (state) => {
+      const after = append(state)
+      return after === IMPOSSIBLE ? after : read(after)
+    }
+    return [{ ...common, apply }]
+  })
+}
+
+/** A plain put or a delete. */
+function write(
+  call: Call,
+  state: State | undefined,
+  isOptional: boolean,
+  slackMs: Millis
+): ReturnType<Operation['apply']> {
+  const { step, expected, start, end, response } = call
+  const isExpected =
+    expected === undefined || (state === undefined ? !step.matching : state.items[0] === expected)
+  const isAllowed = step.absent ? state === undefined : isExpected
+  if (isDecided(call) && !response?.ok) return isAllowed ? IMPOSSIBLE : state
+  if (!isAllowed) return IMPOSSIBLE
+  if (step.op === 'delete') {
+    const hasFound = response?.ok && response.op === 'delete' && response.dots.length > 0
+    return isOptional || hasFound === (state !== undefined) ? undefined : IMPOSSIBLE
+  }
+  const { tag = '', ttlMs } = step
+  return {
+    items: [tag],
+    expires: ttlMs === undefined ? undefined : [start + ttlMs - slackMs, end + ttlMs + slackMs]
+  }
+}
+
+/** By how much the clocks of two leaders may differ. */
+function clockSlack({ clocks, faults }: Plan): Millis {
+  const steps = faults.reduce((sum, step) => sum + (step.do === 'clock' ? Math.abs(step.byMs) : 0), 0)
+  return 2 * (steps + Math.max(...clocks.map(({ offsetMs }) => Math.abs(offsetMs)))) + DRIFT_MS
+}
+
+/** The most that clocks drift apart within a run. */
+const DRIFT_MS = 300
+
+function resultOf(response: ClientResponse, shown: readonly string[] | undefined): string {
+  if (!response.ok) return response.failure.code
+  return shown === undefined ? (response.op === 'get' ? 'absent' : 'done') : `[${shown.join(' ')}]`
+}
+
+// ── what the model leaves out ──
+
+export function revisionOf(response: ClientResponse | undefined): number | undefined {
+  return response?.ok ? Object.values(response.context)[0] : undefined
+}
+
+/** Revisions do not go back, and each write has a new one. So they can serve as fencing tokens. */
+function checkRevisions(calls: readonly Call[]): string | undefined {
+  const answered = calls.flatMap((call) => {
+    const revision = revisionOf(call.response)
+    return revision === undefined ? [] : [{ ...call, revision }]
+  })
+  for (const later of answered) {
+    const isWrite =
+      later.step.op === 'put' || (later.step.tag !== undefined && itemsOf(later.response) !== undefined)
+    const earlier = answered.find(
+      ({ end, revision }) => end < later.start && revision + Number(isWrite) > later.revision
+    )
+    if (earlier !== undefined)
+      return `${later.id} has revision ${later.revision}, although ${earlier.id} had ended with ${earlier.revision}`
+  }
+  return undefined
+}
+
+/** All lists that begin alike continue alike, ticks included, and no tick occurs twice. So nothing of a discarded run was seen. */
+function checkLists(calls: readonly Call[]): string | undefined {
+  const longest = new Map<string | undefined, readonly string[]>()
+  for (const { id, response } of calls) {
+    const items = itemsOf(response) ?? []
+    const other = longest.get(items[0]) ?? []
+    if (new Set(items).size < items.length) return `${id} saw an item twice in [${items.join(' ')}]`
+    if (items.some((item, at) => item !== (other[at] ?? item)))
+      return `${id} saw [${items.join(' ')}], and another call [${other.join(' ')}]`
+    if (items.length > other.length) longest.set(items[0], items)
+  }
+  return undefined
+}
+
+/** The decisions that nodes gave to the attempts at a write. A get that finds nothing to change is a read. */
+export function decisionsOf({ step, answers }: Call): ClientResponse[] {
+  const isWrite = step.op !== 'get' || (step.tag !== undefined && step.waitMs === undefined)
+  return answers.flatMap(({ attempt, response }) => {
+    const isRead = attempt === 0 && step.op === 'get' && itemsOf(response) === undefined
+    return isWrite && !isRead && isDecision(response) ? [response] : []
+  })
+}
+
+function checkRepeats(calls: readonly Call[]): string | undefined {
+  const text = (response: ClientResponse): string =>
+    encodeMessage({ type: 'response', id: 0, response }).join()
+  const call = calls.find((one) => one.answers.length > 1 && new Set(decisionsOf(one).map(text)).size > 1)
+  return call && `the attempts at ${call.id} got different answers`
+}
+
+const OUTAGES = ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'TIMEOUT', 'BUSY', 'NO_REPLY']
+
+/** A request fails only for a reason that the world has given it, and a forged one always fails. */
+function checkFailures(calls: readonly Call[], { faults }: Plan): string | undefined {
+  const has = (fault: string): boolean => faults.some((step) => step.do === fault)
+  for (const { id, step, answers } of calls)
+    for (const { response } of answers) {
+      if (step.proof === 'forged' && isDecision(response)) return `${id} was forged, and was run`
+      if (response.ok || isDecision(response)) continue
+      const { code, message } = response.failure
+      const isProof = code.startsWith('PROOF_') && (step.proof === 'forged' || has('clock'))
+      if (!OUTAGES.includes(code) && !isProof && !(code === 'STORAGE_FAILED' && has('damage')))
+        return `${id} failed with ${code}: ${message}`
+    }
+  return undefined
+}

@@ -1,0 +1,77 @@
+// Searches for an order of one object's operations that respects real time, and in which each has the result that its client saw (Wing and
+// Gong's algorithm, with Lowe's cache). It knows nothing of logs or revisions.
+import type { Millis } from '@halley/model'
+
+/** An object. `undefined` stands for none. */
+export interface State {
+  readonly items: readonly string[]
+  /** If it has a lifetime: it is there until the first time, and gone after the second. */
+  readonly expires?: readonly [earliest: Millis, latest: Millis] | undefined
+}
+
+export const IMPOSSIBLE = 'impossible'
+
+export interface Operation {
+  readonly name: string
+  readonly start: Millis
+  /** Infinite if its client never learned the outcome. */
+  readonly end: Millis
+  /** Nobody has seen an effect of it, so it may never have run. */
+  readonly isOptional: boolean
+  /** The state after it, or IMPOSSIBLE if it would have had another result in this state. */
+  readonly apply: (state: State | undefined) => State | undefined | typeof IMPOSSIBLE
+}
+
+/** Optional operations that are tried in a row: enough to delete an object and create another. */
+const OPTIONAL_IN_A_ROW = 2
+
+/** Returns undefined if there is such an order. Otherwise it says where the longest attempt got stuck. */
+export function findAnomaly(operations: readonly Operation[]): string | undefined {
+  const required = operations.filter(({ isOptional }) => !isOptional).sort((a, b) => a.end - b.end)
+  const optional = operations.filter(({ isOptional }) => isOptional)
+  const bits = new Map(operations.map((operation, at) => [operation, 1n << BigInt(at)]))
+  const tried = new Set<string>()
+  let stuck = { left: required, state: undefined as State | undefined }
+
+  // An optional operation can take effect at any later time. So it is tried only where the next required one is impossible without it.
+  function* outcomes(
+    next: Operation,
+    state: State | undefined,
+    done: bigint,
+    until: Millis,
+    depth: number
+  ): Iterable<readonly [State | undefined, bigint]> {
+    const isOverdue = state?.expires !== undefined && next.start > state.expires[1]
+    const after = isOverdue ? IMPOSSIBLE : next.apply(state)
+    if (after !== IMPOSSIBLE) return yield [after, done | (bits.get(next) as bigint)]
+    if (state?.expires !== undefined && state.expires[0] <= until)
+      yield* outcomes(next, undefined, done, until, depth)
+    for (const other of depth < OPTIONAL_IN_A_ROW ? optional : []) {
+      const bit = bits.get(other) as bigint
+      const changed = other.start > until || (done & bit) !== 0n ? IMPOSSIBLE : other.apply(state)
+      if (changed !== IMPOSSIBLE && changed !== state)
+        yield* outcomes(next, changed, done | bit, until, depth + 1)
+    }
+  }
+
+  function search(left: Operation[], state: State | undefined, done: bigint): boolean {
+    const [first] = left
+    if (first === undefined) return true
+    const name = `${done.toString(32)} ${state?.items.join()}`
+    if (tried.has(name)) return false
+    tried.add(name)
+    if (left.length < stuck.left.length) stuck = { left, state }
+    for (const next of left) {
+      if (next.start > first.end) continue
+      for (const [after, doneAfter] of outcomes(next, state, done, first.end, 0)) {
+        const rest = left.filter((other) => other !== next)
+        if (search(rest, after, doneAfter)) return true
+      }
+    }
+    return false
+  }
+
+  if (search(required, undefined, 0n)) return undefined
+  const holds = stuck.state === undefined ? 'is absent' : `holds [${stuck.state.items.join(' ')}]`
+  return `no order explains ${stuck.left[0]?.name}: the object ${holds} after all that can come before`
+}

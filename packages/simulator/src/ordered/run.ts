@@ -1,0 +1,155 @@
+// Runs the plan of an ordered world: clients work while faults strike, the faults heal, and the groups have to get well (aftermath.ts).
+// Then the history is checked.
+import { type ClientResponse, isOrdered, type Millis } from '@halley/model'
+import { groupOf } from '@halley/node'
+import type { Violation } from '../check/story.ts'
+import { progress, unbroken } from '../check/unbroken.ts'
+import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
+import { Watching } from '../run/clients.ts'
+import { Faults, type Recovery } from '../run/faults.ts'
+import type { TraceEvent } from '../world/trace.ts'
+import type { World } from '../world/world.ts'
+import { Aftermath } from './aftermath.ts'
+import { Aims } from './aims.ts'
+import { type Call, itemsOf, OrderedClient, readCall } from './clients.ts'
+import { Eavesdropper } from './eavesdropper.ts'
+import { checkHistory, decisionsOf, revisionOf } from './history.ts'
+import { isTick } from './programs.ts'
+import type { OrderedWay } from './ways.ts'
+
+/** Faults last until the clients are done, or for this long. */
+const FAULTS_MS = 20_000
+
+/** @param world its first nodes have just started */
+export function runOrdered(plan: Plan, world: World): { violations: Violation[]; ways: OrderedWay[] } {
+  const { agenda, trace } = world
+  const history: Call[] = []
+  const faults = new Faults(plan, world)
+  const aims = new Aims(plan, world, faults)
+  const eavesdropper = new Eavesdropper((moment) => aims.notice(moment))
+  /** What each watcher saw last. */
+  const shown = new Map<string, TraceEvent & { type: 'shown' }>()
+  trace.listen((event) => {
+    trace.events.push(event)
+    if (event.type === 'sent' && event.message.type === 'ordered')
+      eavesdropper.hear(event.node, event.message.body, event.at)
+    if (event.type !== 'shown') return
+    const { watcher, at, response } = event
+    if (response.ok) history.push(readCall(watcher, event, shown.get(watcher)?.at ?? 0, at, response))
+    shown.set(watcher, event)
+  })
+  faults.begin()
+  agenda.run(FOUNDING_MS)
+
+  trace.add('', { type: 'phase', name: 'safety' })
+  const clients = plan.clients.map((client) => new OrderedClient(client, plan, world, history))
+  for (const client of clients) client.begin()
+  for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
+  const areDone = (): boolean => clients.every(({ isDone }) => isDone)
+  agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
+  agenda.run(FOUNDING_MS + FAULTS_MS, areDone)
+  agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
+  for (const client of clients) client.stop()
+
+  trace.add('', { type: 'phase', name: 'healed' })
+  faults.end()
+  agenda.run(Number.POSITIVE_INFINITY, areDone)
+  const unwell = new Aftermath(plan, world, faults, history).run(() => {
+    const at = plan.watchers.findIndex(({ node, key }, number) => {
+      const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
+      const isFollowed = isOrdered(key) && last?.ok && world.hosts.get(node)?.isUp
+      return isFollowed && (revisionOf(shown.get(`w${number}`)?.response) ?? 0) < (revisionOf(last) ?? 0)
+    })
+    return at < 0 ? undefined : `w${at} has not seen the last write`
+  })
+
+  const recoveriesOf = (key: string): Recovery[] =>
+    faults.recoveries.filter(
+      ({ groups }) => groups === 'all' || groups.includes(groupOf(key, plan.world.node.orderedGroups))
+    )
+  const violations = [
+    ...unbroken(trace),
+    ...progress(trace),
+    ...checkHistory(plan, history, (key) => recoveriesOf(key)[0]?.at ?? Number.POSITIVE_INFINITY),
+    ...eavesdropper.violations,
+    ...checkFencing(plan, history, recoveriesOf),
+    ...checkAvailable(plan, history),
+    ...unwell
+  ]
+  const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
+    history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
+  const ways: OrderedWay[] = [
+    ...eavesdropper.ways,
+    ...has((call) => decisionsOf(call).length > 1, 'receipt'),
+    ...has(
+      ({ step, response }) => step.waitMs !== undefined && itemsOf(response) !== undefined,
+      'later reply'
+    ),
+    ...has(({ response }) => itemsOf(response)?.some(isTick), 'tick'),
+    ...has(({ step }) => recoveriesOf(step.key).length > 0, 'recovery')
+  ]
+  return { violations, ways }
+}
+
+/** The last write to a recovered group has a later revision than all that clients saw before the first recovery. */
+function checkFencing(
+  plan: Plan,
+  history: readonly Call[],
+  recoveriesOf: (key: string) => readonly Recovery[]
+): Violation[] {
+  return plan.keys.flatMap(({ key }) => {
+    const recoveries = recoveriesOf(key)
+    const [first] = recoveries
+    // A new founding has a new actor, so no context of the old one matches.
+    if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all')) return []
+    const calls = history.filter(({ step }) => step.key === key)
+    const last =
+      revisionOf(calls.find(({ step }) => step.tag === 'last')?.response) ?? Number.POSITIVE_INFINITY
+    const earlier = calls.find(({ end, response }) => end < first.at && (revisionOf(response) ?? 0) >= last)
+    const message = `revision ${last} follows a recovery, but ${earlier?.id} had seen ${revisionOf(earlier?.response)}`
+    return earlier === undefined ? [] : [{ check: 'fencing', message }]
+  })
+}
+
+/** By then the groups have been founded, and have grown to their size. */
+const FORMED_MS: Millis = FOUNDING_MS + 4_000
+
+/** If one node or one link fails, and nothing else, all other nodes serve every request at its first attempt. */
+function checkAvailable({ faults, founders, world, nodes }: Plan, history: readonly Call[]): Violation[] {
+  const { links, disk, node } = world
+  const trouble = links.loss + links.latency.slowChance + disk.storeFails + disk.storing.slowChance
+  const [fault, ...others] = faults
+  const isFormed = (history[0]?.start ?? 0) + 3_000 < FOUNDING_MS + (fault?.atMs ?? Number.POSITIVE_INFINITY)
+  if (trouble > 0 || others.length > 0 || !isFormed) return []
+  const spared = nodes.filter((id) => fault === undefined || isSpared(id, fault))
+  if (fault !== undefined && (Math.min(founders, node.quorum.n) < 3 || spared.length < nodes.length - 1))
+    return []
+  const isRefusal = (response: ClientResponse): boolean =>
+    !response.ok && response.failure.code === 'NO_MAJORITY'
+  const call = history.find(
+    ({ step, start, answers }) =>
+      start > FORMED_MS &&
+      spared.includes(step.node) &&
+      answers.some(({ attempt, response }) => attempt === 0 && isRefusal(response))
+  )
+  const message = `${call?.step.node} refused ${call?.id}, although a majority was within its reach`
+  return call === undefined ? [] : [{ check: 'available', message, at: call.start }]
+}
+
+/** Whether the fault leaves the node running, and in touch with the majority. */
+function isSpared(id: string, fault: Plan['faults'][number]): boolean {
+  switch (fault.do) {
+    case 'crash':
+    case 'stall':
+    case 'full-disk':
+      return fault.node !== id
+    case 'partition':
+      return !fault.from.includes(id)
+    case 'cut': {
+      const [few, many] = [fault.from, fault.to].sort((a, b) => a.length - b.length)
+      return (few?.length === 1 && many?.length === 1) || !few?.includes(id)
+    }
+    default:
+      return fault.do === 'flap'
+  }
+}

@@ -1,0 +1,13 @@
+// What has to occur in a search of ordered worlds. The checks would say nothing about a mechanism that no world has used.
+export const ORDERED_WAYS = [
+  'snapshot',
+  'joint change',
+  'relay',
+  'handover',
+  'receipt',
+  'later reply',
+  'tick',
+  'recovery'
+] as const
+
+export type OrderedWay = (typeof ORDERED_WAYS)[number]
