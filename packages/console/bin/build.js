@@ -38,7 +38,8 @@ const OF_LIBRARY = {
   evaluate: 'adapters/evaluate.ts',
   HalleyError: 'errors.ts',
   Logs: 'logs.ts',
-  Operators: 'operators.ts'
+  Operators: 'operators.ts',
+  orderedObjects: 'ordered.ts'
 }
 
 const COMMON = {

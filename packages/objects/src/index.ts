@@ -11,11 +11,13 @@ export type {
 export { callRefusal } from './calls.ts'
 export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
+export { NO_CALLS, NO_LOCAL, replicaRefusal } from './events/ordered.ts'
 export {
   type Decision,
   type Failed,
   type Invocation,
   type LateReply,
+  LOCAL_WITHHELD,
   type MergedVersion,
   type Outcome,
   runsAgain,

@@ -15,6 +15,7 @@ import {
   HIGHEST_OBJECT_LIMITS,
   OBJECT_LIMITS,
   type ObjectLimits,
+  orderedKey,
   parseDuration,
   parseQuorum,
   sandboxLimits,
@@ -102,6 +103,11 @@ export interface TestNetwork extends AsyncDisposable {
   replicas<State = Value>(key: string): TestReplica<State>[]
   /** What the handlers of an object logged at all nodes, and why they failed, in order of time. */
   logs(key: string): readonly (LogLine & { readonly node: string })[]
+  /**
+   * The same views of an ordered object. Its replicas are what the members of its group have in their logs, so one at a leader that is cut
+   * off may show a change that is never committed.
+   */
+  readonly ordered: Pick<TestNetwork, 'replicas' | 'logs'>
   /** All events so far, one per line, to find out why a test fails. */
   story(): string[]
   /** Closes the sandbox. `await using` does it automatically. */
@@ -157,8 +163,17 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     return sandbox.close()
   }
   const idsOf = (group: readonly Named[]) => group.map(({ id }) => id)
+  const views = (inSpace: (key: string) => string): TestNetwork['ordered'] => ({
+    replicas: <State>(key: string) => replicasOf(simulation, inSpace(key)) as TestReplica<State>[],
+    logs: (key) =>
+      [...logs]
+        .flatMap(([node, kept]) => kept.read(inSpace(key)).lines.map((line) => ({ node, ...line })))
+        .sort((a, b) => a.at - b.at)
+  })
   return {
-    nodes: names.map((name) => testNode(name, simulation, time, quorum, ofObjects)),
+    nodes: [...logs].map(([id, kept]) =>
+      testNode({ id, simulation, time, quorum, limits: ofObjects, logs: kept })
+    ),
     get now() {
       return simulation.now
     },
@@ -180,11 +195,8 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       simulation.heal()
       simulation.lose(names, 0)
     },
-    replicas: <State>(key: string) => replicasOf(simulation, key) as TestReplica<State>[],
-    logs: (key) =>
-      [...logs]
-        .flatMap(([node, kept]) => kept.read(key).lines.map((line) => ({ node, ...line })))
-        .sort((a, b) => a.at - b.at),
+    ...views((key) => key),
+    ordered: views(orderedKey),
     story: () => simulation.lines(),
     close,
     [Symbol.asyncDispose]: close

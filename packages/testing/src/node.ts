@@ -1,17 +1,33 @@
 // A node of the simulated network. It has the interface of a real node, and functions that crash, restart and pause it.
-import type { ClientRequest, ClientResponse, ObjectLimits, Quorum } from '@halley/model'
-import type { Simulation } from '@halley/simulator'
-import { type Asked, Client, type HalleyNode } from 'halley'
+import {
+  bareKey,
+  type Caller,
+  type ClientRequest,
+  type ClientResponse,
+  type Key,
+  type ObjectLimits,
+  orderedKey,
+  type Quorum
+} from '@halley/model'
+import { type Simulation, sign } from '@halley/simulator'
+import { type Asked, Client, HalleyError, type HalleyNode, type Logs, orderedObjects } from 'halley'
 import type { Time } from './time.ts'
 
+/** The requests that both kinds of object take. */
+export type TestObjects = Pick<
+  HalleyNode,
+  'put' | 'set' | 'deploy' | 'get' | 'watch' | 'delete' | 'inspect' | 'source'
+>
+
 /** An application can use this in place of a HalleyNode. */
-export interface TestNode
-  extends Pick<
-    HalleyNode,
-    'id' | 'put' | 'set' | 'deploy' | 'get' | 'watch' | 'delete' | 'inspect' | 'source' | 'coordinates'
-  > {
+export interface TestNode extends TestObjects, Pick<HalleyNode, 'id' | 'coordinates' | 'ordered'> {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
+  /**
+   * A client of this node whose requests a user signs, so that handlers see `caller.user`.
+   * @param user any name, or a user of `halley-dht/client`
+   */
+  as(user: string | { readonly id: string }): TestObjects & { readonly ordered: TestObjects }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
@@ -23,41 +39,79 @@ export interface TestNode
   pause(ms: number): void
 }
 
-export function testNode(
-  id: string,
-  simulation: Simulation,
-  time: Time,
-  quorum: Quorum,
-  limits?: ObjectLimits
-): TestNode {
+export interface TestNodeInit {
+  readonly id: string
+  readonly simulation: Simulation
+  readonly time: Time
+  readonly quorum: Quorum
+  readonly limits: ObjectLimits
+  readonly logs: Logs
+}
+
+export function testNode({ id, simulation, time, quorum, limits, logs }: TestNodeInit): TestNode {
   let awakeAt = 0
-  const asked: Asked = {
-    now: () => simulation.clock(id),
-    request: async (request, caller, waitMs) => {
-      const call = simulation.ask(id, request, { caller, waitMs })
-      const deadline = Math.max(simulation.now, awakeAt) + (waitMs ?? 0) + ANSWER_MS
-      await time.wait(() => call.response !== undefined || call.broken, deadline)
-      if (call.response === undefined && !call.broken) throw unanswered(id, request, simulation)
-      return call.response ?? stopped(id, request)
-    },
-    next: async (request, caller, seen, signal) => {
-      const watch = simulation.watch(id, request, caller, seen)
-      await time.wait(() => watch.seen !== undefined || watch.broken || signal?.aborted === true)
-      watch.end()
-      return watch.seen
+  let signed = 0
+  const now = (): number => simulation.clock(id)
+  const answered = (isOver: () => boolean, waitMs = 0): Promise<void> =>
+    time.wait(isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
+
+  const prove = (request: ClientRequest, caller: Caller, user: string | undefined): Caller => {
+    if (user === undefined) return caller
+    const ttlMs =
+      request.op === 'put' && request.expiresAt !== undefined ? request.expiresAt - now() : undefined
+    const ttl = request.op === 'put' && request.keeps !== undefined ? ('keep' as const) : ttlMs
+    const signing = {
+      user,
+      signer: user,
+      id: caller.attempt?.id ?? `${id} ${signed++}`,
+      at: now(),
+      ttlMs: ttl
     }
+    return { ...caller, proof: sign(request, signing) }
   }
-  const client = new Client(asked, id, quorum, { add: () => {} }, limits)
+
+  const clientOf = (inSpace: (key: Key) => Key, user?: string): Client => {
+    const asked: Asked = {
+      now,
+      request: async (request, caller, waitMs) => {
+        const call = simulation.ask(id, request, { caller: prove(request, caller, user), waitMs })
+        await answered(() => call.response !== undefined || call.broken, waitMs)
+        if (call.response === undefined && !call.broken) throw unanswered(id, describe(request), simulation)
+        return call.response ?? stopped(id, describe(request))
+      },
+      next: async (request, caller, seen, signal) => {
+        const watch = simulation.watch(id, request, prove(request, caller, user), seen)
+        await time.wait(() => watch.seen !== undefined || watch.broken || signal?.aborted === true)
+        watch.end()
+        return watch.seen
+      }
+    }
+    return new Client(asked, id, quorum, { add: () => {} }, limits, inSpace)
+  }
+
+  const report = async (question: Parameters<Simulation['question']>[1]) => {
+    const asked = simulation.question(id, question)
+    await answered(() => asked.report !== undefined || asked.broken)
+    if (asked.report !== undefined) return asked.report
+    const what = 'question about its groups'
+    throw asked.broken ? new HalleyError('STOPPING', downBefore(id, what)) : unanswered(id, what, simulation)
+  }
+
   return {
     id,
-    put: (key, options) => client.put(key, options),
-    set: (key, value, options) => client.set(key, value, options),
-    deploy: (key, options) => client.deploy(key, options),
-    get: (key, options) => client.get(key, options),
-    watch: (key, options) => client.watch(key, options),
-    delete: (key, options) => client.delete(key, options),
-    inspect: (key) => client.inspect(key),
-    source: (key) => client.source(key),
+    ...methodsOf(clientOf(unmarked)),
+    ordered: orderedObjects({
+      client: clientOf(orderedKey),
+      survey: async (type) => ((await report({ type })) as Report<'groups'>).groups,
+      page: async (group, listing) =>
+        ((await report({ type: 'order.list', group, listing })) as Report<'page'>).page,
+      logs,
+      groups: () => simulation.groups(id)
+    }),
+    as: (user) => {
+      const name = typeof user === 'string' ? user : user.id
+      return { ...methodsOf(clientOf(unmarked, name)), ordered: methodsOf(clientOf(orderedKey, name)) }
+    },
     coordinates: () => simulation.coordinates(id),
     get isReachable() {
       return simulation.isReachable(id)
@@ -71,17 +125,47 @@ export function testNode(
   }
 }
 
+/** The kind of report that has this property. */
+type Report<Name extends string> = Extract<
+  ReturnType<Simulation['question']>['report'],
+  Record<Name, unknown>
+>
+
+function unmarked(key: Key): Key {
+  return key
+}
+
+function methodsOf(client: Client): TestObjects {
+  return {
+    put: (key, options) => client.put(key, options),
+    set: (key, value, options) => client.set(key, value, options),
+    deploy: (key, options) => client.deploy(key, options),
+    get: (key, options) => client.get(key, options),
+    watch: (key, options) => client.watch(key, options),
+    delete: (key, options) => client.delete(key, options),
+    inspect: (key) => client.inspect(key),
+    source: (key) => client.source(key)
+  }
+}
+
 /** Much longer than a node takes for any answer, also for an error: in simulated milliseconds. */
 const ANSWER_MS = 600_000
 
-// A node always answers, so this is a bug of Halley and not of the test. The cause is usually an exception in the node.
-function unanswered(id: string, { op, key }: ClientRequest, { events }: Simulation): Error {
-  const thrown = events.find((event) => event.type === 'threw')
-  const why = thrown === undefined ? '' : `; ${thrown.node} failed: ${thrown.error}`
-  return new Error(`this is a bug of Halley: ${id} never answered the ${op} of ${key}${why}`)
+function describe({ op, key }: ClientRequest): string {
+  return `${op} of ${bareKey(key)}`
 }
 
-function stopped(id: string, { op, key }: ClientRequest): ClientResponse {
-  const message = `${id} is down, or crashed before it answered the ${op} of ${key}`
-  return { ok: false, failure: { code: 'STOPPING', message } }
+// A node always answers, so this is a bug of Halley and not of the test. The cause is usually an exception in the node.
+function unanswered(id: string, what: string, { events }: Simulation): Error {
+  const thrown = events.find((event) => event.type === 'threw')
+  const why = thrown === undefined ? '' : `; ${thrown.node} failed: ${thrown.error}`
+  return new Error(`this is a bug of Halley: ${id} never answered the ${what}${why}`)
+}
+
+function stopped(id: string, what: string): ClientResponse {
+  return { ok: false, failure: { code: 'STOPPING', message: downBefore(id, what) } }
+}
+
+function downBefore(id: string, what: string): string {
+  return `${id} is down, or crashed before it answered the ${what}`
 }

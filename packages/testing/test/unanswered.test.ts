@@ -1,8 +1,9 @@
 // What a test is told when a node never answers, which only a bug of Halley can cause. A fake simulation stands for such a node.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { DEFAULT_QUORUM } from '@halley/model'
+import { DEFAULT_QUORUM, OBJECT_LIMITS } from '@halley/model'
 import { createSimulation, type Simulation } from '@halley/simulator'
+import { Logs } from 'halley'
 import { testNode } from '../src/node.ts'
 import { Time } from '../src/time.ts'
 
@@ -22,7 +23,14 @@ function silent(): Simulation {
 function nodeOf(simulation: Simulation) {
   const time = new Time(() => Promise.reject(new Error('nothing runs here')))
   time.begin(simulation)
-  return testNode('n0', simulation, time, DEFAULT_QUORUM)
+  return testNode({
+    id: 'n0',
+    simulation,
+    time,
+    quorum: DEFAULT_QUORUM,
+    limits: OBJECT_LIMITS,
+    logs: new Logs(() => 0)
+  })
 }
 
 it('a request that is never answered ends, and says what failed', async () => {

@@ -23,6 +23,7 @@ import type {
   SandboxEvent
 } from '@halley/sandbox'
 import { type Answered, type Ended, NODE, runToItsEnd } from './network.ts'
+import { runOrdered, trialRefusal } from './ordered.ts'
 import type { Warning } from './warnings.ts'
 
 export const EVENTS = ['get', 'put', 'update', 'timer', 'merge', 'delete', 'select', 'upgrade'] as const
@@ -42,6 +43,8 @@ export interface Trial {
   readonly siblings?: readonly PlainObject[]
   /** Whether the object may address other keys, as if an operator had signed its code. */
   readonly signed?: boolean
+  /** Whether it is an ordered object. What such an object cannot do fails with ORDERED_UNSUPPORTED, as at a node. */
+  readonly ordered?: boolean
 }
 
 /** @param name of the file, for the positions in errors */
@@ -53,6 +56,8 @@ export async function runEvent(
   limits: ObjectLimits = OBJECT_LIMITS
 ): Promise<Ended> {
   const { event, state, local, payload, siblings = [] } = trial
+  const refusal = trial.ordered === true ? trialRefusal(trial) : undefined
+  if (refusal !== undefined) return refusal
   const common = {
     code,
     name,
@@ -67,7 +72,9 @@ export async function runEvent(
   }
   const given = state === undefined ? {} : { state }
   const invoke = (invocation: Pick<Invocation, 'event' | 'state'>) =>
-    runToItsEnd(sandbox, { ...common, ...invocation }, trial.signed === true)
+    trial.ordered === true
+      ? runOrdered(sandbox, { ...common, ...invocation })
+      : runToItsEnd(sandbox, { ...common, ...invocation }, trial.signed === true)
   if (event === 'put') return invoke({ ...given, event: eventOf('put', trial, payload) })
   const loaded = await invoke({ ...given, event: eventOf('load', trial, undefined) })
   if (event === 'load' || !loaded.outcome.ok) return loaded

@@ -35,9 +35,17 @@ function requestRefusal({ request, live: [version] }: EventContext): Failure | u
 
 function editRefusal({ content }: Edit): Failure | undefined {
   if (content?.quorum !== undefined) return OWN_QUORUM
-  if (content?.code?.handlers.includes(SELECTS))
+  return content && replicaRefusal(content.code?.handlers ?? [], content.timers ?? [])
+}
+
+/** Why an ordered object cannot have these handlers and timers, if so. */
+export function replicaRefusal(
+  handlers: readonly string[],
+  timers: readonly { readonly on?: unknown }[]
+): Failure | undefined {
+  if (handlers.includes(SELECTS))
     return unsupported(`cannot choose its copies: its group holds them. Remove ${SELECTS}`)
-  if (content?.timers?.some(({ on }) => on === 'replica'))
+  if (timers.some(({ on }) => on === 'replica'))
     return unsupported(
       "has no timers at each replica. Leave out on: 'replica', so that the timer runs once for the object"
     )
@@ -50,7 +58,7 @@ export function withoutLocal({ key }: TurnRequest, outcome: Outcome): Outcome {
   return { ...outcome, failure: NO_LOCAL }
 }
 
-const NO_LOCAL = unsupported(
+export const NO_LOCAL = unsupported(
   'has no `local`, because the next leader would not have it. Keep the data in `this`'
 )
 

@@ -9,6 +9,11 @@ export function setImmediate(): Promise<void> {
   return new Promise((resolve) => soon(resolve))
 }
 
+/** `node:timers/promises` */
+export function setTimeout(ms: number): Promise<void> {
+  return new Promise((resolve) => globalThis.setTimeout(resolve, ms))
+}
+
 /** `node:os`. The worker of the page is a single thread. */
 export function availableParallelism(): number {
   return 1

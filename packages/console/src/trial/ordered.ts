@@ -1,0 +1,41 @@
+// Trials of ordered objects. They fail where a node would, with the node's words (objects/src/events/ordered.ts).
+import type { Failure } from '@halley/model'
+import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, replicaRefusal } from '@halley/objects'
+import type { Failed, Invocation, Sandbox } from '@halley/sandbox'
+import type { Ended } from './network.ts'
+
+const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
+
+const NO_MERGE: Failure = {
+  code: 'ORDERED_UNSUPPORTED',
+  message: 'an ordered object has one version, so its onMerge never runs'
+}
+
+/** The failure of a trial that cannot happen to an ordered object, if it is one. */
+export function trialRefusal({ event, local }: { event: string; local?: unknown }): Ended | undefined {
+  if (event === 'merge') return refused(NO_MERGE)
+  if (local !== undefined) return refused(NO_LOCAL)
+  const failure = event === 'select' ? replicaRefusal(['selectReplicas'], []) : undefined
+  return failure && refused(failure)
+}
+
+export async function runOrdered(sandbox: Sandbox, invocation: Invocation): Promise<Ended> {
+  const outcome = await sandbox.invoke({ ...invocation, withholdLocal: true })
+  if (!outcome.ok)
+    return outcome.error.code === LOCAL_WITHHELD ? refused(NO_LOCAL, outcome.usage) : { outcome, calls: [] }
+  if (outcome.chain !== undefined) {
+    sandbox.drop(outcome.chain)
+    return refused(NO_CALLS, outcome.usage)
+  }
+  const timers = outcome.actions.filter((action) => action.type === 'setTimer')
+  const failure = replicaRefusal(outcome.handlers, timers)
+  return failure === undefined ? { outcome, calls: [] } : refused(failure, outcome.usage)
+}
+
+function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {
+  // The code is the node's, not the sandbox's. Those who show a trial only print it.
+  return {
+    outcome: { ok: false, error: { code: code as Failed['error']['code'], message }, usage },
+    calls: []
+  }
+}
