@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { temporaryFolder } from '../support/folder.ts'
 
 function fuzz(t: TestContext, ...words: string[]): Promise<{ code: unknown; output: string }> {
@@ -15,35 +15,40 @@ function fuzz(t: TestContext, ...words: string[]): Promise<{ code: unknown; outp
   )
 }
 
-test('nodes survive odd messages in every protocol, and the fuzzer reaches each of them', async (t) => {
-  const { code, output } = await fuzz(t, '--minutes', '0.05')
-  for (const line of output.split('\n')) if (/skipped|no network namespace/.test(line)) t.diagnostic(line)
-  assert.equal(code, 0, output)
-  for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
-})
+describe('the network fuzzer', { concurrency: true }, () => {
+  it('reaches every protocol, and nodes survive its odd messages', async (t) => {
+    const { code, output } = await fuzz(t, '--quick')
+    for (const line of output.split('\n')) if (/skipped|no network namespace/.test(line)) t.diagnostic(line)
+    assert.equal(code, 0, output)
+    for (const setup of ['open', 'guarded']) assert.match(output, new RegExp(`^${setup}: .* MB live`, 'm'))
+  })
 
-test('a crash fails the run, which prints the seed, the last messages and the stack', async (t) => {
-  const folder = temporaryFolder(t)
-  const launcher = join(folder, 'halley.mjs')
-  writeFileSync(
-    launcher,
-    `import { subscribe } from 'node:diagnostics_channel'
+  it('fails on a crash, and prints the seed, the last messages and the stack', async (t) => {
+    const folder = temporaryFolder(t)
+    const launcher = join(folder, 'halley.mjs')
+    writeFileSync(
+      launcher,
+      `import { subscribe } from 'node:diagnostics_channel'
     subscribe('http.server.request.start', ({ request }) => {
       if (/^.announce.*=(-1|NaN|null|true)(&|$)/.test(request.url)) throw new Error('planted')
     })
     await import('${new URL('../../packages/cli/bin/halley.js', import.meta.url)}')`
-  )
-  const { code, output } = await fuzz(
-    t,
-    '--minutes',
-    '5',
-    '--setup',
-    'open',
-    '--only',
-    'tracker',
-    '--launcher',
-    launcher
-  )
-  assert.equal(code, 1, output)
-  assert.match(output, /tracker: .*Error: planted.*FAILED with seed 1 in round \d+: the node exited with 1/s)
+    )
+    const { code, output } = await fuzz(
+      t,
+      '--minutes',
+      '5',
+      '--setup',
+      'open',
+      '--only',
+      'tracker',
+      '--launcher',
+      launcher
+    )
+    assert.equal(code, 1, output)
+    assert.match(
+      output,
+      /tracker: .*Error: planted.*FAILED with seed 1 in round \d+: the node exited with 1/s
+    )
+  })
 })

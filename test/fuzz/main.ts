@@ -8,15 +8,20 @@ import { LOOPBACK, seal } from './place.ts'
 
 const USAGE = `Usage: npm run fuzz:network -- [options]
   --minutes NUMBER     how long (default: 1); a run continues until it has reached all protocols
+  --quick              only until all protocols are reached; the guarded node gets those that its setup changes
   --seed TEXT          default: a new one
   --only PROTOCOL      only this one; repeatable
   --setup NAME         only "open" (xor), or only "guarded" (ring, tokens, TLS, secret)
   --launcher FILE      bin/halley.js of another checkout
   --loopback           do without a network namespace`
 
+/** The protocols in which tokens, TLS, a secret or a ring make a difference. */
+const GUARDED: ReadonlySet<string> = new Set(['http', 'websocket', 'node', 'greeting'])
+
 const { values: options } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
+    quick: { type: 'boolean' },
     seed: { type: 'string', default: String(randomInt(1e9)) },
     only: { type: 'string', multiple: true },
     setup: { type: 'string' },
@@ -36,7 +41,7 @@ const [{ fuzz, PROTOCOLS }, { Session }, { SETUPS }] = await Promise.all([
 
 const protocols = options.only ?? Object.keys(PROTOCOLS)
 const setups = SETUPS.filter(({ name }) => name === (options.setup ?? name))
-const ms = Number(options.minutes) * 60_000
+const ms = options.quick ? 0 : Number(options.minutes) * 60_000
 if (
   options.help ||
   !(ms >= 0) ||
@@ -57,7 +62,9 @@ const place = typeof sealed === 'string' ? LOOPBACK : sealed
 const plan = { ms, launcher: options.launcher && resolve(options.launcher), say: console.log }
 await Promise.all(
   setups.map(async (setup) => {
-    if (!(await fuzz(new Session(options.seed, setup, place, protocols), plan))) process.exit(1)
+    const chosen =
+      options.quick && setup.isGuarded ? protocols.filter((name) => GUARDED.has(name)) : protocols
+    if (!(await fuzz(new Session(options.seed, setup, place, chosen), plan))) process.exit(1)
   })
 )
 console.log('passed')

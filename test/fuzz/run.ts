@@ -107,22 +107,23 @@ async function rounds(
       `${Math.round((checked - start) / 1_000)} s, ${session.round} rounds, ${messages} messages, ${memory}`
     )
   }
-  const play = async (names: readonly string[]): Promise<void> => {
-    await round(session, new Map([...protocols].filter(([name]) => names.includes(name))), target, start + ms)
+  const missing = () =>
+    [...protocols].flatMap(([name, { marks, helper = name }]) =>
+      marks.filter((mark) => !session.reached.get(name)?.has(mark)).map((mark) => ({ name, helper, mark }))
+    )
+  const play = async (isWanted: (name: string) => boolean): Promise<void> => {
+    await round(session, protocols, isWanted, target, start + ms)
     session.round++
     if (steadyMs() - checked > CHECK_MS) await check()
   }
-  do await play([...protocols.keys()])
+  do await play(() => true)
   while (steadyMs() - start < ms)
-  for (let extra = 0; ; extra++) {
-    const missing = [...protocols].flatMap(([name, { marks, helper = name }]) =>
-      marks.filter((mark) => !session.reached.get(name)?.has(mark)).map((mark) => ({ name, helper, mark }))
-    )
-    if (missing.length === 0) return check()
-    const listed = missing.map(({ name, mark }) => `${name} (${mark})`).join(', ')
-    if (extra === EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed}`)
-    await play(missing.flatMap(({ name, helper }) => [name, helper]))
+  for (let extra = 0; missing().length > 0; extra++) {
+    const listed = missing().map(({ name, mark }) => `${name} (${mark})`)
+    if (extra === EXTRA_ROUNDS) throw new Verdict(`the fuzzer never reached ${listed.join(', ')}`)
+    await play((one) => missing().some(({ name, helper }) => one === name || one === helper))
   }
+  await check()
 }
 
 /** Rejects if the node hangs. It never resolves, because that would end the run as passed. */
@@ -134,10 +135,11 @@ async function pulse(session: Session, target: Target): Promise<never> {
   }
 }
 
-/** Gives each protocol its turns. Until `end`, the quick ones continue while they wait for the slow ones. */
+/** Gives each protocol its turns, while it is wanted. Until `end`, the quick ones continue while they wait for the slow ones. */
 async function round(
   session: Session,
   protocols: ReadonlyMap<string, Protocol>,
+  isWanted: (name: string) => boolean,
   target: Target,
   end: number
 ): Promise<void> {
@@ -145,7 +147,7 @@ async function round(
   const workers = [...protocols].flatMap(([name, protocol]) => {
     let begun = 0
     return Array.from({ length: Math.min(AT_ONCE, Math.ceil(protocol.turns / 2)) }, async () => {
-      while (begun < protocol.turns || (owed > 0 && steadyMs() < end)) {
+      while (isWanted(name) && (begun < protocol.turns || (owed > 0 && steadyMs() < end))) {
         const isOwed = begun++ < protocol.turns
         await session.begin(name, (turn, number) => protocol.talk(turn, target, number))
         if (isOwed) owed--

@@ -420,6 +420,8 @@ export class Node {
 
   #receive(from: NodeId, message: Message, now: Millis): void {
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
+    // Only a peer that takes part may change the ring. A new node loses nothing: it is asked for its members once it is connected.
+    if (message.type === 'members' && this.peers.versions.of(from) === undefined) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
     else if (message.type === 'reply') this.#intake.replies.received(from, message, now)

@@ -98,3 +98,13 @@ it('a node with nothing under way is gone at once', () => {
   leaver.pass(1_000)
   assert.equal(leaver.heard('membership.gone').length, 1)
 })
+
+it('a peer that has not answered the probe cannot make a node leave', () => {
+  const leaver = new Leaver()
+  const members = [{ id: 'A', status: 'left', stamp: 2, weight: 1, addresses: [] }] as const
+  const message = { type: 'members', id: 1, partitions: NODE_DEFAULTS.partitions, members } as const
+  leaver.feed({ type: 'message.received', from: 'C', message })
+  assert.equal(leaver.node.membership?.leaving, undefined)
+  leaver.feed({ type: 'message.received', from: 'B', message })
+  assert.notEqual(leaver.node.membership?.leaving, undefined)
+})
