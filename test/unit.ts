@@ -18,7 +18,7 @@ import { SECOND_TRY } from './second-try.ts'
  */
 const TOGETHER = [
   'sandbox/test/{attacks/{attacks,sweep},attempts,determinism,fuzz/fuzz}.test.ts',
-  'packages/{model,membership,objects,node,replication,simulator}/test/**/!(mutations).test.ts',
+  'packages/{model,membership,objects,order,node,replication,simulator}/test/**/!(mutations).test.ts',
   '{packages/testing/test/*,examples/*/{simulated,trackerless,cart}}.test.ts',
   'packages/storage/test/*.test.ts',
   'sandbox/test/{chains,contract,coordinates,departures,digests,hot,isolation,limits,readme,repeatable,timers,values}.test.ts',

@@ -94,7 +94,8 @@ export class Steward {
     const { leader } = this.#init
     const newcomer = this.#newcomers.get(nodeOf(seat))
     if (this.#dismissed.has(seat) || leader.followers.get(seat)?.isLost) return this.#dismiss(seat)
-    if (newcomer === undefined) return
+    // If the node has another seat by now, it reports the first one as vacant, and is invited again.
+    if (newcomer === undefined || newcomer.seat !== undefined) return
     newcomer.seat = seat
     leader.add(seat)
   }

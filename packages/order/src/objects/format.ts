@@ -40,12 +40,15 @@ export const MARK = new Uint8Array([1])
 /** Stands for a value that was damaged while no other member had a copy. No format can read it. */
 export const LOST = new Uint8Array([0xff])
 
+/** A stored age or number of bytes above this counts as damaged, so that adding to it cannot overflow. */
+export const HIGHEST_SUM = 2 ** 47
+
 export const CLOCKS = format<{ readonly time: Millis; readonly age: Millis }>(
   (to, { time, age }) => {
     to.whole(time)
     to.whole(age)
   },
-  (from) => ({ time: from.whole('the time'), age: from.whole('the age') })
+  (from) => ({ time: from.whole('the time'), age: from.whole('the age', 0, HIGHEST_SUM) })
 )
 
 export const OBJECT = format<{ readonly codeHash: string | undefined; readonly version: Sibling }>(
@@ -75,7 +78,7 @@ export function readVersion(
 
 export const BYTES = format<number>(
   (to, bytes) => to.whole(bytes),
-  (from) => from.whole('the bytes')
+  (from) => from.whole('the bytes', 0, HIGHEST_SUM)
 )
 
 export interface Receipt {

@@ -88,7 +88,8 @@ export class Receipts {
   /** Removes some receipts that have expired. Returns whether more may be left. */
   sweep(): boolean {
     const kept = this.#generation - 1
-    if (this.#oldest === undefined || this.#oldest >= kept) return false
+    const hasExpired = this.#oldest !== undefined && this.#oldest < kept
+    if (!hasExpired) return false
     const changes: Change[] = []
     for (const [key] of this.#store.view.scan({
       after: KEYS.receipt,

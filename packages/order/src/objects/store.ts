@@ -16,17 +16,29 @@ import {
   LruMap,
   type Millis,
   type ObjectRecord,
+  orderedKey,
   type Sibling,
   siblingBytes,
   VALUE_BYTES
 } from '@halley/model'
-import { type Change, numberKey, under } from '../disk/journal.ts'
+import { type Change, keyNumber, numberKey, under } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Listed, Listing, Page, Presence } from '../notes.ts'
 import type { OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
-import { BYTES, CLOCKS, CODE, KEYS, keyText, MARK, OBJECT, readVersion, textKey } from './format.ts'
+import {
+  BYTES,
+  CLOCKS,
+  CODE,
+  HIGHEST_SUM,
+  KEYS,
+  keyText,
+  MARK,
+  OBJECT,
+  readVersion,
+  textKey
+} from './format.ts'
 import { View } from './view.ts'
 
 export interface StoreInit {
@@ -74,11 +86,19 @@ export class Store {
     this.view = new View(init.log)
     const { time, age } = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks))) ?? {
       time: 0,
-      age: 0
+      age: this.#ageOfReceipts()
     }
     this.#time = time
     this.#timeAt = init.now()
     this.#ageOffset = age - init.now()
+  }
+
+  /** Stands in for a damaged age. Beginning at 0 again would hide all receipts, and retries would run twice. */
+  #ageOfReceipts(): Millis {
+    let generation = 0
+    for (const [key] of this.view.scan(under(KEYS.receipt)))
+      generation = keyNumber(key, KEYS.receipt.length) || 0
+    return Math.min(generation * this.#init.options.receiptMs, HIGHEST_SUM)
   }
 
   get time(): Millis {
@@ -148,7 +168,15 @@ export class Store {
     return undefined
   }
 
-  list({ prefix, after, limit, withRecords }: Listing): Page {
+  list(listing: Listing): Page {
+    const expired: Draft[] = []
+    const page = this.#page(listing, expired)
+    // As in `load`: what a reader has seen expire must stay expired.
+    for (const draft of expired) this.append([], draft)
+    return page
+  }
+
+  #page({ prefix, after, limit, withRecords }: Listing, expired: Draft[]): Page {
     const start = KEYS.object + textKey(prefix)
     // No UTF-8 text has the byte 255, so this lies between the prefix and all earlier keys.
     const justBefore = `${start.slice(0, -1)}${String.fromCharCode(start.charCodeAt(start.length - 1) - 1)}\xff`
@@ -161,7 +189,10 @@ export class Store {
       last = keyText(name.slice(1))
       const version = unlessDamaged(() => readVersion(this.view, name.slice(1), value))
       if (version === undefined) unread.push(last)
-      else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) > this.time) {
+      else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) <= this.time) {
+        expired.push({ key: orderedKey(last), before: version, after: undefined })
+        bytes += version.state.length
+      } else {
         const { dot, state, writtenAt, code } = version
         const record = withRecords ? this.recordOf(version) : undefined
         objects.push({

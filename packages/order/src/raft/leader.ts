@@ -251,7 +251,8 @@ export class Leader {
     const { mode, match, next, matchRound } = follower
     // It lacks what it had acknowledged before this round began, so its disk has gone back in time.
     if (previous <= match && round > matchRound) follower.isLost = true
-    const isCurrent = mode === 'streaming' ? previous > match : mode === 'probing' && previous === next - 1
+    const isCurrent =
+      previous > match && (mode === 'streaming' || (mode === 'probing' && previous === next - 1))
     if (follower.isLost || !isCurrent) return
     follower.mode = 'probing'
     follower.next = Math.max(match, Math.min(hint, previous - 1)) + 1

@@ -44,6 +44,10 @@ export interface RaftInit {
 const UNAPPLIED_ENTRIES = 1_000
 const UNAPPLIED_BYTES = 4 * 1024 * 1024
 
+/** Uncommitted entries are kept in memory. An honest leader stops far below these limits (objects/service.ts). */
+const UNCOMMITTED_ENTRIES = 50_000
+const UNCOMMITTED_BYTES = 256 * 1024 * 1024
+
 export class Raft {
   readonly seat: Seat
   readonly log: Log
@@ -256,13 +260,24 @@ export class Raft {
     if (entries.length > 0) this.#incoming = undefined
     let { index } = previous
     for (const entry of entries) {
-      if (this.#has({ index: ++index, term: entry.term })) continue
-      log.truncate(index - 1)
-      log.append(entry)
+      if (!this.#has({ index: index + 1, term: entry.term })) {
+        log.truncate(index)
+        if (this.#isOverfull) break
+        log.append(entry)
+      }
+      index++
     }
     this.#shared = shared
     this.#committed(Math.min(commit, index))
     this.#answer(from, { type: 'appended', index, round }, isIdle)
+  }
+
+  get #isOverfull(): boolean {
+    const { index } = this.log.last
+    return (
+      index - this.#commit >= UNCOMMITTED_ENTRIES ||
+      this.log.bytesBetween(this.#commit, index) >= UNCOMMITTED_BYTES
+    )
   }
 
   /** Committed entries are the same in all logs, so they need not be compared. */

@@ -1,0 +1,191 @@
+// Three cores in memory, with perfect links and disks, for tests that need to reach between them. Faults and timing are the simulator's
+// subject. A stand-in for the objects core stores each put as it is.
+import assert from 'node:assert/strict'
+import { type ClientRequest, type ClientResponse, NO_USAGE, type NodeId } from '@halley/model'
+import type { Change, Disk, Pair, Span } from '../src/disk/journal.ts'
+import type { Founding } from '../src/disk/layout.ts'
+import type { Note } from '../src/notes.ts'
+import type { OrderedEvent } from '../src/objects/service.ts'
+import { ORDER_DEFAULTS, type OrderOptions } from '../src/options.ts'
+import { Order } from '../src/order.ts'
+import { decodePacket, encodePackets } from '../src/wire/notes.ts'
+
+/** The limits of packages/storage, which this package may not import. A key needs room for the node's prefix. */
+const STORAGE = { changes: 10_000, keyBytes: 1_500, valueBytes: 9 * 1024 * 1024 }
+
+export class MapDisk implements Disk {
+  readonly values = new Map<string, Uint8Array>()
+
+  read(key: string): Uint8Array | undefined {
+    return this.values.get(key)
+  }
+
+  scan({ after, before }: Span): Pair[] {
+    return [...this.values]
+      .filter(([key]) => key > after && key < before)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+  }
+
+  /** Fails on a write that the storage would reject. */
+  apply(changes: readonly Change[]): void {
+    assert.ok(changes.length <= STORAGE.changes)
+    for (const [key, value] of changes) {
+      assert.ok(key.length < STORAGE.keyBytes && Buffer.from(key, 'latin1').toString('latin1') === key, key)
+      assert.ok(value === null || (value.length > 0 && value.length <= STORAGE.valueBytes))
+      if (value === null) this.values.delete(key)
+      else this.values.set(key, value)
+    }
+  }
+}
+
+export const NODES: readonly NodeId[] = ['a', 'b', 'c']
+
+export const BORN = '0'.repeat(16)
+
+const OPTIONS: OrderOptions = {
+  ...ORDER_DEFAULTS,
+  orderedGroups: 1,
+  placement: 'xor',
+  quorum: { n: 3, r: 2, w: 2 },
+  requestTimeoutMs: 8_000,
+  ownerStorageBytes: 1e9,
+  storageBytes: 1e9
+}
+
+/** Far more messages and writes than one moment has, unless the nodes keep each other busy. */
+const STEPS_AT_ONCE = 20_000
+
+export class Cluster {
+  now = 0
+  /** Added to the wall clocks of all nodes. */
+  aheadMs = 1_900_000_000_000
+  founding: Founding | undefined
+  /** All notes that the nodes have sent. */
+  readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly note: Note }[] = []
+  readonly disks = new Map(NODES.map((node) => [node, new MapDisk()]))
+  readonly #cores = new Map<NodeId, Order>()
+  readonly #options: OrderOptions
+  #steps: (() => void)[] = []
+  #starts = 0
+
+  constructor(options: Partial<OrderOptions> = {}) {
+    this.#options = { ...OPTIONS, ...options }
+    for (const node of NODES) this.start(node)
+  }
+
+  /** Starts the node on its disk, in place of its earlier process. */
+  start(self: NodeId): void {
+    const disk = this.disks.get(self) as MapDisk
+    const core: Order = new Order({
+      self,
+      boot: 1e6 * ++this.#starts,
+      secret: `${this.#starts}`,
+      options: this.#options,
+      disk,
+      placement: { list: (_, found) => found(NODES), isOutdated: () => false, hasLeft: () => false },
+      now: () => this.now,
+      wall: () => this.now + this.aheadMs,
+      prove: (_, caller) => caller,
+      run: (event) => this.#later(self, () => run(event)),
+      news: () => {},
+      emit: (effect) => {
+        if (effect.type === 'message.send')
+          this.#send(self, effect.to, effect.message.type === 'ordered' && effect.message.body)
+        if (effect.type !== 'order.write') return
+        this.#later(self, () => {
+          disk.apply(effect.changes)
+          core.written()
+        })
+      }
+    })
+    core.beginnings = { founder: 'a', isAlone: false }
+    this.#cores.set(self, core)
+  }
+
+  stop(node: NodeId): void {
+    this.#cores.delete(node)
+  }
+
+  /** Gives a node an input, and lets all that follows at once happen. */
+  at(node: NodeId, input: (core: Order) => void): void {
+    this.#later(node, input)
+    for (let count = 0; count < this.#steps.length; count++) {
+      assert.ok(count < STEPS_AT_ONCE, 'the nodes do not come to rest')
+      this.#steps[count]?.()
+    }
+    this.#steps = []
+  }
+
+  inject(from: NodeId, to: NodeId, note: Note): void {
+    for (const body of encodePackets({ founding: this.founding, notes: [note] }))
+      this.at(to, (core) => core.receive(from, body))
+  }
+
+  pass(ms: number, isDone = (): boolean => false): void {
+    for (const until = this.now + ms; this.now < until && !isDone(); this.now += 50)
+      for (const node of NODES) this.at(node, (core) => core.tick(this.now))
+  }
+
+  /** Waits for the answer to a question at a node. */
+  answer<T>(node: NodeId, ask: (core: Order, done: (answer: T) => void) => void): T {
+    const answers: T[] = []
+    this.at(node, (core) => ask(core, (answer) => answers.push(answer)))
+    this.pass(20_000, () => answers.length > 0)
+    assert.equal(answers.length, 1)
+    return answers[0] as T
+  }
+
+  /** @param id makes it a retry of an earlier request with this id, if there was one */
+  request(node: NodeId, request: ClientRequest, id?: string): ClientResponse {
+    const caller = { id: node, ...(id === undefined ? {} : { attempt: { id, scope: '', elapsedMs: 1 } }) }
+    return this.answer(node, (core, done) => core.request(request, caller, done))
+  }
+
+  #send(from: NodeId, to: NodeId, body: Uint8Array | false): void {
+    assert.ok(body)
+    const { founding, notes = [] } = decodePacket(body) ?? {}
+    this.founding ??= founding
+    for (const note of notes) this.sent.push({ from, to, note })
+    this.#later(to, (core) => core.receive(from, body))
+  }
+
+  #later(node: NodeId, input: (core: Order) => void): void {
+    this.#steps.push(() => {
+      const core = this.#cores.get(node)
+      if (core === undefined) return
+      input(core)
+      core.flush()
+    })
+  }
+}
+
+function run(event: OrderedEvent): void {
+  const { request } = event
+  const found = event.read()
+  if (request.op === 'tick') return event.end(undefined)
+  if ('code' in found) return event.end({ ok: false, failure: found })
+  const answered = { ok: true, coordinator: 'a', usage: NO_USAGE } as const
+  const { record, quorum, at: writtenAt = 0 } = found
+  if (request.op !== 'put' || request.value === undefined) {
+    const replies = record.siblings.map(({ state, dot }) => ({ value: state, dot }))
+    return event.end({ ...answered, op: 'get', context: record.context, replies })
+  }
+  const { key, value: state, expiresAt } = request
+  const content = {
+    kind: 'value',
+    state,
+    born: BORN,
+    owner: 'a',
+    writtenAt,
+    ...(expiresAt === undefined ? {} : { expiresAt })
+  } as const
+  const written = event.commit({
+    key,
+    base: record,
+    edits: [{ supersedes: [], content }],
+    at: writtenAt,
+    quorum
+  })
+  if ('code' in written) return event.end({ ok: false, failure: written })
+  event.end({ ...answered, op: 'put', context: written.record.context, dots: written.dots })
+}

@@ -1,0 +1,97 @@
+// A peer that lies can ruin a group, which is why ordered objects need a secret. But it must not harm the node: whatever it sends, the core
+// does not throw, keep itself busy, hoard, or write what the storage rejects. cluster.ts fails on all of these but the hoarding.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { createPrng, encodeValue } from '@halley/model'
+import type { Change } from '../src/disk/journal.ts'
+import type { NoteOf } from '../src/notes.ts'
+import { nodeOf } from '../src/raft/members.ts'
+import type { MessageOf } from '../src/raft/messages.ts'
+import { Cluster, NODES } from './cluster.ts'
+import { busyCluster, oddChange, oddly, PUT, seatsOf, typeOf } from './odd-notes.ts'
+
+const LISTING = { prefix: '', after: '', limit: 5, withRecords: true }
+
+test('notes with odd fields do no harm', () => {
+  for (let seed = 250; seed < 280; seed++) {
+    const prng = createPrng(`hostile ${seed}`)
+    const cluster = busyCluster()
+    const seats = seatsOf(cluster)
+    const byType = [...Map.groupBy(cluster.sent, ({ note }) => typeOf(note)).values()]
+    for (let count = 0; count < 150; count++) {
+      const { from, to, note } = prng.pick(prng.chance(0.5) ? cluster.sent.slice(-20) : prng.pick(byType))
+      const odd = oddly(note, prng, seats)
+      const sender = odd.type === 'raft' ? nodeOf(odd.from) : from
+      if (sender !== to) cluster.inject(sender, to, odd)
+      if (prng.chance(0.1)) cluster.at(prng.pick(NODES), (core) => core.request(PUT, { id: to }, () => {}))
+      if (prng.chance(0.1)) cluster.pass(prng.pick([100, 2_500]))
+      if (prng.chance(0.02)) cluster.start(prng.pick(NODES))
+    }
+  }
+})
+
+/** A cluster whose leader, `a`, has stopped; and its last heartbeat to `b`. */
+function withoutLeader(): [Cluster, NoteOf<'raft'> & { readonly message: MessageOf<'append'> }] {
+  const cluster = new Cluster()
+  cluster.request('a', PUT)
+  cluster.pass(1_000)
+  cluster.stop('a')
+  const note = cluster.sent.findLast(({ to, note }) => to === 'b' && typeOf(note) === 'append')?.note
+  assert.ok(note?.type === 'raft' && note.message.type === 'append')
+  return [cluster, { ...note, message: note.message }]
+}
+
+test('odd values in the state do no harm to the next leader, whose log comes to rest', () => {
+  for (let seed = 0; seed < 150; seed++) {
+    const prng = createPrng(`state ${seed}`)
+    const [cluster, note] = withoutLeader()
+    const changes: Change[] = [oddChange(prng), oddChange(prng), oddChange(prng)]
+    cluster.inject('a', 'b', {
+      ...note,
+      message: { ...note.message, entries: [{ term: note.message.term, changes }] }
+    })
+    cluster.pass(3_000)
+    cluster.request('b', { ...PUT, value: encodeValue('a longer value') })
+    cluster.answer('b', (core, done) => core.list(0, LISTING, done))
+    cluster.pass(5_000)
+    const before = cluster.sent.length
+    cluster.pass(2_000)
+    const isEntry = ({ note }: (typeof cluster.sent)[number]): boolean =>
+      note.type === 'raft' && note.message.type === 'append' && note.message.entries.length > 0
+    assert.ok(
+      !cluster.sent.slice(before).some(isEntry),
+      `seed ${seed}: ${JSON.stringify(changes.map(([key]) => key))}`
+    )
+  }
+})
+
+test('a follower stops taking entries that are never committed', () => {
+  const [cluster, note] = withoutLeader()
+  const { term, previous } = note.message
+  const entries = Array.from({ length: 10_000 }, () => ({ term, changes: [] }))
+  for (let count = 0; count < 70_000; count += entries.length) {
+    const message = { ...note.message, previous: { term, index: previous.index + count }, entries }
+    cluster.inject('a', 'b', { ...note, message })
+  }
+  const taken = cluster.disks.get('b')?.scan({ after: 'G\0l', before: 'G\0m' }).length ?? 0
+  assert.equal(taken, 50_000)
+})
+
+test('a leader replicates to one seat of a node that it has invited, however many the node names', () => {
+  const cluster = new Cluster()
+  cluster.stop('c')
+  cluster.request('a', PUT)
+  cluster.pass(1_000)
+  const before = cluster.sent.length
+  for (let count = 0; count < 100; count++)
+    cluster.inject('c', 'a', {
+      type: 'seated',
+      group: 0,
+      era: 0,
+      seat: `${String(count).padStart(16, '0')}c`
+    })
+  const seats = cluster.sent
+    .slice(before)
+    .flatMap(({ to, note }) => (to === 'c' && note.type === 'raft' ? [note.to] : []))
+  assert.equal(new Set(seats).size, 1)
+})

@@ -1,0 +1,107 @@
+// Notes for tests: real ones from a cluster at work, and the same with odd values in their fields.
+import { encodeValue, type NodeId, orderedKey, type Prng } from '@halley/model'
+import { type Change, numberKey } from '../src/disk/journal.ts'
+import type { Note } from '../src/notes.ts'
+import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
+import { BORN, Cluster, NODES } from './cluster.ts'
+
+export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } as const
+
+/** A cluster whose nodes have sent each other every type of note. */
+export function busyCluster(): Cluster {
+  const cluster = new Cluster({ logEntries: 2, pieceBytes: 100 })
+  cluster.request('b', { ...PUT, expiresAt: cluster.aheadMs + 60_000 })
+  cluster.at('c', (core) => core.watches.follow(PUT.key))
+  cluster.answer('b', (core, done) =>
+    core.list(0, { prefix: '', after: '', limit: 5, withRecords: true }, done)
+  )
+  cluster.disks.get('a')?.values.clear()
+  cluster.start('a')
+  cluster.pass(3_000)
+  cluster.request('c', PUT)
+  cluster.disks.get('c')?.values.clear()
+  cluster.start('c')
+  cluster.pass(5_000)
+  const seat = `${'0'.repeat(16)}c`
+  const rare: Note[] = [
+    { type: 'recover', group: 0, era: 1 },
+    { type: 'find', group: 0, era: 0, founds: false, stray: { seat, term: 1 } },
+    { type: 'raft', group: 0, era: 0, from: seat, to: seat, message: { type: 'campaign', term: 1 } }
+  ]
+  for (const note of rare) cluster.sent.push({ from: 'c', to: 'a', note })
+  return cluster
+}
+
+export function typeOf(note: Note): string {
+  if (note.type === 'raft') return note.message.type
+  return note.type === 'ask' ? note.query.kind : note.type === 'answer' ? note.result.kind : note.type
+}
+
+/** The highest term or index that can be read. */
+const HIGHEST = 2 ** 48 - 2 ** 32
+
+/** Keys and values that the state should not hold, though each has the right format. */
+export function oddChange(prng: Prng): Change {
+  const number = (): number => prng.pick([0, 1, 2 ** 47, HIGHEST, Number.MAX_SAFE_INTEGER])
+  const time = numberKey(prng.pick([0, 1, 2 ** 47, 2 ** 48 - 1]))
+  const version = {
+    kind: 'value',
+    state: PUT.value,
+    born: BORN,
+    owner: 'a',
+    dot: { actor: '0'.repeat(16), counter: Math.max(1, number()) },
+    writtenAt: number(),
+    ...(prng.chance(0.5) ? { expiresAt: number() } : {})
+  } as const
+  const object = OBJECT.encode({ codeHash: prng.pick([undefined, '0'.repeat(64)]), version })
+  return prng.pick<Change>([
+    ['c', CLOCKS.encode({ time: number(), age: number() })],
+    ['u', BYTES.encode(number())],
+    [prng.pick(['ok', 'o', 'o\xff', 'o\0', `o${'k'.repeat(1_080)}`]), object],
+    [prng.pick(['w', 'r']) + prng.pick(['', 'x', time, `${time}k`, `${time}\xff`]), MARK],
+    [prng.pick(['c', 'u', 'ok', 'pk']), prng.pick([MARK, null])]
+  ])
+}
+
+/** The note with some of its fields changed. It keeps its shape, so that most such notes can be encoded and decoded. */
+export function oddly(note: Note, prng: Prng, seats: readonly string[]): Note {
+  const share = prng.pick([0.05, 0.2, 0.5])
+  const vary = (value: unknown, name: string): unknown => {
+    const isOdd = prng.chance(name === 'era' || name === 'group' ? share / 10 : share)
+    if (value instanceof Uint8Array || name === 'request' || name === 'response' || name === 'record')
+      return value
+    if (name === 'changes' || name === 'pairs')
+      return isOdd ? [oddChange(prng), oddChange(prng)].filter(([, bytes]) => bytes !== null) : value
+    if (Array.isArray(value)) {
+      const items = value.map((item) => vary(item, ''))
+      return isOdd ? prng.pick([[], items.slice(1), [...items, ...items], items.toReversed()]) : items
+    }
+    if (typeof value === 'object' && value !== null)
+      return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, vary(field, key)]))
+    if (!isOdd) return value
+    if (typeof value === 'boolean') return name === 'isForming' || !value
+    if (typeof value === 'number')
+      return prng.pick([
+        0,
+        1,
+        Math.max(0, value - 1),
+        value + 1,
+        value + 1,
+        value + 5,
+        value + 1_000,
+        HIGHEST
+      ])
+    if (seats.includes(value as string)) return prng.pick(seats)
+    if (NODES.includes(value as NodeId)) return prng.pick([...NODES, 'stranger'])
+    return name === 'after' || name === 'upTo' || name === 'prefix'
+      ? prng.pick(['', 'c', 'ok', '\x7f\xff'])
+      : value
+  }
+  return vary(note, '') as Note
+}
+
+/** The seats that have sent something, and two that do not exist. */
+export function seatsOf({ sent }: Cluster): string[] {
+  const real = sent.flatMap(({ note }) => (note.type === 'raft' ? [note.from] : []))
+  return [...new Set(real), `${'f'.repeat(16)}a`, `${'f'.repeat(16)}stranger`]
+}
