@@ -5,6 +5,7 @@ import {
   bareText,
   decodeContext,
   ModelError,
+  orderedKey,
   parseDuration,
   parseJson,
   parseKey,
@@ -43,7 +44,7 @@ export function checkContext(
   option = '--context'
 ): void {
   try {
-    if (context !== undefined) decodeContext(key, context)
+    if (context !== undefined) decodeContext(command.opts().ordered ? orderedKey(key) : key, context)
   } catch (error) {
     if (!(error instanceof ModelError)) throw error
     command.error(`error: option '${option} <token>': ${error.message}`)

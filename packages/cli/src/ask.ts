@@ -33,6 +33,8 @@ export interface Question {
   readonly silenceMs?: number
   /** For a watch: the interval at which the node is to send heartbeats, in milliseconds. */
   readonly heartbeatMs?: number
+  /** For a request that is retried: its id, and the milliseconds since an attempt that may have run, or 0. */
+  readonly attempt?: { readonly id: string; readonly elapsedMs: number }
   /** Keeps the connection alive, because more requests follow. */
   readonly isOneOfMany?: boolean
 }
@@ -107,8 +109,8 @@ const TIMED_OUT = 'ETIMEDOUT'
 const BROKEN_OFF: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE', TIMED_OUT])
 
 /** The path of an object. */
-export function objectPath(key: string, rest = ''): string {
-  return `/v1/objects/${encodeURIComponent(key)}${rest}`
+export function objectPath(key: string, rest = '', isOrdered = false): string {
+  return `/v1/${isOrdered ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
 }
 
 /** The query parameter for the payload of a get or a delete. */
@@ -174,12 +176,13 @@ function headersOf(
   token: string | undefined,
   body: string | undefined
 ): Record<string, string | number> {
-  const { path, context, pin, lastEvent, update, heartbeatMs } = question
-  // Commands do not repeat a request for an object, but a proxy may.
+  const { path, context, pin, lastEvent, update, heartbeatMs, attempt } = question
+  // Commands do not repeat a request for an always-writable object, but a proxy may.
   const mayRunHandler = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/.test(path)
   return {
     ...(token !== undefined && { Authorization: `Bearer ${token}` }),
     ...(mayRunHandler && { 'Idempotency-Key': randomUUID() }),
+    ...(attempt && { 'Idempotency-Key': attempt.id, 'Halley-Elapsed': attempt.elapsedMs }),
     ...(context !== undefined && { 'Halley-Context': context }),
     ...(pin !== undefined && { 'Halley-Pin': pin }),
     ...(lastEvent !== undefined && { 'Last-Event-ID': lastEvent }),
@@ -203,6 +206,11 @@ async function bodyOf(
   const body = parsed(text)
   if (body !== undefined && status < 400) return body
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
+  if (lacksOrdered(question, code, message))
+    throw new CliError(
+      'ORDERED_ABSENT',
+      `the node at ${node} runs a version without ordered objects; update it`
+    )
   if (typeof code === 'string' && typeof message === 'string')
     throw new CliError(code, `${message}${positionOf(message, details)}`, details)
   if (!FROM_PROXY.has(status)) throw notANode(node, status)
@@ -211,6 +219,12 @@ async function bodyOf(
     `no node answers at ${node}: a proxy says ${status}${doubtOf(question)}`,
     { node, status }
   )
+}
+
+/** An older node knows neither the routes for ordered objects, nor the parameter and the property `ordered`. */
+function lacksOrdered({ path }: Question, code: unknown, message: unknown): boolean {
+  if (code === 'ROUTE_UNKNOWN') return /^\/v1\/(?:ordered|groups|recover)\b/.test(path)
+  return code === 'REQUEST_INVALID' && /unknown (?:query parameter|property) "ordered"/.test(String(message))
 }
 
 /** What proxies answer when their node is down or slow. */

@@ -16,6 +16,11 @@ export const CLI_ERRORS = {
     advice: 'Name the HTTP address of a node, as `halley start` prints it.',
     retry: false
   },
+  ORDERED_ABSENT: {
+    means: 'the node runs a version without ordered objects',
+    advice: 'Update that node, or ask another one.',
+    retry: false
+  },
   FILE_INVALID: {
     means: 'a file given as an argument is too large, empty, cut off, or not text; details: file, line',
     advice: 'The message says which. Save text as UTF-8.',
@@ -48,7 +53,8 @@ export const CLI_ERRORS = {
     retry: true
   },
   INTERRUPTED: {
-    means: '`halley lab run`, `import` or `restore` was stopped before its end; details: imported, after',
+    means:
+      '`halley lab run`, `import`, `restore` or `recover` was stopped before its end; details: imported, after',
     advice:
       'The same command continues from there: `import` and `restore` with the `--after` that the message names.',
     retry: true

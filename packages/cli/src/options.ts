@@ -19,6 +19,15 @@ export function withNode(command: Command): Command {
   return withJson(withToken(command.addOption(node)))
 }
 
+export interface ObjectOptions extends NodeOptions {
+  readonly ordered?: boolean | undefined
+}
+
+/** Adds `--ordered`, for commands that name a key. */
+export function withOrdered(command: Command, text = 'the key is that of an ordered object'): Command {
+  return command.option('--ordered', text)
+}
+
 /** The value of a repeatable `--node`. */
 export type Nodes = string | readonly string[]
 

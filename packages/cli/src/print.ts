@@ -45,6 +45,13 @@ export function showUsage({ instructions, steps, memory }: Usage): string | unde
   return `${grouped(instructions)} instructions, ${grouped(steps)} steps, ${grouped(memory)} bytes of memory`
 }
 
+/** The row that names a state: by its revision if the object is ordered, or else by its versions. */
+export function versionRow(revision: unknown, versions: readonly unknown[]): [string, string | undefined] {
+  return revision === undefined
+    ? ['version', versions.join(', ') || undefined]
+    : ['revision', String(revision)]
+}
+
 /** `1,000,000`. JavaScript's own `toLocaleString` would take 7 MB of memory, also in a node that never prints. */
 export function grouped(number: number): string {
   return String(number).replace(/^\d+/, (whole) => whole.replace(/\B(?=(\d{3})+$)/g, ','))

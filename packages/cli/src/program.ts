@@ -14,6 +14,7 @@ import { addDeploy } from './commands/deploy.ts'
 import { addDev } from './commands/dev.ts'
 import { addExport } from './commands/export.ts'
 import { addGet } from './commands/get.ts'
+import { addGroups } from './commands/groups.ts'
 import { addHealth } from './commands/health.ts'
 import { addHints } from './commands/hints.ts'
 import { addImport } from './commands/import.ts'
@@ -26,6 +27,7 @@ import { addLogs } from './commands/logs.ts'
 import { addLookup } from './commands/lookup.ts'
 import { addPeers } from './commands/peers.ts'
 import { addPut } from './commands/put.ts'
+import { addRecover } from './commands/recover.ts'
 import { addRepair } from './commands/repair.ts'
 import { addRestore } from './commands/restore.ts'
 import { addRing } from './commands/ring.ts'
@@ -109,6 +111,8 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addHints(program, terminal)
   addRing(program, terminal)
   addLeave(program, terminal)
+  addGroups(program, terminal)
+  addRecover(program, terminal)
   addRepair(program, terminal)
   addCompact(program, terminal)
   addExport(program, terminal)

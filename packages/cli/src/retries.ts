@@ -1,5 +1,5 @@
 // Retries for long commands, so that they survive a busy node, a restart, and a proxy that has lost its node for a moment. Other commands
-// send each request once.
+// retry only requests for ordered objects (objects.ts).
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { ask, isMisaddressed, type Question, type Reply, type Target } from './ask.ts'
@@ -16,6 +16,7 @@ const UNSURE = new Set([
   'STOPPING',
   'TIMEOUT',
   'REQUEST_SLOW',
+  'NO_MAJORITY',
   'NO_REPLICA',
   'WRITE_QUORUM_UNMET'
 ])

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { keyArgument } from './arguments.ts'
 import { CliError } from './errors.ts'
-import { type NodeOptions, withNode } from './options.ts'
+import { type ObjectOptions, withNode, withOrdered } from './options.ts'
 import { plural, quoted } from './print.ts'
 import { Retries, resumable } from './retries.ts'
 import { stopRequest } from './stop-request.ts'
@@ -19,7 +19,12 @@ export interface ObjectToStore {
   readonly line?: number
 }
 
-export interface StoreOptions extends NodeOptions {
+export interface Selection extends Pick<ObjectOptions, 'ordered'> {
+  /** Only the objects with these keys; none means all. */
+  readonly keys: readonly string[]
+}
+
+export interface StoreOptions extends ObjectOptions {
   readonly ifAbsent?: boolean
   readonly after?: string
 }
@@ -30,6 +35,7 @@ export function withStoring(command: Command): Command {
     '--after <key>',
     'resume: skip the objects up to this key, which the error has named'
   )
+  withOrdered(command, 'only ordered objects (default: both kinds, each to its own key space)')
   return withNode(
     command.option('--if-absent', 'skip objects that already exist').addOption(after.argParser(keyArgument))
   )

@@ -2,12 +2,13 @@
 import type { Usage } from '@halley/model'
 import type { Command } from 'commander'
 import { checkContext, type Given, jsonArgument, keyArgument, tokenArgument } from '../arguments.ts'
-import { ask, matchQuery, objectPath, payloadQuery } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { aligned, showUsage } from '../print.ts'
+import { matchQuery, payloadQuery } from '../ask.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { aligned, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
-interface DeleteCommand extends NodeOptions {
+interface DeleteCommand extends ObjectOptions {
   readonly payload?: Given
   readonly context?: string
   readonly ifMatch?: string
@@ -21,16 +22,17 @@ export function addDelete(program: Command, terminal: Terminal): void {
     .option('--payload <json>', 'argument for onDelete, which reads it as caller.payload', jsonArgument)
     .option('--context <token>', 'context of a get: delete only the versions that it answered', tokenArgument)
     .option('--if-match <token>', 'delete only if the object is unchanged since this context', tokenArgument)
-    .action(async (key: string, { json, payload, context: seen, ifMatch, ...target }: DeleteCommand) => {
+    .action(async (key: string, options: DeleteCommand) => {
+      const { json, payload, context: seen, ifMatch } = options
       checkContext(command, key, seen)
       checkContext(command, key, ifMatch, '--if-match')
       const query = [
         ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
         ...(ifMatch === undefined ? [] : [matchQuery(ifMatch)])
       ]
-      const { body, context } = await ask(target, {
+      const { body, context } = await askObject(options, key, {
         method: 'DELETE',
-        path: objectPath(key, query.length === 0 ? '' : `?${query.join('&')}`),
+        path: query.length === 0 ? '' : `?${query.join('&')}`,
         ...(seen === undefined ? {} : { context: seen })
       })
       if (json) {
@@ -38,12 +40,12 @@ export function addDelete(program: Command, terminal: Terminal): void {
         return
       }
       const rows = [
-        ['version', (body.versions as string[]).join(', ')],
+        versionRow(body.revision, body.versions as string[]),
         ['context', context],
         ['used', showUsage(body.usage as Usage)],
         ['coordinated by', String(body.coordinator)]
       ] as const
       terminal.out(`deleted ${key}\n${aligned(rows)}`)
     })
-  example(withNode(command), 'halley delete greeting', `halley delete safe --payload '"sesame"'`)
+  example(withNode(withOrdered(command)), 'halley delete greeting', `halley delete safe --payload '"sesame"'`)
 }

@@ -2,15 +2,15 @@
 import { bareText } from '@halley/model'
 import type { Command } from 'commander'
 import { keyArgument, pinArgument } from '../arguments.ts'
-import { ask, objectPath } from '../ask.ts'
 import { readCode } from '../files.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { printable } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import { check, showWarning } from '../trial/warnings.ts'
 import { showWritten } from './put.ts'
 
-interface DeployCommand extends NodeOptions {
+interface DeployCommand extends ObjectOptions {
   readonly dryRun?: boolean
   readonly signature?: string
   readonly pin?: string
@@ -32,9 +32,9 @@ export function addDeploy(program: Command, terminal: Terminal): void {
       const code = await readCode(file)
       const warnings = await check(code)
       if (!options.json) for (const warning of warnings) terminal.err(`note: ${showWarning(file, warning)}`)
-      const reply = await ask(options, {
+      const reply = await askObject(options, key, {
         method: 'POST',
-        path: objectPath(key, `/code${dryRun ? '?dryRun=true' : ''}`),
+        path: `/code${dryRun ? '?dryRun=true' : ''}`,
         body: { code, signature },
         ...(pin === undefined ? {} : { pin }),
         ...(update === undefined ? {} : { update })
@@ -49,7 +49,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
         terminal.out(showWritten(key, reply, { title, file }))
       }
     })
-  withNode(command)
+  withNode(withOrdered(command))
   example(command, 'halley deploy tally tally.aso.ts --dry-run', 'halley deploy tally tally.aso.ts')
 }
 

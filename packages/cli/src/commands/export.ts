@@ -3,13 +3,13 @@ import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { type Checkpoint, Collector, type Found } from '../exports/collect.ts'
 import { type Output, openOutput, resumeOutput } from '../exports/write.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { plural } from '../print.ts'
 import { Retries, resumable } from '../retries.ts'
 import { isStandardOutput, isStream, unwritable } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 
-interface ExportCommand extends NodeOptions {
+interface ExportCommand extends ObjectOptions {
   readonly resume?: boolean
 }
 
@@ -38,6 +38,10 @@ export function addExport(program: Command, terminal: Terminal): void {
           `halley: no answer from ${found.silent.join(', ')}; objects with a lower W of their own may be missing`
         )
     })
+  withOrdered(command, 'only ordered objects (default: both kinds)').option(
+    '--no-ordered',
+    'only always-writable objects'
+  )
   example(withNode(command), 'halley export monday.jsonl', 'halley export | gzip > monday.jsonl.gz')
 }
 
@@ -46,7 +50,7 @@ async function exportTo(
   options: ExportCommand,
   terminal: Terminal
 ): Promise<Found & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
-  const collector = new Collector(new Retries(options, terminal))
+  const collector = new Collector(new Retries(options, terminal), options.ordered)
   let output: Output | undefined
   try {
     const resumed = options.resume ? await resumeOutput(file, (object) => collector.note(object)) : undefined

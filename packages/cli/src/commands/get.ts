@@ -2,12 +2,13 @@
 import { parseDuration, type Usage } from '@halley/model'
 import type { Command } from 'commander'
 import { durationArgument, type Given, jsonArgument, keyArgument, pinArgument } from '../arguments.ts'
-import { ask, objectPath, payloadQuery, type Reply } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { aligned, columns, printable, quoted, showUsage } from '../print.ts'
+import { payloadQuery, type Reply } from '../ask.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { aligned, columns, printable, quoted, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
-interface GetCommand extends NodeOptions {
+interface GetCommand extends ObjectOptions {
   readonly payload?: Given
   readonly wait?: string
   readonly pin?: string
@@ -27,9 +28,9 @@ export function addGet(program: Command, terminal: Terminal): void {
     .option('--pin <hash>', 'get only an object with this code hash, as inspect shows it', pinArgument)
     .action(async (key: string, options: GetCommand) => {
       const { payload, wait, pin } = options
-      const reply = await ask(options, {
+      const reply = await askObject(options, key, {
         method: 'GET',
-        path: getPath(key, payload, wait),
+        path: getQuery(payload, wait),
         ...(wait === undefined ? {} : { extraMs: parseDuration(wait) }),
         ...(pin === undefined ? {} : { pin })
       })
@@ -39,27 +40,26 @@ export function addGet(program: Command, terminal: Terminal): void {
       else terminal.out(showOne(reply))
     })
   example(
-    withNode(command),
+    withNode(withOrdered(command)),
     'halley get greeting',
     `halley get tracker --payload '{"port": 6881}'`,
     'halley get topic --wait 60s'
   )
 }
 
-/** The path and the query. */
-function getPath(key: string, payload?: Given, wait?: string): string {
+function getQuery(payload?: Given, wait?: string): string {
   const query = [
     ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
     ...(wait === undefined ? [] : [`wait=${wait}`])
   ]
-  return objectPath(key, query.length === 0 ? '' : `?${query.join('&')}`)
+  return query.length === 0 ? '' : `?${query.join('&')}`
 }
 
 function showOne({ body, context }: Reply): string {
   return [
     printable(JSON.stringify(body.value, null, 2)),
     aligned([
-      ['version', String(body.version)],
+      versionRow(body.revision, [body.version]),
       ['context', context],
       ['used', showUsage(body.usage as Usage)],
       ['answered by', String(body.coordinator)]
@@ -77,8 +77,8 @@ function showSiblings({ body }: Reply, advice: readonly string[]): string {
 }
 
 /** Advice on how to merge siblings. Putting a value over them would remove their code, if they have any. */
-async function uniting(options: NodeOptions, key: string, context = ''): Promise<string[]> {
-  const { body } = await ask(options, { method: 'GET', path: objectPath(key, '/inspect') })
+async function uniting(options: ObjectOptions, key: string, context = ''): Promise<string[]> {
+  const { body } = await askObject(options, key, { method: 'GET', path: '/inspect' })
   const versions = (body.versions as { kind: string; codeHash?: string }[]).filter(
     ({ kind }) => kind === 'value'
   )

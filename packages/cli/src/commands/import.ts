@@ -5,7 +5,7 @@ import { keysArgument } from '../arguments.ts'
 import { readExport } from '../exports/read.ts'
 import { example } from '../options.ts'
 import { printable } from '../print.ts'
-import { type StoreOptions, storeObjects, withStoring } from '../store-objects.ts'
+import { type Selection, type StoreOptions, storeObjects, withStoring } from '../store-objects.ts'
 import { isStream } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -16,9 +16,10 @@ export function addImport(program: Command, terminal: Terminal): void {
     .argument('<file>', 'file that halley export has written; - is the standard input')
     .argument('[keys...]', 'only these objects', keysArgument)
     .action(async (file: string, keys: readonly string[] = [], options: StoreOptions) => {
-      if (!(await isStream(file))) await checkFile(file, keys)
+      const selection = { keys, ordered: options.ordered }
+      if (!(await isStream(file))) await checkFile(file, selection)
       const warn = (text: string) => terminal.err(printable(`halley: ${text}`))
-      await storeObjects(readExport(file, keys, warn), options, terminal)
+      await storeObjects(readExport(file, selection, warn), options, terminal)
     })
   example(
     withStoring(command),
@@ -28,8 +29,8 @@ export function addImport(program: Command, terminal: Terminal): void {
   )
 }
 
-async function checkFile(file: string, keys: readonly string[]): Promise<void> {
-  for await (const _ of readExport(file, keys, () => {})) {
+async function checkFile(file: string, selection: Selection): Promise<void> {
+  for await (const _ of readExport(file, selection, () => {})) {
     // This first pass only validates the file.
   }
 }

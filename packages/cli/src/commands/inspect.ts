@@ -2,8 +2,8 @@
 import type { Quorum, Spent, Timer, VersionSummary } from '@halley/model'
 import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
-import { ask, objectPath } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { aligned, columns, grouped, nearestLimit } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -17,6 +17,8 @@ export interface Inspected {
   }[]
   readonly quorum: Quorum
   readonly spent: Spent
+  /** Of an ordered object. */
+  readonly revision?: number
   readonly coordinator: string
   /** `valueBytes` is absent at nodes of earlier versions. */
   readonly limits: { readonly stateBytes: number; readonly valueBytes?: number; readonly siblings: number }
@@ -27,11 +29,13 @@ export function addInspect(program: Command, terminal: Terminal): void {
     .command('inspect')
     .description('Show the versions of an object, its code hash, its size, and the nodes that hold it.')
     .argument('<key>', 'name of the object', keyArgument)
-    .action(async (key: string, { json, ...target }: NodeOptions) => {
-      const { body, context } = await ask(target, { method: 'GET', path: objectPath(key, '/inspect') })
-      terminal.out(json ? JSON.stringify({ ...body, context }) : show(key, body as unknown as Inspected))
+    .action(async (key: string, options: ObjectOptions) => {
+      const { body, context } = await askObject(options, key, { method: 'GET', path: '/inspect' })
+      terminal.out(
+        options.json ? JSON.stringify({ ...body, context }) : show(key, body as unknown as Inspected)
+      )
     })
-  example(withNode(command), 'halley inspect greeting')
+  example(withNode(withOrdered(command)), 'halley inspect greeting')
 }
 
 function mostOf(
@@ -41,7 +45,10 @@ function mostOf(
   return codeHash === undefined ? valueBytes : stateBytes
 }
 
-function show(key: string, { versions, replicas, quorum, spent, coordinator, limits }: Inspected): string {
+function show(
+  key: string,
+  { versions, replicas, quorum, spent, coordinator, limits, revision }: Inspected
+): string {
   const blocks = versions.map(
     ({ version, kind, codeHash, owner, handlers, stateBytes, timers = [], writtenAt, expiresAt }) =>
       aligned([
@@ -56,9 +63,11 @@ function show(key: string, { versions, replicas, quorum, spent, coordinator, lim
       ])
   )
   return [
-    `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
+    revision !== undefined
+      ? `${key}: ordered, revision ${revision}`
+      : `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
     blocks.join('\n\n'),
-    'replicas',
+    revision === undefined ? 'replicas' : 'members of its group',
     columns(replicas.map((replica) => [replica.node, replica.role, showHeld(replica)])),
     aligned([
       ['answered by', coordinator],

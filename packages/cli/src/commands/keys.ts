@@ -2,12 +2,12 @@
 import type { Command } from 'commander'
 import type { KeysPage, ListedKey } from 'halley'
 import { keyArgument } from '../arguments.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { grouped, plural, printableLine, quoted } from '../print.ts'
 import { Retries, resumable } from '../retries.ts'
 import { isRead, type Terminal } from '../terminal.ts'
 
-interface KeysCommand extends NodeOptions {
+interface KeysCommand extends ObjectOptions {
   readonly after?: string
   readonly all?: boolean
 }
@@ -28,12 +28,14 @@ export function addKeys(program: Command, terminal: Terminal): void {
     .action(
       async (
         prefix = '',
-        { after = '', all = false, json = false, ...target }: KeysCommand
+        { after = '', all = false, json = false, ordered = false, ...target }: KeysCommand
       ): Promise<void> => {
         const unread: string[] = []
         let [listed, isWhole] = [0, true]
         const retries = new Retries({ ...target, json }, terminal)
-        for await (const page of resuming(keyPages(retries, prefix, after, all ? undefined : FIRST))) {
+        for await (const page of resuming(
+          keyPages(retries, prefix, after, all ? undefined : FIRST, ordered)
+        )) {
           if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
           for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
           if (!(await isRead())) return
@@ -41,14 +43,18 @@ export function addKeys(program: Command, terminal: Terminal): void {
           unread.push(...page.unread)
           isWhole = page.next === undefined
         }
-        if (!json) terminal.out(summary(listed, isWhole, prefix))
+        if (!json) terminal.out(summary(listed, isWhole, prefix, ordered))
         if (unread.length > 0)
           terminal.err(
-            `halley: not listed, because their copies at this node are damaged: ${unread.map(printableLine).join(', ')}`
+            `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
           )
       }
     )
-  example(withNode(command), 'halley keys', 'halley keys photos/ --all')
+  example(
+    withNode(withOrdered(command, 'list the ordered objects of the whole cluster instead')),
+    'halley keys',
+    'halley keys photos/ --all'
+  )
 }
 
 /** Adds to an error where the listing can be resumed. */
@@ -68,12 +74,16 @@ export async function* keyPages(
   retries: Retries,
   prefix = '',
   after = '',
-  most = Number.POSITIVE_INFINITY
+  most = Number.POSITIVE_INFINITY,
+  isOrdered = false
 ): AsyncGenerator<KeysPage> {
   let [next, left]: [string | undefined, number] = [after, most]
   while (next !== undefined && left > 0) {
     const query = new URLSearchParams({ prefix, after: next, limit: String(Math.min(left, PAGE)) })
-    const { body } = await retries.ask({ method: 'GET', path: `/v1/keys?${query}` })
+    const { body } = await retries.ask({
+      method: 'GET',
+      path: `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`
+    })
     const page = body as unknown as KeysPage
     yield page
     next = page.next
@@ -92,8 +102,12 @@ function row(bytes: string, code: string, key: string): string {
   return `  ${bytes.padStart('102,400'.length)}  ${code.padEnd(HASH_DIGITS)}  ${key}`
 }
 
-function summary(listed: number, isWhole: boolean, prefix: string): string {
+function summary(listed: number, isWhole: boolean, prefix: string, isOrdered: boolean): string {
   const which = prefix === '' ? '' : ` whose keys begin with ${JSON.stringify(prefix)}`
+  if (isOrdered)
+    return isWhole
+      ? `the cluster has ${plural(listed, 'ordered object')}${which}`
+      : `the cluster has more ordered objects${which}: --all lists them`
   if (listed === 0) return `this node has no copies of objects${which}`
   if (isWhole) return `this node has copies of ${plural(listed, 'object')}${which}`
   return `this node has copies of more objects${which}: --all lists them`

@@ -6,13 +6,14 @@ import { keyArgument } from '../arguments.ts'
 import { ask, objectPath, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
-import { example, nodesOf, withNodes } from '../options.ts'
+import { example, nodesOf, withNodes, withOrdered } from '../options.ts'
 import { printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface LogsCommand {
   readonly node: readonly string[]
   readonly token?: string
+  readonly ordered?: boolean
   readonly follow?: boolean
   readonly json?: boolean
 }
@@ -28,8 +29,10 @@ export function addLogs(program: Command, terminal: Terminal): void {
     )
     .argument('<key>', 'name of the object', keyArgument)
     .option('--follow', 'keep printing new lines until interrupted')
-    .action(async (key: string, { node, follow = false, json = false, ...token }: LogsCommand) => {
-      const logs = nodesOf(node).map((url) => new NodeLog({ node: url, ...token }, key))
+    .action(async (key: string, { node, ordered, follow = false, json = false, ...token }: LogsCommand) => {
+      const logs = nodesOf(node).map(
+        (url) => new NodeLog({ node: url, ...token }, objectPath(key, '/logs', ordered))
+      )
       const print = (lines: readonly (readonly NodeLine[])[]) => {
         for (const line of inOrderOfTime(lines))
           terminal.out(json ? JSON.stringify(line) : showLogged(line, logs.length > 1))
@@ -44,7 +47,7 @@ export function addLogs(program: Command, terminal: Terminal): void {
         print(await Promise.all(logs.map((log) => log.readIfUp(complain))))
       }
     })
-  withNodes(command)
+  withNodes(withOrdered(command))
   example(
     command,
     'halley logs greeting --follow',
@@ -59,20 +62,20 @@ interface NodeLine extends LogLine {
 /** The log of an object at one node. Each read returns the lines since the one before. */
 class NodeLog {
   readonly #target: Target
-  readonly #key: string
+  readonly #path: string
   #after = 0
   #isDown = false
 
-  constructor(target: Target, key: string) {
+  constructor(target: Target, path: string) {
     this.#target = target
-    this.#key = key
+    this.#path = path
   }
 
   /** @throws CliError */
   async read(): Promise<NodeLine[]> {
     const { body } = await ask(this.#target, {
       method: 'GET',
-      path: objectPath(this.#key, `/logs?after=${this.#after}`)
+      path: `${this.#path}?after=${this.#after}`
     })
     const lines = (body.lines as LogLine[]).map((line) => ({ ...line, node: String(body.node) }))
     this.#after = lines.at(-1)?.seq ?? this.#after

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { ask } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { columns } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -11,10 +11,18 @@ export function addLookup(program: Command, terminal: Terminal): void {
     .command('lookup')
     .description('List the nodes responsible for a key, nearest first.')
     .argument('<key>', 'name of an object, which need not exist', keyArgument)
-    .action(async (key: string, { json, ...target }: NodeOptions) => {
-      const { body } = await ask(target, { method: 'GET', path: `/v1/lookup/${encodeURIComponent(key)}` })
+    .action(async (key: string, { json, ordered, ...target }: ObjectOptions) => {
+      const { body } = await ask(target, {
+        method: 'GET',
+        path: `/v1/lookup/${encodeURIComponent(key)}${ordered ? '?ordered=true' : ''}`
+      })
       const nodes = body.nodes as string[]
       terminal.out(json ? JSON.stringify(body) : columns(nodes.map((id, at) => [String(at + 1), id])))
     })
-  example(withNode(command), 'halley lookup greeting')
+  example(
+    withNode(
+      withOrdered(command, 'list the members of the key’s group of ordered objects, its leader first')
+    ),
+    'halley lookup greeting'
+  )
 }

@@ -13,14 +13,15 @@ import {
   type QuorumArguments,
   tokenArgument
 } from '../arguments.ts'
-import { ask, conditionQuery, objectPath, type Reply } from '../ask.ts'
+import { conditionQuery, type Reply } from '../ask.ts'
 import { readCode, readText } from '../files.ts'
 import { withQuorum } from '../flags.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
-import { aligned, printableLine, quoted, showUsage } from '../print.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { aligned, printableLine, quoted, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
-interface PutCommand extends NodeOptions, QuorumArguments {
+interface PutCommand extends ObjectOptions, QuorumArguments {
   readonly code?: string
   readonly value?: Given
   readonly valueFile?: string
@@ -53,7 +54,10 @@ export function addPut(program: Command, terminal: Terminal): void {
     .option('--ttl <duration>', 'lifetime, such as 90s, 15m, 8h, 30d', durationArgument)
     .option('--pin <hash>', 'put only over an object with this code hash, as inspect shows it', pinArgument)
     .option('--update', 'put only over an existing object')
-    .option('--if-absent', 'put only if there is no object; while nodes fail, two such puts can both succeed')
+    .option(
+      '--if-absent',
+      'put only if there is no object; without --ordered, two such puts can both succeed while nodes fail'
+    )
     .addOption(
       new Option('--if-match <token>', 'put only if the object is unchanged since this context')
         .argParser(tokenArgument)
@@ -69,9 +73,9 @@ export function addPut(program: Command, terminal: Terminal): void {
       checkContext(command, key, ifMatch, '--if-match')
       const [condition] = conditionQuery(options)
       const body = await bodyOf(options)
-      const reply = await ask(options, {
+      const reply = await askObject(options, key, {
         method: 'PUT',
-        path: objectPath(key, condition === undefined ? '' : `?${condition}`),
+        path: condition === undefined ? '' : `?${condition}`,
         body,
         ...(context === undefined ? {} : { context }),
         ...(pin === undefined ? {} : { pin }),
@@ -83,13 +87,13 @@ export function addPut(program: Command, terminal: Terminal): void {
           : showWritten(key, reply, { file: options.code })
       )
     })
-  withNode(withQuorum(command))
+  withNode(withOrdered(withQuorum(command)))
   example(
     command,
     'halley put greeting --code examples/greeting/greeting.aso.js',
     `halley put config --value '{"colour": "blue"}' --ttl 8h`,
     `halley put cart --value '{"add": "tea"}' --update`,
-    `halley put lock --value '"mine"' --if-absent --ttl 60s`,
+    `halley put lock --value '"mine"' --if-absent --ttl 60s --ordered`,
     `halley put note --value '"a string needs both kinds of quotes"'`
   )
 }
@@ -119,7 +123,7 @@ export function showWritten(
     title ?? usual,
     aligned([
       ['answer', 'value' in body ? printableLine(JSON.stringify(body.value)) : undefined],
-      ['version', versions.length === 0 ? undefined : versions.join(', ')],
+      versionRow(body.revision, versions),
       ['code', typeof body.code === 'string' ? `sha256 ${body.code}` : undefined],
       ['context', context],
       ['signature', typeof body.signed === 'boolean' ? (body.signed ? SIGNED : UNSIGNED) : undefined],
@@ -131,8 +135,12 @@ export function showWritten(
 }
 
 /** Notices about results that the user may not expect, each with a safe command to run next. */
-function noticesOf(key: string, { codeKept, concurrent }: Reply['body'], file: string | undefined): string[] {
-  const deploy = `  halley deploy ${quoted(key)} ${quoted(file ?? 'FILE')}`
+function noticesOf(
+  key: string,
+  { codeKept, concurrent, revision }: Reply['body'],
+  file: string | undefined
+): string[] {
+  const deploy = `  halley deploy ${quoted(key)} ${quoted(file ?? 'FILE')}${revision === undefined ? '' : ' --ordered'}`
   if (codeKept)
     return ['The object has kept its former code. This replaces the code, and keeps the state:', deploy]
   if (!Array.isArray(concurrent)) return []

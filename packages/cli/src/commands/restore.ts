@@ -6,7 +6,13 @@ import type { Command } from 'commander'
 import { keysArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
 import { example } from '../options.ts'
-import { type ObjectToStore, type StoreOptions, storeObjects, withStoring } from '../store-objects.ts'
+import {
+  type ObjectToStore,
+  type Selection,
+  type StoreOptions,
+  storeObjects,
+  withStoring
+} from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
 import { hasDatabase, isUnfinished, markerOf } from './backup.ts'
 
@@ -18,7 +24,7 @@ export function addRestore(program: Command, terminal: Terminal): void {
     .argument('[keys...]', 'only these objects', keysArgument)
     .action(async (folder: string, keys: readonly string[] = [], options: StoreOptions) => {
       const folders = await copiesIn(folder)
-      await storeObjects(readObjects(folders, keys), options, terminal)
+      await storeObjects(readObjects(folders, { keys, ordered: options.ordered }), options, terminal)
     })
   example(withStoring(command), 'halley restore monday', 'halley restore monday greeting colour')
 }
@@ -47,14 +53,17 @@ async function copiesIn(folder: string): Promise<readonly string[]> {
 
 async function* readObjects(
   folders: readonly string[],
-  keys: readonly string[]
+  { keys, ordered }: Selection
 ): AsyncGenerator<ObjectToStore> {
   // Loaded only here, because other commands need no database.
   const { exportLine, readCopies } = await import('halley')
   const missing = new Set(keys)
-  if (keys.length > 0) for await (const { key } of readCopies(folders, keys)) missing.delete(key)
+  async function* selected() {
+    for await (const object of readCopies(folders, keys)) if (!ordered || object.ordered) yield object
+  }
+  if (keys.length > 0) for await (const { key } of selected()) missing.delete(key)
   const [absent] = missing
   if (absent !== undefined)
     throw new CliError('KEY_ABSENT', `the backup has no object ${absent}`, { key: absent })
-  for await (const object of readCopies(folders, keys)) yield { key: object.key, object: exportLine(object) }
+  for await (const object of selected()) yield { key: object.key, object: exportLine(object) }
 }

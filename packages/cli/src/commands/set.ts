@@ -10,14 +10,15 @@ import {
   type QuorumArguments,
   tokenArgument
 } from '../arguments.ts'
-import { ask, conditionQuery, objectPath } from '../ask.ts'
+import { conditionQuery } from '../ask.ts'
 import { exactJson, typedValue } from '../dev/typed-value.ts'
 import { withQuorum } from '../flags.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { showWritten } from './put.ts'
 
-interface SetCommand extends NodeOptions, QuorumArguments {
+interface SetCommand extends ObjectOptions, QuorumArguments {
   readonly text?: boolean
   readonly jsonValue?: boolean
   readonly ttl?: string
@@ -40,7 +41,10 @@ export function addSet(program: Command, terminal: Terminal): void {
       (text) => (/^keep$/i.test(text) ? 'keep' : durationArgument(text))
     )
     .option('--update', 'set only what exists')
-    .option('--if-absent', 'set only what does not exist; of several clients at once, one succeeds')
+    .option(
+      '--if-absent',
+      'set only what does not exist; with --ordered, only one of several clients succeeds'
+    )
     .addOption(
       new Option('--if-match <token>', 'set only if nothing has changed since this context')
         .argParser(tokenArgument)
@@ -50,9 +54,9 @@ export function addSet(program: Command, terminal: Terminal): void {
       const { n, r, w, ttl, update, ifMatch } = options
       checkContext(command, key, ifMatch, '--if-match')
       const value = toJson(readValue(command, typed, options))
-      const reply = await ask(options, {
+      const reply = await askObject(options, key, {
         method: 'PUT',
-        path: objectPath(key, `?${['set=true', ...conditionQuery(options)].join('&')}`),
+        path: `?${['set=true', ...conditionQuery(options)].join('&')}`,
         body: { value, n, r, w, ttl },
         ...(update === undefined ? {} : { update })
       })
@@ -64,12 +68,12 @@ export function addSet(program: Command, terminal: Terminal): void {
           : showWritten(key, reply, { title })
       )
     })
-  withNode(withQuorum(command))
+  withNode(withOrdered(withQuorum(command)))
   example(
     command,
     'halley set colour blue',
     `halley set config '{"colour": "blue"}' --ttl 8h`,
-    'halley set lock mine --if-absent --ttl 60s'
+    'halley set lock mine --if-absent --ttl 60s --ordered'
   )
 }
 

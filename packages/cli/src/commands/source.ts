@@ -1,8 +1,8 @@
 // halley source KEY: prints the code of an object, if the object allows it.
 import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
-import { ask, objectPath } from '../ask.ts'
-import { example, type NodeOptions, withNode } from '../options.ts'
+import { askObject } from '../objects.ts'
+import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { printable } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -17,11 +17,15 @@ export function addSource(program: Command, terminal: Terminal): void {
     .command('source')
     .description("Print the code of an object whose state has source: 'public'.")
     .argument('<key>', 'name of the object', keyArgument)
-    .action(async (key: string, { json, ...target }: NodeOptions) => {
-      const { body } = await ask(target, { method: 'GET', path: objectPath(key, '/source') })
-      terminal.out(json ? JSON.stringify(body) : show(body.sources as Source[]))
+    .action(async (key: string, options: ObjectOptions) => {
+      const { body } = await askObject(options, key, { method: 'GET', path: '/source' })
+      terminal.out(options.json ? JSON.stringify(body) : show(body.sources as Source[]))
     })
-  example(withNode(command), 'halley source greeting', 'halley source greeting > greeting.aso.js')
+  example(
+    withNode(withOrdered(command)),
+    'halley source greeting',
+    'halley source greeting > greeting.aso.js'
+  )
 }
 
 /** For one version only its code, so that it can be saved to a file. For several, each under its name. */

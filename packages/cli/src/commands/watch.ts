@@ -8,7 +8,7 @@ import { download, isMisaddressed, isTimeout, objectPath, payloadQuery } from '.
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes } from '../options.ts'
+import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes, withOrdered } from '../options.ts'
 import { printableLine } from '../print.ts'
 import { isTransient } from '../retries.ts'
 import { isRead, type Terminal } from '../terminal.ts'
@@ -19,6 +19,7 @@ interface WatchCommand {
   readonly json?: boolean
   readonly payload?: Given
   readonly pin?: string
+  readonly ordered?: boolean
 }
 
 /** The pause before all nodes are asked again. */
@@ -37,7 +38,7 @@ export function addWatch(program: Command, terminal: Terminal): void {
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
     .action((key: string, options: WatchCommand) => watch(key, options, terminal))
   example(
-    withNodes(command, DEFAULT_NODE),
+    withNodes(withOrdered(command), DEFAULT_NODE),
     'halley watch greeting',
     `halley watch room --payload '{"name": "Ann"}'`
   )
@@ -45,10 +46,14 @@ export function addWatch(program: Command, terminal: Terminal): void {
 
 async function watch(
   key: string,
-  { node: named, payload, pin, json = false, ...token }: WatchCommand,
+  { node: named, payload, pin, ordered, json = false, ...token }: WatchCommand,
   terminal: Terminal
 ): Promise<void> {
-  const path = objectPath(key, `/watch${payload === undefined ? '' : `?${payloadQuery(payload.value)}`}`)
+  const path = objectPath(
+    key,
+    `/watch${payload === undefined ? '' : `?${payloadQuery(payload.value)}`}`,
+    ordered
+  )
   const nodes = nodesOf(named)
   let lastEvent: string | undefined
   let hasAnswered = false
@@ -65,8 +70,13 @@ async function watch(
         silenceMs = FIRST_STATE_MS
         if (data === undefined) continue
         lastEvent = id ?? lastEvent
-        terminal.out(show(JSON.parse(data), json))
+        const change: Change = JSON.parse(data)
+        terminal.out(show(change, json))
         if (!(await isRead())) return
+        if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
+        // Another node may be on the larger side of a split. It has to send the state even if that is unchanged, to end the error.
+        lastEvent = undefined
+        break
       }
     } catch (error) {
       hasAnswered ||= !isMisaddressed(error)
@@ -106,6 +116,7 @@ async function* events(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<ServerE
 
 interface Change {
   readonly found?: boolean
+  readonly revision?: number
   readonly value?: unknown
   readonly siblings?: readonly { readonly value: unknown }[]
   readonly error?: { readonly code: string; readonly message: string }
@@ -114,7 +125,8 @@ interface Change {
 function show(change: Change, json: boolean): string {
   const at = wallMs()
   if (json) return JSON.stringify({ at, ...change })
-  return `${new Date(at).toISOString()} ${printableLine(textOf(change))}`
+  const revision = change.revision === undefined ? '' : `revision ${change.revision}: `
+  return `${new Date(at).toISOString()} ${revision}${printableLine(textOf(change))}`
 }
 
 function textOf({ found, value, siblings, error }: Change): string {

@@ -3,8 +3,10 @@
 // 1. The pages of /v1/export, which the node collects from the indexes of all nodes.
 // 2. The check: /v1/keys lists the node's own records, without an index and in another order. Objects that the pages lacked, and those that
 //    they could not read, are fetched one by one.
+//
+// In this file the keys of ordered objects are marked, because an always-writable object may have the same name.
 import { wallMs } from '@halley/clock'
-import { hashBits } from '@halley/model'
+import { bareKey, hashBits, isOrdered, orderedKey } from '@halley/model'
 import type { Status } from 'halley'
 import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
@@ -24,16 +26,20 @@ export interface Checkpoint extends Omit<Found, 'objects'> {
   readonly at: number
   /** The next page. Absent: only the check is left. */
   readonly next?: string | undefined
+  /** The only kind of object that is exported. Absent: both. */
+  readonly ordered?: boolean | undefined
 }
 
 interface Line {
   readonly key: string
+  readonly ordered?: true
   readonly w?: number
   readonly versions?: readonly { readonly w?: number }[]
 }
 
 interface Page extends Omit<Found, 'objects'> {
   readonly objects: readonly Line[]
+  readonly ordered?: true
   readonly next?: string
 }
 
@@ -45,19 +51,22 @@ const CHECKED_BEYOND_MS = 3_000
 
 export class Collector {
   readonly #retries: Retries
+  readonly #ordered: boolean | undefined
   readonly #keys = new KeySet()
   #objects = 0
   /** The least W that an object has chosen for itself. */
   #leastW = Number.POSITIVE_INFINITY
 
-  constructor(retries: Retries) {
+  /** @param ordered exports only ordered objects, or none of them */
+  constructor(retries: Retries, ordered?: boolean) {
+    this.#ordered = ordered
     this.#retries = retries
   }
 
   /** Counts an object that is in the output. */
   note(object: object): void {
-    const { key, w, versions = [{ w }] } = object as Line
-    this.#keys.add(key)
+    const { key, ordered, w, versions = [{ w }] } = object as Line
+    this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
     for (const { w } of versions) this.#leastW = Math.min(this.#leastW, w ?? this.#leastW)
   }
@@ -65,37 +74,43 @@ export class Collector {
   /** Writes the export. `doubts` lists the reasons why objects may be missing. */
   async collect(output: Output, from?: Checkpoint): Promise<Found & { readonly doubts: readonly string[] }> {
     const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
-    let checkpoint = from ?? { at: status.sentAt ?? wallMs(), next: '', silent: [], unread: [] }
+    let checkpoint: Checkpoint = from ?? {
+      ordered: this.#ordered,
+      at: status.sentAt ?? wallMs(),
+      next: '',
+      silent: [],
+      unread: []
+    }
     const write = (objects: readonly Line[]): Promise<void> => {
       for (const object of objects) this.note(object)
       return output.write(objects, checkpoint)
     }
     while (checkpoint.next !== undefined) {
-      const { objects, silent, unread, next } = await this.#page(
-        checkpoint.next && `?next=${checkpoint.next}`
-      )
+      const page = await this.#page({ next: checkpoint.next || undefined, ordered: checkpoint.ordered })
+      const { objects, silent, next } = page
+      const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '')
         await output.write([{ halley: 'export', at: new Date(wallMs()).toISOString() }])
-      checkpoint = { at: checkpoint.at, next, silent, unread: [...checkpoint.unread, ...unread] }
+      checkpoint = { ...checkpoint, next, silent, unread: [...checkpoint.unread, ...unread] }
       await write(objects)
     }
 
     const { at, silent } = checkpoint
     const fetch = async (key: string): Promise<boolean> => {
       if (this.#keys.has(key)) return false
-      const { objects } = await this.#page(`?key=${encodeURIComponent(key)}`)
+      const { objects } = await this.#page({ key: bareKey(key), ordered: isOrdered(key) || undefined })
       await write(objects)
       return objects.length > 0
     }
     let skipped = 0
-    for await (const { keys } of keyPages(this.#retries))
+    for await (const { keys } of checkpoint.ordered ? [] : keyPages(this.#retries))
       for (const { key, writtenAt } of keys) {
         // Without the limit, the check would chase busy clients for ever.
         const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
         if (wasMissing && writtenAt < at - CLOCKS_APART_MS) skipped++
       }
     for (const key of checkpoint.unread) await fetch(key)
-    const unread = checkpoint.unread.filter((key) => !this.#keys.has(key))
+    const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#leastW, (status.body as unknown as Status).quorum.w)
@@ -113,7 +128,11 @@ export class Collector {
     return { objects, silent, unread, doubts }
   }
 
-  async #page(query: string): Promise<Page> {
+  async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {
+    const given = Object.entries(parameters).flatMap(([name, value]) =>
+      value === undefined ? [] : `${name}=${encodeURIComponent(value)}`
+    )
+    const query = given.length === 0 ? '' : `?${given.join('&')}`
     return (await this.#retries.ask({ method: 'GET', path: `/v1/export${query}` })).body as unknown as Page
   }
 }

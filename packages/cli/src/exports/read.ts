@@ -3,24 +3,24 @@
 //
 //   {"halley":"export","at":"2026-05-01T03:00:00.000Z"}
 //   {"key":"colour","value":"blue"}
-//   {"end":true,"objects":1}                              with "incomplete":true if the export ended with EXPORT_INCOMPLETE
+//   {"key":"seat","ordered":true,"value":"Ann"}
+//   {"end":true,"objects":2}                              with "incomplete":true if the export ended with EXPORT_INCOMPLETE
 //
 // People and other programs may leave both out.
 import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { plural } from '../print.ts'
-import type { ObjectToStore } from '../store-objects.ts'
+import type { ObjectToStore, Selection } from '../store-objects.ts'
 import { bytesOf, inputName } from '../streams.ts'
 
 /**
- * @param keys only these objects; none means all
  * @param warn receives the reasons why objects may be missing from a file that is valid
  * @throws CliError FILE_UNREADABLE; FILE_INVALID if the file is empty, was cut off, or has a line that is not an object; KEY_ABSENT
  */
 export async function* readExport(
   file: string,
-  keys: readonly string[],
+  { keys, ordered }: Selection,
   warn: (text: string) => void
 ): AsyncGenerator<ObjectToStore> {
   const name = inputName(file)
@@ -44,6 +44,7 @@ export async function* readExport(
     const { key } = line
     if (typeof key === 'string') {
       objects++
+      if (ordered && line.ordered !== true) continue
       missing.delete(key)
       if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
     } else if (line.halley === 'export') {

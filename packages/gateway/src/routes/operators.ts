@@ -5,7 +5,7 @@ import type { ConnectionCounts } from '../connections/connections.ts'
 import { COLUMNS, type LastHour } from '../monitoring/last-hour.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
 import type { Warnings } from '../monitoring/warnings.ts'
-import { readKey, readQuery } from '../parsing/read-request.ts'
+import { readFlag, readKey, readQuery } from '../parsing/read-request.ts'
 import type { RouteDescription } from './description.ts'
 
 const STATUS: RouteDescription = {
@@ -65,9 +65,10 @@ const HINTS: RouteDescription = {
 const LOOKUP: RouteDescription = {
   does: 'Lists the nodes that are responsible for a key.',
   right: 'monitor',
+  query: { ordered: '`true`: the members of the key’s group of ordered objects, its leader first' },
   statuses: { 200: 'always, even if there is no object under the key' },
   answer: { key: 'the key of the request', nodes: 'their ids, in the order of preference' },
-  errors: ['a key'],
+  errors: ['a key', 'an ordered object'],
   example: 'http://127.0.0.1:7070/v1/lookup/colour'
 }
 
@@ -124,8 +125,8 @@ export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http
       about: LOOKUP,
       answer: async (call) => {
         const key = readKey(call)
-        readQuery(call)
-        return { status: 200, body: { key, nodes: await node.lookup(key) } }
+        const store = readFlag(readQuery(call), 'ordered') ? node.ordered : node
+        return { status: 200, body: { key, nodes: await store.lookup(key) } }
       }
     },
     {

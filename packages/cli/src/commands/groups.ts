@@ -1,0 +1,52 @@
+// halley groups: shows the groups that hold ordered objects, with their leaders and members.
+import type { Command } from 'commander'
+import type { GroupMember, GroupView } from 'halley'
+import { ask } from '../ask.ts'
+import { example, type NodeOptions, withNode } from '../options.ts'
+import { columns, grouped } from '../print.ts'
+import type { Terminal } from '../terminal.ts'
+
+const STATES: Readonly<Record<GroupView['state'], string>> = {
+  serving: 'serving',
+  forming: 'forming',
+  electing: 'electing',
+  lost: 'no majority'
+}
+
+export function addGroups(program: Command, terminal: Terminal): void {
+  const command = program
+    .command('groups')
+    .description('Show the groups that hold ordered objects, with their leaders and members.')
+    .action(async ({ json, ...target }: NodeOptions) => {
+      const { body } = await ask(target, { method: 'GET', path: '/v1/groups' })
+      terminal.out(json ? JSON.stringify(body) : show(body.groups as GroupView[]))
+    })
+  example(withNode(command), 'halley groups')
+}
+
+function show(groups: readonly GroupView[]): string {
+  if (groups.length === 0)
+    return 'there are no groups yet; the first request for an ordered object creates them'
+  return columns([
+    ['group', 'state', 'revision', 'leader', 'members'],
+    ...groups.map(({ group, state, revision, leader, members, outgoing }) => [
+      String(group),
+      STATES[state],
+      grouped(revision),
+      leader === undefined ? 'none' : shortId(leader),
+      `${showMembers(members)}${outgoing === undefined ? '' : `; changing from ${showMembers(outgoing)}`}`
+    ])
+  ])
+}
+
+export function showMembers(members: readonly GroupMember[]): string {
+  const shown = members.map(({ node, state }) =>
+    state === 'current' ? shortId(node) : `${shortId(node)} (${state})`
+  )
+  return shown.join(', ') || 'unknown'
+}
+
+/** The end of a node's id. All ids begin alike. */
+export function shortId(node: string): string {
+  return `…${node.slice(-8)}`
+}

@@ -1,0 +1,81 @@
+// Sends a command's request for one object, in either key space. One for an ordered object is retried, because its id gives it one effect.
+import { randomUUID } from 'node:crypto'
+import { steadyMs } from '@halley/clock'
+import type { KeysPage } from 'halley'
+import { ask, isMisaddressed, objectPath, type Question, type Reply } from './ask.ts'
+import { CliError } from './errors.ts'
+import type { ObjectOptions } from './options.ts'
+import { Retries } from './retries.ts'
+
+/** Long enough for a node to restart. The node itself has already waited for a leader. */
+const RETRY_PERIOD_MS = 10_000
+
+/** A hint is not worth a longer wait. */
+const HINT_MS = 1_000
+
+/** @param question its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
+export async function askObject(options: ObjectOptions, key: string, question: Question): Promise<Reply> {
+  const send = options.ordered ? askUntilAnswered : ask
+  try {
+    return await send(options, { ...question, path: objectPath(key, question.path, options.ordered) })
+  } catch (error) {
+    if (!(error instanceof CliError) || error.code !== 'NOT_FOUND') throw error
+    if (options.json || !(await isInOtherSpace(options, key))) throw error
+    const hint = options.ordered
+      ? 'there is an always-writable one: leave out --ordered'
+      : 'there is an ordered one: add --ordered'
+    throw new CliError(error.code, `${error.message}; ${hint}`, error.details, error)
+  }
+}
+
+async function askUntilAnswered(options: ObjectOptions, question: Question): Promise<Reply> {
+  const id = randomUUID()
+  const startMs = steadyMs()
+  let mayHaveRun = false
+  const attempt = async (): Promise<Reply> => {
+    const elapsedMs = mayHaveRun ? Math.floor(steadyMs() - startMs) + 1 : 0
+    try {
+      return await ask(options, { ...question, attempt: { id, elapsedMs } })
+    } catch (error) {
+      mayHaveRun ||= leavesDoubt(error)
+      throw error
+    }
+  }
+  const isWorthRetrying = ({ code, details }: CliError): boolean =>
+    // With `outcome`, a TIMEOUT is what every retry would get.
+    code === 'NO_MAJORITY' ? mayHaveRun : details.outcome === undefined
+  try {
+    return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
+  } catch (error) {
+    if (!mayHaveRun || !(error instanceof CliError) || !INCONCLUSIVE.test(error.code)) throw error
+    const message = leavesDoubt(error)
+      ? error.message
+      : `an earlier attempt may have taken effect; the last one failed: ${error.message}`
+    throw new CliError(error.code, message, { ...error.details, outcome: 'unknown' }, error)
+  }
+}
+
+/** Failures of a retry that say nothing about earlier attempts. */
+const INCONCLUSIVE =
+  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING)$/
+
+function leavesDoubt(error: unknown): boolean {
+  if (!(error instanceof CliError) || isMisaddressed(error)) return false
+  return error.details.outcome !== undefined || /^(NODE_UNREACHABLE|STOPPING|TIMEOUT)$/.test(error.code)
+}
+
+/** Neither request runs a handler, and a listing creates no groups. */
+async function isInOtherSpace(options: ObjectOptions, key: string): Promise<boolean> {
+  const path = options.ordered
+    ? objectPath(key, '/inspect')
+    : `/v1/ordered?limit=1&prefix=${encodeURIComponent(key)}`
+  try {
+    const { body } = await ask(options, { method: 'GET', path, silenceMs: HINT_MS })
+    if (options.ordered) return (body.versions as { kind: string }[]).some(({ kind }) => kind === 'value')
+    return (body as unknown as KeysPage).keys[0]?.key === key
+  } catch (error) {
+    // The node may be old or slow, or the token may lack the right. The error is then shown without a hint.
+    if (error instanceof CliError) return false
+    throw error
+  }
+}
