@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
@@ -109,6 +110,49 @@ test('an export has both key spaces, and each object returns to its own', async 
   assert.equal((await to.halley('import', file)).out, 'imported 3 objects')
   assert.deepEqual(await valuesOf(to.node, 'twin'), ['always-writable', 'ordered'])
   assert.deepEqual(await valuesOf(to.node, 'counter'), [undefined, 7])
+})
+
+test('a backup has both key spaces, and each object returns to its own', async (t) => {
+  const folder = await newFolder(t)
+  const node = await createNode({ ...SINGLE, data: join(folder, 'data') })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  try {
+    await node.set('twin', 'always-writable')
+    for (const key of ['twin', 'deleted']) await node.ordered.set(key, 'ordered')
+    await node.ordered.delete('deleted')
+    await node.ordered.put('counter', { code: COUNTER, value: { count: 7 } })
+    assert.equal((await captured('backup', join(folder, 'backup'), '--node', gateway.url)).code, 0)
+  } finally {
+    await gateway.stop()
+    await node.stop()
+  }
+  const to = await start(t, SINGLE)
+  const restore = (...args: string[]) => to.halley('restore', join(folder, 'backup'), ...args)
+  assert.equal((await restore('twin', '--ordered')).out, 'imported 1 object')
+  assert.deepEqual(await valuesOf(to.node, 'twin'), [undefined, 'ordered'])
+  assert.equal((await restore()).out, 'imported 3 objects')
+  assert.deepEqual(await valuesOf(to.node, 'twin'), ['always-writable', 'ordered'])
+  assert.deepEqual(await valuesOf(to.node, 'counter'), [undefined, 7])
+})
+
+test('try and dev run an object as an ordered one, and show what is refused', async (t) => {
+  const file = join(await newFolder(t), 'counter.aso.js')
+  await writeFile(file, COUNTER.replace('return this.count', 'local.count = 1'))
+  assert.equal((await captured('try', file)).code, 0)
+  assert.match((await captured('try', file, '--ordered')).err, /no `local`.*ORDERED_UNSUPPORTED/)
+
+  const [out, err]: [string[], string[]] = [[], []]
+  const input = Readable.from([
+    'put 0\nget\ncrash\nput 0\nheal\nadvance 5s\nsplit\nn0 put 0\nn1 put 0\nn2 put 0\n'
+  ])
+  await run(['dev', file, '--ordered'], {
+    out: (text) => out.push(text),
+    err: (text) => err.push(text),
+    colour: false,
+    input
+  })
+  assert.match(out.join(' '), /^1 2 3( 4)?$/, err.join('\n'))
+  assert.match(err.join('\n'), /ORDERED_UNSUPPORTED.*NO_MAJORITY/s)
 })
 
 test('recover says what it may lose, and acts only when it is needed and confirmed', async (t) => {

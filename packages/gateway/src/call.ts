@@ -66,20 +66,6 @@ export interface Answer {
   readonly changes?: AsyncGenerator<Change, void, void>
 }
 
-export const CONTEXT_HEADER = 'halley-context'
-
-/** Identifies the state that an answer is about. Only ordered objects have a revision. */
-export interface Versioned {
-  readonly context: string
-  readonly revision?: number | undefined
-}
-
-export function versionHeaders({ context, revision }: Versioned): Record<string, string> {
-  return revision === undefined
-    ? { [CONTEXT_HEADER]: context }
-    : { [CONTEXT_HEADER]: context, 'halley-revision': String(revision) }
-}
-
 /** Splits a URL at its `?`. */
 export function splitUrl(url: string): { readonly path: string; readonly query: string } {
   const at = url.indexOf('?')

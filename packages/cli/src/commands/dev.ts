@@ -11,7 +11,7 @@ import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readLimits, withFlags } from '../flags.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { example } from '../options.ts'
+import { example, withOrdered } from '../options.ts'
 import { plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
@@ -24,6 +24,7 @@ const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 
 interface DevCommand {
   readonly signed?: boolean
+  readonly ordered?: boolean
 }
 
 export function addDev(program: Command, terminal: Terminal): void {
@@ -36,7 +37,7 @@ export function addDev(program: Command, terminal: Terminal): void {
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .action((file: string, options: DevCommand) => develop(file, options, terminal))
   example(
-    withFlags(command, LIMIT_OPTIONS),
+    withFlags(withOrdered(command, 'run it as an ordered object'), LIMIT_OPTIONS),
     'halley dev counter.aso.ts',
     "echo 'get' | halley dev counter.aso.ts"
   )
@@ -55,6 +56,7 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
     file,
     key,
     signed: options.signed === true,
+    ordered: options.ordered === true,
     limits: readLimits(options),
     tell
   })

@@ -9,7 +9,7 @@ import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readCode } from '../files.ts'
 import { readLimits, withFlags } from '../flags.ts'
-import { example, withJson } from '../options.ts'
+import { example, withJson, withOrdered } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { failure, show } from '../trial/show.ts'
@@ -57,7 +57,12 @@ export function addTry(program: Command, terminal: Terminal): void {
         command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
       await tryFile(file, options, terminal)
     })
-  withJson(withFlags(command, LIMIT_OPTIONS))
+  withJson(
+    withFlags(
+      withOrdered(command, 'run it as an ordered object, and show what such an object cannot do'),
+      LIMIT_OPTIONS
+    )
+  )
   example(
     command,
     'halley try examples/greeting/greeting.aso.js',

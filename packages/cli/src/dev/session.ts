@@ -40,6 +40,7 @@ export interface SessionOptions {
   readonly key: string
   /** Whether the object may address other keys, as if an operator had signed its code. */
   readonly signed: boolean
+  readonly ordered: boolean
   readonly limits: ObjectLimits
   /** Prints everything other than answers: events, log lines and new states. */
   readonly tell: (text: string) => void
@@ -178,7 +179,7 @@ export class Session {
 
   async #get(typed: string): Promise<string> {
     const payload = typedValue(typed)
-    const result = await this.#node.get(this.#key, payload === undefined ? {} : { payload })
+    const result = await this.#objects().get(this.#key, payload === undefined ? {} : { payload })
     this.#contexts.set(this.#asked, result.context)
     if (!result.found) throw absent()
     const { value = null, siblings = [{ value }] } = result
@@ -188,8 +189,12 @@ export class Session {
   async #put(typed: string): Promise<string> {
     const value = typedValue(typed)
     if (value === undefined) throw invalid('put needs a value, such as put {add: 2}')
-    const context = this.#contexts.get(this.#asked)
-    const result = await this.#node.put(this.#key, { value, ...(context === undefined ? {} : { context }) })
+    // An ordered object has no concurrent versions, so its puts need no context.
+    const context = this.#options.ordered ? undefined : this.#contexts.get(this.#asked)
+    const result = await this.#objects().put(this.#key, {
+      value,
+      ...(context === undefined ? {} : { context })
+    })
     this.#contexts.set(this.#asked, result.context)
     if (result.value !== undefined) return text(result.value)
     const made = this.#versions().filter(({ version }) => result.versions.includes(version))
@@ -201,7 +206,10 @@ export class Session {
 
   async #delete(typed: string): Promise<string> {
     const payload = typedValue(typed)
-    const { found, context } = await this.#node.delete(this.#key, payload === undefined ? {} : { payload })
+    const { found, context } = await this.#objects().delete(
+      this.#key,
+      payload === undefined ? {} : { payload }
+    )
     this.#contexts.set(this.#asked, context)
     if (!found) throw absent()
     return ''
@@ -216,12 +224,14 @@ export class Session {
   }
 
   #replicas(): string {
-    const rows = this.#live.replicas(this.#key).flatMap(({ node, versions, local }) => {
-      return versions.map(({ version, state }, at) => {
-        const own = local === undefined || at > 0 ? '' : `, local ${text(local)}`
-        return `  ${node}  ${version}  ${state === undefined ? DELETED : text(state)}${own}`
+    const rows = this.#views(this.#live)
+      .replicas(this.#key)
+      .flatMap(({ node, versions, local }) => {
+        return versions.map(({ version, state }, at) => {
+          const own = local === undefined || at > 0 ? '' : `, local ${text(local)}`
+          return `  ${node}  ${version}  ${state === undefined ? DELETED : text(state)}${own}`
+        })
       })
-    })
     return rows.join('\n')
   }
 
@@ -237,7 +247,9 @@ export class Session {
   }
 
   #split(): string {
-    const holders = this.#live.replicas(this.#key).map(({ node }) => node)
+    const holders = this.#views(this.#live)
+      .replicas(this.#key)
+      .map(({ node }) => node)
     const up = this.#live.nodes.filter(({ id }) => !this.#down.has(id))
     const inOrder = up.toSorted((a, b) => Number(holders.includes(b.id)) - Number(holders.includes(a.id)))
     const halves = [0, 1].map((half) => inOrder.filter((_, at) => at % 2 === half)) as [
@@ -252,7 +264,7 @@ export class Session {
   }
 
   async #crash(typed: string): Promise<string> {
-    const name = typed === '' ? (await this.#node.inspect(this.#key)).coordinator : typed
+    const name = typed === '' ? (await this.#objects().inspect(this.#key)).coordinator : typed
     const node = this.#named(name)
     if (!this.#down.has(name)) node.crash()
     this.#down.add(name)
@@ -303,6 +315,15 @@ export class Session {
     return this.#named(this.#asked)
   }
 
+  /** The object's key space at a node. */
+  #objects(node = this.#node): TestNode | TestNode['ordered'] {
+    return this.#options.ordered ? node.ordered : node
+  }
+
+  #views(network: TestNetwork): TestNetwork['ordered'] {
+    return this.#options.ordered ? network.ordered : network
+  }
+
   #named(name: string): TestNode {
     const { nodes } = this.#live
     const node = nodes.find(({ id }) => id === name)
@@ -336,25 +357,28 @@ export class Session {
   async #deploy(node: TestNode, code: string): Promise<string> {
     const { signed } = this.#options
     const signature = signed ? { signature: signCode(code, this.#operator.privateKey) } : {}
-    const { context } = await node.deploy(this.#key, { code, ...signature })
+    const { context } = await this.#objects(node).deploy(this.#key, { code, ...signature })
     this.#code = code
     return context
   }
 
   /** The state of the latest version. */
   async #state(): Promise<Value | undefined> {
-    const latest = (await this.#node.inspect(this.#key)).versions.at(-1)
+    const latest = (await this.#objects().inspect(this.#key)).versions.at(-1)
     const held = this.#versions().find(({ version }) => latest && version === showDot(latest.dot))
     return held?.state
   }
 
   #lines(): ReturnType<TestNetwork['logs']> {
-    return this.#network?.logs(this.#key) ?? []
+    return this.#network === undefined ? [] : this.#views(this.#network).logs(this.#key)
   }
 
   /** All versions that some node holds, each once. */
   #versions(): TestVersion[] {
-    const held = this.#network?.replicas(this.#key).flatMap(({ versions }) => versions) ?? []
+    if (this.#network === undefined) return []
+    const held = this.#views(this.#network)
+      .replicas(this.#key)
+      .flatMap(({ versions }) => versions)
     return [...new Map(held.map((one) => [one.version, one])).values()]
   }
 

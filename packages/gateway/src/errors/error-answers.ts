@@ -4,8 +4,9 @@
 // INTERNAL without details.
 import { type ErrorDetails, ModelError } from '@halley/model'
 import { HalleyError } from 'halley'
-import { type Answer, versionHeaders } from '../call.ts'
+import type { Answer } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
+import { versionHeaders } from '../parsing/tags.ts'
 import { GatewayError, ObjectNotFound } from './errors.ts'
 import { statusOf } from './statuses.ts'
 

@@ -1,7 +1,7 @@
 // Errors that the gateway itself raises, rather than the node. The codes are stable, because clients switch on them.
 
 import { CodedError, type FailureCode } from '@halley/model'
-import type { Versioned } from '../call.ts'
+import type { Versioned } from '../parsing/tags.ts'
 
 /** docs/errors.md is generated from this table. statuses.ts has the HTTP statuses, together with those of the node's codes. */
 export const GATEWAY_ERRORS = {

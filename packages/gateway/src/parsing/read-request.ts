@@ -17,11 +17,11 @@ import {
   type Value
 } from '@halley/model'
 import type { DeleteOptions, DeployOptions, GetOptions, PutOptions, WatchOptions } from 'halley'
-import { type Body, type Call, CONTEXT_HEADER } from '../call.ts'
+import type { Body, Call } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { requestIdOptions } from './request-ids.ts'
 import { retryOptions } from './retries.ts'
-import { contextOf, parseTags, type Tag } from './tags.ts'
+import { CONTEXT_HEADER, contextOf, parseTags, type Tag } from './tags.ts'
 
 const PIN_HEADER = 'halley-pin'
 const UPDATE_HEADER = 'halley-update'

@@ -1,4 +1,5 @@
-// Writes and reads entity tags: the ETag of an answer, and the headers If-Match and If-None-Match (RFC 9110, sections 8.8.3 and 13.1).
+// Writes and reads the headers that name a state of an object: its context, its revision, and the entity tags in ETag, If-Match and
+// If-None-Match (RFC 9110, sections 8.8.3 and 13.1).
 //
 //   ETag: "AaqqqqqqqqqqAg.1b2c3d4e"        the context of the answer, which changes with each write of the object
 //   ETag: "AaqqqqqqqqqqAg.1b2c3d4e-2"      the same with two concurrent versions: the number changes when one of them expires
@@ -42,4 +43,18 @@ function withoutQuotes(text: string): string {
   while (from < to && QUOTES.includes(text.charAt(from))) from++
   while (from < to && QUOTES.includes(text.charAt(to - 1))) to--
   return text.slice(from, to)
+}
+
+export const CONTEXT_HEADER = 'halley-context'
+
+/** Identifies the state that an answer is about. Only ordered objects have a revision. */
+export interface Versioned {
+  readonly context: string
+  readonly revision?: number | undefined
+}
+
+export function versionHeaders({ context, revision }: Versioned): Record<string, string> {
+  return revision === undefined
+    ? { [CONTEXT_HEADER]: context }
+    : { [CONTEXT_HEADER]: context, 'halley-revision': String(revision) }
 }

@@ -12,7 +12,7 @@ import {
   WAIT_MS
 } from '@halley/model'
 import { type GetResult, type Inspection, type ObjectStore, showDot, toJson, type WriteResult } from 'halley'
-import { type Answer, type Call, type Route, type Versioned, versionHeaders } from '../call.ts'
+import type { Answer, Call, Route } from '../call.ts'
 import { ObjectNotFound } from '../errors/errors.ts'
 import { endOfRound } from '../event-loop.ts'
 import {
@@ -26,7 +26,7 @@ import {
   readPut,
   readQuery
 } from '../parsing/read-request.ts'
-import { tagOf } from '../parsing/tags.ts'
+import { tagOf, type Versioned, versionHeaders } from '../parsing/tags.ts'
 import type { RouteDescription } from './description.ts'
 import { peek } from './peek.ts'
 

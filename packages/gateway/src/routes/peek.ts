@@ -7,7 +7,7 @@
 import { wallMs } from '@halley/clock'
 import { NO_CODE_PIN } from '@halley/model'
 import { type GetOptions, type GetResult, HalleyError, type HalleyNode } from 'halley'
-import type { Versioned } from '../call.ts'
+import type { Versioned } from '../parsing/tags.ts'
 
 /** An object with an onGet, whose value HEAD does not reveal. */
 interface Withheld extends Versioned {
