@@ -32,7 +32,26 @@ export function groupKeys(group: number) {
 export type GroupKeys = ReturnType<typeof groupKeys>
 
 /** A stored value cannot be read. */
-export class Damaged extends Error {}
+export class Damaged extends Error {
+  /** The damage is this node's, so other members may have the value. Otherwise it was replicated as it is. */
+  readonly isLocal: boolean
+
+  constructor(message: string, isLocal = false) {
+    super(message)
+    this.isLocal = isLocal
+  }
+}
+
+/**
+ * What a snapshot carries instead of a value with a wrong checksum. No format can read either. `SUSPECT` goes to a voter, which then has the
+ * same damage; `LOST` says that no member has the value.
+ */
+export const SUSPECT = new Uint8Array([0xfe])
+export const LOST = new Uint8Array([0xff])
+
+export function isLocalDamage(bytes: Uint8Array | undefined): boolean {
+  return bytes?.length === 0 || (bytes?.length === 1 && bytes[0] === SUSPECT[0])
+}
 
 /** The result of `read`, or undefined if it meets a damaged value. */
 export function unlessDamaged<T>(read: () => T): T | undefined {
@@ -66,7 +85,7 @@ export function format<T>(write: (to: Writer, value: T) => void, read: (from: Re
         from.end()
         return value
       } catch (error) {
-        throw new Damaged(`a stored value is damaged: ${(error as Error).message}`)
+        throw new Damaged(`a stored value is damaged: ${(error as Error).message}`, isLocalDamage(bytes))
       }
     }
   }

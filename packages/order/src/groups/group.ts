@@ -1,14 +1,13 @@
 // This node's seat in one group: a Raft member and, while that leads, the group's service and its steward.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal, Pair } from '../disk/journal.ts'
-import { type Founding, groupKeys } from '../disk/layout.ts'
+import { type Founding, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
 import type { NoteBody, Send, Standing } from '../notes.ts'
-import { LOST } from '../objects/format.ts'
 import { type OrderedEvent, Service } from '../objects/service.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
-import { allVoters, nodeOf, type Seat } from '../raft/members.ts'
+import { allVoters, isVoter, nodeOf, type Seat } from '../raft/members.ts'
 import { Raft } from '../raft/raft.ts'
 import { type Placement, Steward } from './steward.ts'
 
@@ -125,9 +124,12 @@ export class Group {
       groups: founding.groups,
       damaged
     })
-    leader.inspect = (pairs) => {
-      if (pairs.every(([, value]) => value.length > 0)) return pairs
-      return damaged() ? undefined : pairs.map(([key, value]): Pair => [key, value.length > 0 ? value : LOST])
+    leader.inspect = (seat, pairs) => {
+      if (!pairs.some(([, value]) => isLocalDamage(value))) return pairs
+      const marker = damaged() ? SUSPECT : LOST
+      // A newcomer waits for a sound leader. A voter cannot: this leader may need its vote to leave.
+      if (marker === SUSPECT && !isVoter(leader.members, seat)) return undefined
+      return pairs.map(([key, value]): Pair => [key, isLocalDamage(value) ? marker : value])
     }
     return { leader, service, steward }
   }

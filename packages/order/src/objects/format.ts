@@ -37,9 +37,6 @@ export function keyText(key: string): string {
 /** The value of a key that needs none. */
 export const MARK = new Uint8Array([1])
 
-/** Stands for a value that was damaged while no other member had a copy. No format can read it. */
-export const LOST = new Uint8Array([0xff])
-
 /** A stored age or number of bytes above this counts as damaged, so that adding to it cannot overflow. */
 export const HIGHEST_SUM = 2 ** 47
 

@@ -24,7 +24,7 @@ import {
   type Sibling
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
-import { unlessDamaged } from '../disk/layout.ts'
+import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { Query, Result } from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
@@ -175,8 +175,8 @@ export class Service {
       else earlier.waiting.push(() => this.#admit(asker, request, caller))
       return
     }
-    const found = unlessDamaged(() => ({ response: this.#receipts.find(identified) }))
-    if (found === undefined) return this.#fail(asker, this.#damage())
+    const found = this.#readOrRetire(() => ({ response: this.#receipts.find(identified) }))
+    if ('code' in found) return this.#fail(asker, found)
     const { response } = found
     if (response !== undefined) {
       this.#init.counts.add('orderedRepeats')
@@ -207,11 +207,9 @@ export class Service {
 
   #load(request: EventRequest): { readonly version: Sibling | undefined } | Failure {
     if (this.#isOver) return ELSEWHERE
-    const found = unlessDamaged(() => ({ version: this.#store.load(request.key) }))
-    if (found !== undefined) return found
-    const failure = this.#damage()
+    const found = this.#readOrRetire(() => ({ version: this.#store.load(request.key) }))
     // An import is the way to bring back an object of which no member has a copy.
-    return failure !== ELSEWHERE && 'restored' in request ? { version: undefined } : failure
+    return found === DAMAGED && 'restored' in request ? { version: undefined } : found
   }
 
   #read(request: EventRequest): ReadObject | Failure {
@@ -276,8 +274,13 @@ export class Service {
     leader.afterCommit(release)
   }
 
-  #damage(): Failure {
-    return this.#init.damaged() ? ELSEWHERE : DAMAGED
+  #readOrRetire<T>(read: () => T): T | Failure {
+    try {
+      return read()
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error
+      return error.isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
+    }
   }
 
   // ── answers ──

@@ -216,6 +216,13 @@ export class Store {
     const bytes = this.view.read(KEYS.object + name)
     const version = bytes === undefined ? undefined : readVersion(this.view, name, bytes)
     this.#remember(key, version)
+    // A recovery may have continued from part of a snapshot, which had the object but not its alarm.
+    const due = wakeTime(version)
+    const wake = due === undefined ? undefined : KEYS.wake + numberKey(due) + name
+    if (wake !== undefined && this.view.read(wake) === undefined) {
+      this.append([[wake, MARK]])
+      this.#init.changed(key, due)
+    }
     return version
   }
 

@@ -307,7 +307,7 @@ export class Router {
     const { attempt } = query.caller
     const elapsedMs = Math.min(
       Number.MAX_SAFE_INTEGER,
-      (attempt.elapsedMs ?? 0) + Math.ceil(this.#init.now() - since) + 1
+      (attempt.elapsedMs ?? 0) + Math.max(1, Math.ceil(this.#init.now() - since))
     )
     return { ...query, caller: { ...query.caller, attempt: { ...attempt, elapsedMs } } }
   }

@@ -119,7 +119,7 @@ export class Survey {
 
   #end(): void {
     const polls = this.#init.founding() === undefined ? [] : [...this.#polls]
-    const groups = polls.map(([group, poll]) => viewOf(group, reportsOf(poll)))
+    const groups = polls.map(([group, poll]) => viewOf(group, poll))
     this.#polls = new Map()
     this.#endsAt = Number.POSITIVE_INFINITY
     this.#repeatsAt = Number.POSITIVE_INFINITY
@@ -145,15 +145,16 @@ function reportsOf({ answers }: Poll): Report[] {
   return reports.sort(order)
 }
 
-function viewOf(group: number, all: readonly Report[]): GroupView {
+function viewOf(group: number, poll: Poll): GroupView {
+  const all = reportsOf(poll)
   const reports = all.filter(({ era }) => era === all[0]?.era)
   const best = reports.find(({ standing }) => standing.leading !== undefined) ?? reports[0]
   if (best === undefined) return { group, state: 'lost', members: [], revision: 0, era: 0 }
   const { members, leading, last } = best.standing
   const stateOf = (seat: string): MemberState => {
     if (leading !== undefined) return leading.states[allVoters(members).indexOf(seat)] ?? 'silent'
-    const report = all.find(({ node }) => node === nodeOf(seat))
-    return report === undefined ? 'silent' : report.standing.seat === seat ? 'current' : 'lost'
+    const answer = poll.answers.get(nodeOf(seat))
+    return answer === undefined ? 'silent' : answer.standing?.seat === seat ? 'current' : 'lost'
   }
   const shown = (seats: readonly string[]): GroupMember[] =>
     seats.map((seat) => ({ node: nodeOf(seat), state: stateOf(seat) }))

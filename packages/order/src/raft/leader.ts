@@ -69,7 +69,7 @@ export class Leader {
   /** All other voters, and the seats that are catching up before they get a vote (section 4.2.1). */
   readonly followers = new Map<Seat, Follower>()
   /** Sees each piece of a snapshot before it is sent. Undefined: do not send it. */
-  inspect: (pairs: Pair[]) => Pair[] | undefined = (pairs) => pairs
+  inspect: (seat: Seat, pairs: Pair[]) => Pair[] | undefined = (_, pairs) => pairs
   readonly #init: LeaderInit
   readonly #log: Log
   /** The index of this term's first entry. */
@@ -295,7 +295,7 @@ export class Leader {
     const { mode } = follower
     if (typeof mode !== 'object') return this.#send(seat, follower.next - 1, [], false)
     const piece = this.#log.snapshotPiece(mode.upTo)
-    const pairs = this.inspect(piece.pairs)
+    const pairs = this.inspect(seat, piece.pairs)
     if (pairs === undefined) return
     const parts = { checkpoint: mode.checkpoint, after: mode.upTo, pairs, isLast: piece.isLast }
     this.#init.send(seat, { type: 'snapshot', term: this.term, ...parts, round: this.#round })

@@ -226,7 +226,10 @@ const RECOVERIES = 6
 /** Whether faults have taken so many of the group's disks that it cannot have a majority. */
 function isDestroyed({ members, outgoing }: GroupView, harmed: ReadonlySet<NodeId>): boolean {
   const isShort = (set: GroupView['members']): boolean =>
-    2 * set.filter(({ node, state }) => state === 'current' || !harmed.has(node)).length <= set.length
+    2 *
+      set.filter(({ node, state }) => state === 'current' || (state !== 'lost' && !harmed.has(node)))
+        .length <=
+    set.length
   return harmed.size > 0 && (isShort(members) || (outgoing !== undefined && isShort(outgoing)))
 }
 

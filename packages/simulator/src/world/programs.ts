@@ -34,6 +34,8 @@ interface Event {
 
 /** The result of a handler. What it does not mention stays as it was. */
 interface Result {
+  /** Later replies to earlier callers. */
+  readonly replies?: Extract<Outcome, { stateChanged: boolean }>['replies']
   readonly decision?: 'accept' | 'keep' | 'refuse'
   readonly state?: Properties
   readonly local?: Properties

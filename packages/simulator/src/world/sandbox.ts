@@ -160,6 +160,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
     localChanged: result.local !== undefined,
     ...(result.reply === undefined ? {} : { reply: encodeValue(result.reply) }),
     deleteSelf: result.deleteSelf ?? false,
+    ...(result.replies === undefined ? {} : { replies: result.replies }),
     ...(result.timers === undefined ? {} : { timers: result.timers }),
     handlers: Object.keys(handlers),
     usage: { instructions: 20, steps: 5, memory: 1_000 }
