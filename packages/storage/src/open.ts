@@ -24,7 +24,7 @@ import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
 import { tryRoom } from './lmdb/room.ts'
 import { createLoggedEngine } from './log/logged-engine.ts'
-import type { Storage } from './port.ts'
+import { SPACES, type Storage } from './port.ts'
 import { createStorage } from './storage.ts'
 
 /** The version of everything that is stored in LMDB. */
@@ -209,7 +209,7 @@ async function checkOwner(folder: string, engine: LmdbEngine, expected: string |
   const owner = engine.notes.get('owner')
   if (owner === undefined) {
     // Backups have no owner, whichever version made them.
-    if (engine.count('record') > 0) await stampAsBackup(engine)
+    if (SPACES.some((space) => engine.count(space) > 0)) await stampAsBackup(engine)
     await engine.notes.set('owner', expected)
   } else if (owner !== expected) {
     const message = `${folder} belongs to node ${owner}, and this is node ${expected}`
