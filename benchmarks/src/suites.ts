@@ -74,6 +74,12 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Watching',
     load: () => import('./suites/watching.ts')
   },
+  ordered: {
+    what: 'ordered objects beside their targets: failover, changes a second, reads, and the cost of idle groups',
+    takes: '4 min',
+    heading: 'Ordered objects',
+    load: () => import('./suites/ordered.ts')
+  },
   soak: {
     what: 'whether memory or open files grow under a steady load, and whether old nodes are slower than new ones',
     takes: '33 min',

@@ -33,6 +33,8 @@ export interface ClusterSettings {
   readonly names: readonly string[]
   readonly placement: 'xor' | 'ring'
   readonly seed: string
+  /** Further flags of all nodes. */
+  readonly flags?: readonly string[]
   /** Whether `setClock` works. Nodes then take longer to start. */
   readonly hasClocks?: boolean
 }
@@ -44,13 +46,18 @@ export class Cluster {
   /** Things that a node must never do: exit by itself, write an error to stderr, or stay unhealthy. */
   readonly faults: string[] = []
   readonly #placement: string
+  readonly #flags: readonly string[]
   readonly #hasClocks: boolean
   readonly #members = new Map<string, Member>()
   readonly #addresses = new Map<string, readonly string[]>()
 
-  private constructor({ names, placement, seed, hasClocks = false }: ClusterSettings, processes: Processes) {
+  private constructor(
+    { names, placement, seed, flags = [], hasClocks = false }: ClusterSettings,
+    processes: Processes
+  ) {
     this.names = names
     this.#placement = placement
+    this.#flags = flags
     this.#hasClocks = hasClocks
     this.processes = processes
     this.proxies = new Proxies(seed)
@@ -229,6 +236,7 @@ export class Cluster {
     const flags = [
       ...['--placement', this.#placement],
       ...['--announce', `/ip4/127.0.0.1/tcp/${member.proxyPort}`],
+      ...this.#flags,
       ...more
     ]
     const withClock = ['env', `NODE_OPTIONS=--import=${WRONG_CLOCK}`, `CLOCK_FILE=${this.#clockFile(name)}`]

@@ -32,9 +32,9 @@ function limitFiles(pid: number | undefined, bytes: string): void {
   if (pid !== undefined) execFileSync('prlimit', ['--pid', String(pid), `--fsize=${bytes}:`])
 }
 
-/** Removes the data file of a node that is down. */
-export function removeFile(folder: string): void {
-  rmSync(join(folder, FILE))
+/** Removes the database of a node that is down. */
+export function removeData(folder: string): void {
+  for (const file of [FILE, 'halley.log']) rmSync(join(folder, file), { force: true })
 }
 
 export const DAMAGES = ['bytes', 'leaf', 'branch', 'short'] as const

@@ -1,7 +1,7 @@
 // The faults that can be injected into a cluster of real nodes. Each returns a function that heals it.
 import type { Prng } from '@halley/model'
 import type { Cluster } from './cluster.ts'
-import { damageFile, fillDisk, freeDisk, lockDisk, removeFile } from './disk-faults.ts'
+import { damageFile, fillDisk, freeDisk, lockDisk, removeData } from './disk-faults.ts'
 
 /** A fault that has begun. */
 export interface Struck {
@@ -263,7 +263,7 @@ const wipe: Fault = {
   async strike(cluster, prng) {
     const name = prng.pick(cluster.names)
     await cluster.kill(name)
-    removeFile(cluster.processes.folderOf(name))
+    removeData(cluster.processes.folderOf(name))
     return {
       what: `${name} loses its data, and keeps its identity`,
       out: [name],

@@ -1,0 +1,175 @@
+// Measures ordered objects against their targets. Three programs, `halley start`, are asked over HTTP. Proxies between them add the delay.
+import { setTimeout } from 'node:timers/promises'
+import { Cluster } from '../../../test/force/cluster.ts'
+import { until } from '../../../test/support/wait.ts'
+import { count, figure, median, percent, table } from '../figures.ts'
+import { usageOf, watch } from '../network/usage.ts'
+import { type HttpClient, httpClient } from '../systems/program.ts'
+
+const NAMES = ['a', 'b', 'c']
+const CLIENTS = 64
+/** In each direction. */
+const DELAY_MS = 20
+const READS = 50
+
+/** By default, the budgets of one object allow some hundred changes a second. */
+const BUDGETS = ['--object-cpu', '60000', '--owner-cpu', '60000', '--handler-percent', '100']
+
+const PATH = '/v1/ordered/tickets'
+const TICKETS = 'export default { n: 0, onGet() { return this.n }, onUpdate() { comet.answer(++this.n) } }'
+
+export interface OrderedResult {
+  /** The longest time from the fault until a write was answered, among all groups and rounds. */
+  readonly resumesMs: { readonly killed: number; readonly paused: number }
+  readonly changes: { readonly perSecond: number; readonly cpuMs: number }
+  /** The median through a node that is not the leader. */
+  readonly readMs: number
+  /** What one node uses beyond a node without groups. */
+  readonly idle: { readonly core: number; readonly residentMb: number }
+}
+
+export async function bench(_input?: string, isShort = false): Promise<OrderedResult> {
+  const shorter = isShort ? 0.1 : 1
+  const clusters: Cluster[] = []
+  try {
+    for (const seed of ['with groups', 'without'])
+      clusters.push(await Cluster.start({ names: NAMES, placement: 'xor', seed, flags: BUDGETS }))
+    const [cluster, plain] = clusters as [Cluster, Cluster]
+    // Neither has loaded its sandbox, and both have served a write.
+    await put(cluster, 'a', '/v1/ordered/first', { value: 0 })
+    await put(plain, 'a', '/v1/objects/first', { value: 0 })
+    const idle = await watchIdle(cluster, plain, shorter)
+    await clusters.pop()?.close()
+
+    await put(cluster, 'a', PATH, { code: TICKETS })
+    await cluster.proxies.weather(NAMES, NAMES, { delayMs: DELAY_MS })
+    const readMs = await timeReads(cluster)
+    await change(cluster, 10 * shorter)
+    const changes = await change(cluster, 20 * shorter)
+    await cluster.proxies.weather(NAMES, NAMES, {})
+
+    const resumesMs = { killed: 0, paused: 0 }
+    for (const name of NAMES.slice(0, isShort ? 1 : undefined))
+      for (const how of ['killed', 'paused'] as const)
+        resumesMs[how] = Math.max(resumesMs[how], await timeFailover(cluster, name, how))
+    return { resumesMs, changes, readMs, idle }
+  } finally {
+    for (const cluster of clusters) await cluster.close()
+  }
+}
+
+async function watchIdle(cluster: Cluster, plain: Cluster, shorter: number): Promise<OrderedResult['idle']> {
+  // V8 first optimises an idle node's code, and gives memory back.
+  await setTimeout(60_000 * shorter)
+  const [used, base] = await Promise.all([atRest(cluster, shorter), atRest(plain, shorter)])
+  return { core: figure(used.core - base.core), residentMb: figure(used.residentMb - base.residentMb) }
+}
+
+async function atRest(cluster: Cluster, shorter: number): Promise<OrderedResult['idle']> {
+  const pids = pidsOf(cluster)
+  const { cpuSeconds, seconds } = await watch(pids, () => setTimeout(60_000 * shorter))
+  return {
+    core: cpuSeconds / seconds / pids.length,
+    residentMb: usageOf(pids).residentBytes / pids.length / 1e6
+  }
+}
+
+/** Two nodes are not the leader, and take equally long. */
+async function timeReads(cluster: Cluster): Promise<number> {
+  const medians = await withClients(cluster, NAMES, (clients) =>
+    Promise.all(
+      clients.map(async (client) => {
+        const times: number[] = []
+        while (times.length < READS) {
+          const begun = performance.now()
+          await ask(client, 'GET', PATH)
+          times.push(performance.now() - begun)
+        }
+        return median(times)
+      })
+    )
+  )
+  return figure(Math.max(...medians))
+}
+
+/** The clients are spread over all nodes, and each has one request in flight. */
+function change(cluster: Cluster, forSeconds: number): Promise<OrderedResult['changes']> {
+  const names = Array.from({ length: CLIENTS }, (_, at) => NAMES[at % NAMES.length] as string)
+  return withClients(cluster, names, async (clients) => {
+    const end = performance.now() + 1_000 * forSeconds
+    let changes = 0
+    const work = async (client: HttpClient): Promise<void> => {
+      for (; performance.now() < end; changes++) await ask(client, 'PUT', PATH, { value: 0 })
+    }
+    const { cpuSeconds, seconds } = await watch(pidsOf(cluster), () => Promise.all(clients.map(work)))
+    return { perSecond: figure(changes / seconds), cpuMs: figure((1_000 * cpuSeconds) / changes) }
+  })
+}
+
+/** Writes to so many keys that the node almost surely leads the group of one. */
+async function timeFailover(cluster: Cluster, name: string, how: 'killed' | 'paused'): Promise<number> {
+  await cluster.healthy()
+  await untilLeadersSpread(cluster)
+  const other = NAMES.find((one) => one !== name) as string
+  const begun = performance.now()
+  if (how === 'killed') await cluster.kill(name)
+  else cluster.pause(name)
+  await Promise.all(Array.from({ length: 64 }, (_, at) => put(cluster, other, `${PATH}-${at}`, { value: 0 })))
+  const ms = performance.now() - begun
+  cluster.resume(name)
+  return figure(ms)
+}
+
+async function untilLeadersSpread(cluster: Cluster): Promise<void> {
+  const isSpread = async (): Promise<boolean> => {
+    const answer = await fetch(`${cluster.http('a')}/v1/groups`)
+    const { groups } = (await answer.json()) as { groups: { leader?: string }[] }
+    return new Set(groups.flatMap(({ leader }) => leader ?? [])).size === NAMES.length
+  }
+  await until(isSpread, 'each node to lead a group')
+}
+
+function put(cluster: Cluster, name: string, path: string, body: object): Promise<void> {
+  return withClients(cluster, [name], ([client]) => ask(client as HttpClient, 'PUT', path, body))
+}
+
+async function withClients<Result>(
+  cluster: Cluster,
+  names: readonly string[],
+  use: (clients: HttpClient[]) => Promise<Result>
+): Promise<Result> {
+  const clients = names.map((name) => httpClient(cluster.http(name) as string))
+  try {
+    return await use(clients)
+  } finally {
+    for (const client of clients) client.close()
+  }
+}
+
+async function ask(client: HttpClient, method: 'GET' | 'PUT', path: string, body?: object): Promise<void> {
+  const headers = body === undefined ? {} : { 'content-type': 'application/json' }
+  const answer = await client.ask(method, path, body && JSON.stringify(body), headers)
+  if (answer.status !== 200) throw new Error(`${method} ${path}: ${answer.body}`)
+}
+
+function pidsOf(cluster: Cluster): number[] {
+  return NAMES.map((name) => cluster.pid(name) as number)
+}
+
+export function show({ resumesMs, changes, readMs, idle }: OrderedResult): string {
+  return [
+    `Three nodes, asked over HTTP. For changes and reads, messages between nodes take ${DELAY_MS} ms each way, and ${CLIENTS} clients use all nodes. Budgets are raised: \`${BUDGETS.join(' ')}\`. Idle nodes are compared with those of a cluster without groups.`,
+    table(
+      ['', 'measured', 'target'],
+      [
+        ['service resumes after a leader is killed, at worst', `${count(resumesMs.killed)} ms`, '3,000 ms'],
+        ['after it is paused', `${count(resumesMs.paused)} ms`, '3,000 ms'],
+        ['changes a second of one object with a handler', changes.perSecond, 1_000],
+        ['CPU of all nodes for one change', `${count(changes.cpuMs)} ms`, ''],
+        ['round trips of a read through a follower, median', figure(readMs / (2 * DELAY_MS)), 2],
+        ['idle groups: CPU of a node', `${percent(idle.core)} of a core`, '0.2 %'],
+        ['idle groups: memory of a node', `${count(idle.residentMb)} MB`, '10 MB']
+      ]
+    )
+  ].join('\n\n')
+}
