@@ -8,10 +8,10 @@ import { hasOrder } from '../src/adapters/order-disk.ts'
 import { createNode } from '../src/index.ts'
 import { IMPATIENT, Nodes, TICKETS } from './ordered-nodes.ts'
 
-test('a single node with default options serves, and keeps objects and receipts across a restart', async () => {
+test('a single node with one copy and otherwise default options serves, and keeps objects and receipts across a restart', async () => {
   await using nodes = new Nodes()
   const draw = async (idempotencyKey: string): Promise<unknown> => {
-    const node = await createNode({ data: nodes.folderOf('a') })
+    const node = await createNode({ data: nodes.folderOf('a'), n: 1 })
     try {
       await eventually(() => node.ordered.deploy('tickets', { code: TICKETS }))
       return (await eventually(() => node.ordered.put('tickets', { value: 0, idempotencyKey }))).value

@@ -149,7 +149,7 @@ test('a value that is damaged at the leader is served by another member, and rep
 })
 
 test('a damaged value without another copy is an error, until it is imported', async () => {
-  await using nodes = new Nodes(SHORT_LOGS)
+  await using nodes = new Nodes({ ...SHORT_LOGS, n: 1 })
   await nodes.start('a')
   await applyPrecious(nodes, 1)
   await nodes.stop()

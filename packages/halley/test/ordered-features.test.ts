@@ -131,7 +131,7 @@ test('a handler sees the user who signed the request, and a proof for the other 
     assert.equal((await ordered.get('who', { proof })).value, user.id)
   }
   await assert.rejects(b().get('who', { proof: await prove(user, { op: 'get', key: 'who' }) }), {
-    code: 'CALLER_UNPROVEN'
+    code: 'PROOF_INVALID'
   })
 })
 
@@ -235,7 +235,7 @@ test('an export brings state, code, timers and lifetimes into another cluster', 
     (await c().exportOne('timed')).objects,
     objects.filter(({ key }) => key === 'timed')
   )
-  await using other = new Nodes()
+  await using other = new Nodes({ n: 1 })
   await other.start('z')
   const { ordered } = other.at('z')
   for (const { key, versions } of objects) await ordered.import(key, versions, { ifAbsent: true })
@@ -247,7 +247,10 @@ test('an export brings state, code, timers and lifetimes into another cluster', 
 })
 
 test('budgets and storage limits hold, also after a restart', async () => {
-  await using small = new Nodes({ tuning: { ownerStorageBytes: 10_000, objectCpuMs: 5 } })
+  await using small = new Nodes({
+    n: 1,
+    tuning: { orderedGroups: 1, ownerStorageBytes: 10_000, objectCpuMs: 5 }
+  })
   await small.start('z')
   const value = 'x'.repeat(4_000)
   for (const key of ['first', 'second']) await small.at('z').ordered.put(key, { value })

@@ -46,7 +46,7 @@ export interface Nodes {
 export class Clients {
   readonly history: Seen[] = []
   readonly waits: Wait[] = []
-  /** Failed attempts, by their error code. */
+  /** Failed attempts, by their reason. */
   readonly failures = new Map<string, number>()
   readonly #nodes: Nodes
   readonly #prng: Prng
@@ -114,13 +114,18 @@ export class Clients {
     if (received === undefined) return void count(this.failures, 'no answer')
     const { status, headers: told } = received.response
     const { value, revision, error } = JSON.parse(received.text)
-    if (status >= 500 || status === 429) return void count(this.failures, error.code)
+    if (status >= 500 || status === 429) return void count(this.failures, reasonOf(error))
     if (status !== 200 && status !== 412) throw new Error(`${method} ${key} at ${node}: ${received.text}`)
     const answer = { status, etag: told.get('etag') ?? '', value }
     const times = { startedAt: isRead ? sentAt : startedAt, endedAt: performance.now() }
     if (shows !== undefined) this.history.push({ key, id, node, revision, ...times, ...shows(answer) })
     return answer
   }
+}
+
+/** The beginning of the message tells the causes of one code apart. */
+function reasonOf({ code, message }: { readonly code: string; readonly message: string }): string {
+  return `${code} ${message.replace(/\d+/g, 'N').slice(0, 60)}`
 }
 
 /** One way to use an object. */
