@@ -14,6 +14,7 @@ import { Clients, type Tally } from './clients.ts'
 import { exchangeFolder } from './folder.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
+import { OrderedObjects } from './ordered.ts'
 import { releasedLauncher } from './released.ts'
 
 const EARLIER = ['2a835b8', 'e101958']
@@ -29,6 +30,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   const current: Version = ['current', LAUNCHER]
   const network = await Network.start(processes, placement, released[1])
   const clients = new Clients(network.urls)
+  const ordered = new OrderedObjects(network)
   const begin = (step: string): void => {
     clients.begin(step)
     say(`${placement}: ${step}`)
@@ -42,6 +44,11 @@ async function upgrade(processes: Processes, placement: string, released: Versio
       const how = at % 2 === 0 ? 'stop' : 'kill'
       begin(`${name} becomes ${version} (${how})`)
       await network.replace(name, launcher, how)
+      if (launcher === LAUNCHER) await ordered.upgraded(at)
+    }
+    if (launcher === LAUNCHER) {
+      begin('one is rolled back, and upgraded again')
+      await ordered.rollBack(released[1], launcher)
     }
     begin(`all are ${version}`)
     await setTimeout(CALM_MS)

@@ -1,0 +1,105 @@
+// The notes about groups of ordered objects, which travel in the message `ordered` (node.ts sends it). The fuzzer invites the node into
+// groups, learns its seats from the answers, and then plays their leader, their follower and their client.
+import { encodeValue, type Message, orderedKey, type Prng } from '@halley/model'
+import type { Note, NoteBody } from '../../../packages/order/src/notes.ts'
+import { NONCE_DIGITS } from '../../../packages/order/src/raft/members.ts'
+import type { RaftMessage } from '../../../packages/order/src/raft/messages.ts'
+import { decodePacket, encodePackets } from '../../../packages/order/src/wire/notes.ts'
+import { bytes, odd, rarelyDamaged } from '../odd.ts'
+import type { Turn } from '../session.ts'
+
+const NONCE = 'f'.repeat(NONCE_DIGITS)
+
+export class Notes {
+  #founding = { id: NONCE, groups: 4 }
+  /** What the node has last told of each group. */
+  readonly #groups = new Map<number, { era: number; seat: string; term: number }>()
+
+  /** Learns from a message of the node. */
+  hear(turn: Turn, body: Uint8Array): void {
+    const packet = decodePacket(body)
+    if (packet === undefined) throw new Error('the node has sent notes that cannot be read')
+    this.#founding = packet.founding ?? this.#founding
+    for (const note of packet.notes) {
+      const { type, group, era } = note
+      turn.reached(type === 'raft' ? note.message.type : type)
+      if (type === 'seated') this.#groups.set(group, { era, seat: note.seat, term: 1 })
+      if (type === 'raft') this.#groups.set(group, { era, seat: note.from, term: note.message.term })
+    }
+  }
+
+  /** A message with one note from the host `self`, usually an odd one. */
+  next({ random }: Turn, self: string, nodeId: string): Message {
+    const group = random.below(this.#founding.groups)
+    const { era = 0, seat = NONCE + nodeId, term = 1 } = this.#groups.get(group) ?? {}
+    for (;;) {
+      const note: Note = { ...random.pick(samples(random, self, seat, term + random.below(2))), group, era }
+      try {
+        const [body] = encodePackets({ founding: this.#founding, notes: [odd(random, note, true)] })
+        if (body !== undefined) return { type: 'ordered', id: 0, body: rarelyDamaged(random, body) }
+      } catch {
+        // The encoder refuses most mutations, so another one is drawn.
+      }
+    }
+  }
+}
+
+function samples(random: Prng, self: string, seat: string, term: number): NoteBody[] {
+  const own = NONCE + self
+  const [index, round] = [random.below(4), random.below(4)]
+  const last = { index, term }
+  const members = { voters: random.pick([[own, seat], [seat], [own]]) }
+  const pair = [random.pick(['c', 'ok', 'pk', 'u', 'w', 'r']), bytes(random, 1 + random.below(40))] as const
+  const ballot = random.pick(['pre', 'real', 'transfer'] as const)
+  const entries = [{ term, changes: [pair], members }]
+  const messages: RaftMessage[] = [
+    { type: 'vote', term, ballot, last },
+    { type: 'voted', term, ballot, isGranted: true },
+    {
+      type: 'append',
+      term,
+      previous: { index: 0, term: 0 },
+      entries,
+      commit: index,
+      shared: 0,
+      round,
+      isIdle: false
+    },
+    { type: 'append', term, previous: last, entries, commit: index, shared: index, round, isIdle: false },
+    { type: 'appended', term, index, round },
+    { type: 'mismatch', term, previous: index, hint: 0, round },
+    {
+      type: 'snapshot',
+      term,
+      checkpoint: { ...last, members },
+      after: '',
+      pairs: [pair],
+      isLast: true,
+      round
+    },
+    { type: 'installed', term, index, upTo: 'o', round },
+    { type: 'campaign', term }
+  ]
+  const [key, caller] = [orderedKey('k'), { id: self }]
+  const query = { origin: self, id: random.below(1e6) }
+  return [
+    ...messages.map((message) => ({ type: 'raft', from: own, to: seat, message }) as const),
+    { type: 'invite', term },
+    { type: 'invite', term },
+    { type: 'seated', seat: own },
+    { type: 'vacant', seat: own },
+    { type: 'dismiss', seat, term },
+    { type: 'recover' },
+    { type: 'find', founds: true, stray: { seat: own, term } },
+    { type: 'found', standing: { seat: own, term, last, members, leader: self } },
+    { type: 'answer', ...query, result: { kind: 'elsewhere', mayHaveRun: true } },
+    { type: 'ask', ...query, query: { kind: 'request', request: { op: 'get', key }, caller } },
+    {
+      type: 'ask',
+      ...query,
+      query: { kind: 'request', request: { op: 'put', key, value: encodeValue(1) }, caller }
+    },
+    { type: 'ask', ...query, query: { kind: 'watch', key, revision: index } },
+    { type: 'ask', ...query, query: { kind: 'list', prefix: '', after: '', limit: 10, withRecords: true } }
+  ]
+}

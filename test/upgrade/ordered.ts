@@ -1,0 +1,79 @@
+// Ordered objects in a cluster that began with an earlier version: refused with a remedy at first, then set up while older nodes still run.
+import { isDeepStrictEqual } from 'node:util'
+import { eventually } from '../support/wait.ts'
+import type { Network } from './network.ts'
+
+const TICKETS = 'export default { n: 0, onUpdate() { comet.answer(++this.n) } }'
+
+/** The groups are set up as soon as they can have all their members. */
+const MEMBERS = 3
+
+interface Body {
+  readonly value?: unknown
+  readonly error?: { readonly code: string }
+  readonly counters?: { readonly malformedMessages: number }
+}
+
+export class OrderedObjects {
+  readonly #network: Network
+  #drawn = 0
+
+  constructor(network: Network) {
+    this.#network = network
+  }
+
+  /** @param at the position of the node that has just been upgraded, after all before it */
+  async upgraded(at: number): Promise<void> {
+    if (at < MEMBERS) {
+      const { error } = await this.#ask(at, 'GET', 'ordered/tickets')
+      this.#expect('the answer before `halley recover`', error?.code, 'FOUNDER_UNREACHABLE')
+    }
+    if (at === MEMBERS - 1) {
+      await this.#succeed(at, 'POST', 'recover', {})
+      await this.#succeed(at, 'PUT', 'ordered/tickets', { code: TICKETS })
+    }
+    if (at >= MEMBERS - 1) await this.#draw(at)
+    await this.#checkUnderstood()
+  }
+
+  /** Rolls the first node back, which the groups must outlive, and upgrades it again. */
+  async rollBack(released: string, current: string): Promise<void> {
+    const [name] = this.#network.names
+    await this.#network.replace(name as string, released, 'kill')
+    await this.#draw(1)
+    await this.#checkUnderstood()
+    await this.#network.replace(name as string, current, 'stop')
+    await this.#draw(0)
+  }
+
+  async #draw(at: number): Promise<void> {
+    const { value } = await this.#succeed(at, 'PUT', 'ordered/tickets', { value: 0 })
+    this.#expect('the next ticket', value, ++this.#drawn)
+  }
+
+  async #checkUnderstood(): Promise<void> {
+    for (const [at, name] of this.#network.names.entries()) {
+      const { counters } = await this.#ask(at, 'GET', 'status')
+      this.#expect(`the number of messages that ${name} could not read`, counters?.malformedMessages, 0)
+    }
+  }
+
+  #expect(what: string, found: unknown, expected: unknown): void {
+    if (!isDeepStrictEqual(found, expected)) this.#network.faults.push(`${what} is ${found}, not ${expected}`)
+  }
+
+  #succeed(at: number, method: string, path: string, body: object): Promise<Body> {
+    const id = crypto.randomUUID()
+    return eventually(async () => {
+      const answer = await this.#ask(at, method, path, body, id)
+      if (answer.error !== undefined) throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
+      return answer
+    })
+  }
+
+  async #ask(at: number, method: string, path: string, body?: object, id = ''): Promise<Body> {
+    const headers = { 'content-type': 'application/json', 'idempotency-key': id }
+    const sent = body === undefined ? {} : { headers, body: JSON.stringify(body) }
+    return (await (await fetch(`${this.#network.urls[at]}/v1/${path}`, { method, ...sent })).json()) as Body
+  }
+}
