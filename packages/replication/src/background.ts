@@ -5,7 +5,7 @@
 //                │           └──transfer──► the copies here and there
 //                └──► leftovers ──vouching──► all homes ──► the copy is dropped
 //
-// Everything except the timers yields to requests (throttle.ts).
+// A home is one of the N nodes that should hold a key. Everything except the timers yields to client requests (throttle.ts).
 import {
   createPrng,
   type Deadline,
@@ -249,7 +249,7 @@ export class Background {
     })
   }
 
-  /** Whether the record may have been in transit for so long that its tombstone has been purged. */
+  /** Whether an incoming record may have been in transit for so long that the object was deleted and its tombstone purged meanwhile. */
   mayBeForgotten(record: ObjectRecord): boolean {
     return this.#absence.isCatchingUp(this.#init.now()) && this.#isOld(record)
   }

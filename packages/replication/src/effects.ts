@@ -1,5 +1,5 @@
-// The effects of the replication core. Those with a dot in their names are for the outside world. The others are for
-// another core. Most are answered by an input of Replication, which the comment names.
+// The effects of the replication core: what it asks others to do, since it does no I/O itself. Those with a dot in their names are for the
+// outside world. The others are for another core. Most are answered by an input of Replication, which the comment names.
 import type {
   Bits64,
   Dot,
@@ -51,35 +51,43 @@ export type ReplicationEffect =
   /** An operation had to do without the node, which is down. Membership probes whether it is back. */
   | { readonly type: 'missed'; readonly peer: NodeId }
 
-  // ── for the objects core ──
+  // ── for the objects core; `turn` numbers the event that asked for the read or write ──
+  /** A quorum read succeeded. */
   | { readonly type: 'reconciled'; readonly turn: number; readonly reconciled: ReadObject }
+  /** This node's own copy was read again. */
   | { readonly type: 'refreshed'; readonly turn: number; readonly copy: Copy }
+  /** A read of either kind failed. */
   | { readonly type: 'unread'; readonly turn: number; readonly failure: Failure }
+  /** A write succeeded. */
   | {
       readonly type: 'committed'
       readonly turn: number
       readonly record: ObjectRecord
       readonly dots: readonly Dot[]
     }
-  /** `mayBeVisible`: other nodes may have stored the write, although this one refused it. */
+  /** A write failed. `mayBeVisible`: other nodes may have stored it, although this one refused it. */
   | {
       readonly type: 'uncommitted'
       readonly turn: number
       readonly failure: Failure
       readonly mayBeVisible?: true
     }
-  /** The object's onMerge is to run on versions that met here. Answered by `merged`. */
+  /** The object's onMerge should run on the concurrent versions in this node's copy. Answered by `merged`. */
   | { readonly type: 'merge'; readonly key: Key }
   /** A timer of the object is due. Answered by `Timers.ran`. */
   | { readonly type: 'timer'; readonly key: Key; readonly on: Timer['on'] }
 
-/** Which keys of the index are wanted: those in the regions, in the order of their positions, after the key `after`. */
+/**
+ * A query of the disk's index: the keys in `regions` that come after the key `after`, ordered by position. A key's position is its hash,
+ * and a region is all positions with a given prefix (model/positions.ts).
+ */
 export interface Listing {
+  /** Only objects with this N. */
   readonly n: number
   /** In the order of their positions. None lies within another. */
   readonly regions: readonly Region[]
   readonly after?: Key
-  /** Most keys in the answer. */
+  /** The maximum number of keys in the answer. */
   readonly most: number
   /** Only copies whose last version was deleted or had expired by this time, in seconds since 1970. */
   readonly goneBy?: number

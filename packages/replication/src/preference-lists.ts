@@ -92,10 +92,10 @@ export class PreferenceLists {
     const cached = this.#cache.get(key)
     if (cached === undefined) return this.#locate(key, [found])
     const isOld = now - cached.foundAt > this.#options.preferenceAgeMs
-    // After an arrival, a list may lack the new node. That matters in two cases. A list that is old as well lacks all nodes that
-    // joined since. A list with fewer than REPLICAS nodes names the whole network, so the new node belongs on it, and in so small
-    // a network a lookup costs next to nothing. After a departure every list is still good: nodes that are down are skipped, and
-    // the lookup itself might wait for the node that left.
+    // If a node has joined since the list was cached, the caller waits for a lookup in two cases:
+    //   - The list is also old, so it may lack many new nodes.
+    //   - The list has fewer than REPLICAS nodes. It then names the whole network, so the new node belongs on it, and a lookup is cheap.
+    // A departure never makes the caller wait: nodes that are down are skipped anyway, and the lookup might wait for the node that left.
     const lacksArrivals = cached.arrivals < this.#arrivals && (isOld || cached.list.length < REPLICAS)
     if (lacksArrivals || (fresh && isOld)) return this.#locate(key, [found])
     found(cached.list)

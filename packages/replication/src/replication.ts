@@ -12,6 +12,9 @@
 //   duties/       background events of objects: timers and merges
 //   leases/       extra copies besides those at the homes
 //   watch/        notifications of changes
+//
+// Terms. A key's homes are the N nodes that should hold it (preference-lists.ts). A copy is one node's record of a key. A turn is the
+// execution of one event in the objects core; its number matches a read or write to the effect that answers it.
 import {
   type Actor,
   type Commit,
@@ -59,11 +62,11 @@ export interface ReplicationInit {
   readonly options: ReplicationOptions
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis
-  /** By how much the clock that most nodes agree on is ahead of it. */
+  /** How far the time that most nodes agree on is ahead of this node's wall clock. */
   readonly clockAhead?: () => Millis
-  /** Whether a node's version reads a form (see model/peer-version.ts). Absent: each node reads all. */
+  /** Whether a node is known to support a protocol level, or form (see model/peer-version.ts). Default: true. */
   readonly reads?: (node: NodeId, form: number) => boolean
-  /** Whether it is known not to. Absent: each node reads all. */
+  /** Whether a node is known not to support a protocol level. Default: false. */
   readonly lacks?: (node: NodeId, form: number) => boolean
   readonly emit: (effect: ReplicationEffect) => void
 }
@@ -215,14 +218,14 @@ export class Replication {
   /**
    * The nodes responsible for a key, nearest first.
    *
-   * @param fresh those that exist now, not those of an old list
+   * @param fresh wait for a lookup if the cached list is old
    */
   nodesOf(key: Key, now: Millis, found: (list: PreferenceList) => void, fresh = false): void {
     this.#now = now
     this.#preferences.find(key, now, found, fresh)
   }
 
-  /** Copies at nodes that an object names. */
+  /** For inputs that concern only extra copies: those at nodes that an object's handlers choose. */
   copies(now: Millis): ExtraCopies {
     this.#now = now
     return this.#extraCopies
@@ -274,7 +277,7 @@ export class Replication {
     this.#watchedKeys.livenessChanged(node)
   }
 
-  /** The channel to a node broke, so it will not answer what it was asked through it. */
+  /** The channel to a node broke, so its pending RPCs fail. */
   lost(node: NodeId, now: Millis): void {
     this.#now = now
     this.#rpcs.lost(node)

@@ -31,8 +31,8 @@ interface PendingRpc {
   readonly caller: RpcCaller
   /** The RPC forwards a client's request. The object may be busy for a long time, so a timeout does not mean that the node is down. */
   readonly isRequest: boolean
-  /** Only this node can answer: it has, or gives, the permission to write. Suspicion alone does not end the wait. */
-  isSole: boolean
+  /** No other node can answer instead of `to`, because it holds or grants the permission to write. Suspecting it does not end the wait. */
+  isIrreplaceable: boolean
   until: Millis
   cancel: Cancel
 }
@@ -66,7 +66,7 @@ export class Rpcs {
       until,
       cancel,
       isRequest: rpc.type === 'request',
-      isSole: rpc.type === 'confirm'
+      isIrreplaceable: rpc.type === 'confirm'
     })
     if (caller.background) this.#background++
     const ids = this.#byNode.get(to) ?? new Set()
@@ -87,7 +87,7 @@ export class Rpcs {
     const rpc = this.#pending.get(id)
     const until = rpc?.to === from ? rpc.caller.confirm?.() : undefined
     if (rpc === undefined || until === undefined) return false
-    rpc.isSole = true
+    rpc.isIrreplaceable = true
     rpc.until = until
     rpc.cancel()
     rpc.cancel = this.#deadlines.set(until, 'a permitted write times out', id)
@@ -113,7 +113,7 @@ export class Rpcs {
   /** The node is silent: it may be down, or slow. RPCs that only it can answer stay pending; the others fail. */
   silent(node: NodeId): void {
     for (const id of [...(this.#byNode.get(node) ?? [])])
-      if (this.#pending.get(id)?.isSole === false) this.#fail(id)
+      if (this.#pending.get(id)?.isIrreplaceable === false) this.#fail(id)
   }
 
   /** Fails the RPCs that have timed out. Returns the nodes that should have answered. */
@@ -179,7 +179,7 @@ export interface SentCopy {
 export class RemoteCopies {
   readonly #rpcs: Rpcs
   readonly #rpcDeadline: (until: Millis) => Millis
-  readonly #mark: { readonly background?: true }
+  readonly #flags: { readonly background?: true }
 
   /**
    * @param rpcDeadline the deadline for one replica, given the deadline of the whole request
@@ -188,12 +188,12 @@ export class RemoteCopies {
   constructor(rpcs: Rpcs, rpcDeadline: (until: Millis) => Millis, background = false) {
     this.#rpcs = rpcs
     this.#rpcDeadline = rpcDeadline
-    this.#mark = background ? { background } : {}
+    this.#flags = background ? { background } : {}
   }
 
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader): void {
-    this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#mark }), {
-      ...this.#mark,
+    this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#flags }), {
+      ...this.#flags,
       answered: (answer) => (answer.type === 'record' ? reader.copied(answer.record) : reader.failed()),
       unanswered: () => reader.failed()
     })
@@ -201,15 +201,15 @@ export class RemoteCopies {
 
   write(to: NodeId, copy: SentCopy, until: Millis, writer: RemoteWriter): void {
     const rpcDeadline = this.#rpcDeadline(until) + extraTimeFor(copy.record)
-    this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#mark }), {
-      ...this.#mark,
+    this.#rpcs.ask(to, rpcDeadline, (id) => ({ type: 'write', id, ...copy, ...this.#flags }), {
+      ...this.#flags,
       answered: (answer) => (answer.type === 'stored' ? writer.stored() : writer.failed()),
       unanswered: () => writer.failed()
     })
   }
 }
 
-/** A node stores this many bytes of a large value in a millisecond, however slow its disk is. */
+/** The lowest rate at which a node is expected to store a large value. */
 const BYTES_PER_MS = 512
 
 /** How much longer a node may take to store the copy than one of usual size. */

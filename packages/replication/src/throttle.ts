@@ -26,14 +26,14 @@ const FEW_OPERATIONS = 4
 /** A node is busy, too, if this many requests start per second, here or at other nodes that read or write a copy here. */
 const MANY_REQUESTS = 1_000
 
-/** Requests are counted over about this time. */
-const COUNTED_MS = 250
+/** The request rate is an exponential moving average with this time constant. */
+const RATE_WINDOW_MS = 250
 
 /** The longest time from the beginning of one piece to that of the next. */
-const MOST_INTERVAL_MS = 100
+const MAX_INTERVAL_MS = 100
 
 /** The minimum duration of a piece when the pause after it is computed, because clocks count whole milliseconds. */
-const LEAST_PIECE_MS = 1.25
+const MIN_PIECE_MS = 1.25
 
 /**
  * Background work is counted in pieces: one RPC to another node, one copy in flight, one answer to another node's background work.
@@ -42,8 +42,7 @@ const LEAST_PIECE_MS = 1.25
  *   some requests      fewer pieces as the request rate grows
  *   busy               one piece at a time, and a pause after each
  *
- * The more a busy node has to do, the longer a piece takes, and so the longer is the pause: the share of background work shrinks just when
- * that matters.
+ * The pause is proportional to the time that the piece took. Pieces take longer under load, so a busier node starts fewer of them.
  */
 export class Throttle {
   readonly #init: ThrottleInit
@@ -65,7 +64,7 @@ export class Throttle {
   /** A request has begun, here or at another node that needs this one. */
   requestBegan(): void {
     const now = this.#init.now()
-    this.#requestRate = this.#rate(now) + 1_000 / COUNTED_MS
+    this.#requestRate = this.#rate(now) + 1_000 / RATE_WINDOW_MS
     this.#requestAt = now
   }
 
@@ -87,9 +86,9 @@ export class Throttle {
 
   ended(): void {
     this.#running--
-    const took = Math.max(LEAST_PIECE_MS, this.#init.now() - this.#begunAt)
+    const took = Math.max(MIN_PIECE_MS, this.#init.now() - this.#begunAt)
     const share = this.#init.options.repairPercent / 100
-    this.#resumeAt = this.#begunAt + Math.min(MOST_INTERVAL_MS, took / share)
+    this.#resumeAt = this.#begunAt + Math.min(MAX_INTERVAL_MS, took / share)
     if (!this.#hasRefused) return
     this.#hasRefused = false
     this.#init.free()
@@ -113,7 +112,7 @@ export class Throttle {
   }
 
   #rate(now: Millis): number {
-    return this.#requestRate * Math.exp((this.#requestAt - now) / COUNTED_MS)
+    return this.#requestRate * Math.exp((this.#requestAt - now) / RATE_WINDOW_MS)
   }
 }
 

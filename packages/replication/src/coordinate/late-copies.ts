@@ -1,5 +1,5 @@
-// Deferred replication for objects that gets change often. An object that counts its gets, say, may change a hundred times a second. Its
-// coordinator sends each version to W homes only, and soon afterwards the latest one to the others.
+// Deferred replication for objects whose onGet handler changes them often. An object that counts its gets, say, may change a hundred times
+// a second. Its coordinator writes each version to only W of the N homes, and soon afterwards sends the latest one to the others.
 //
 //   changed again within LATE_MS ──► a version goes to W homes ──► acknowledged ──► after LATE_MS the others get the latest version
 //                                          └── one of them is late, or fails ──► the others get this version at once, as usual
@@ -52,7 +52,7 @@ export class LateCopies {
     this.#init = init
   }
 
-  /** A get changes the object. Returns whether another one did so a moment ago. */
+  /** Records that a get changes the object. Returns whether another get did so within the last LATE_MS. */
   changes(key: Key): boolean {
     const now = this.#init.now()
     const before = this.#changedAt.get(key)
@@ -60,7 +60,7 @@ export class LateCopies {
     return before !== undefined && now - before < LATE_MS
   }
 
-  /** The version is durable at enough homes, and was not sent to these. */
+  /** The version is durable at enough homes, and is still owed to `homes`. */
   owe(key: Key, record: ObjectRecord, homes: readonly NodeId[]): void {
     const behind = this.#behind.get(key)
     this.#init.counts.add('copiesPostponed', homes.length)

@@ -9,7 +9,7 @@
 // when the answers differ or know nothing.
 //
 // Objects that seem not to exist. If no node knows the object, more nodes are asked, and R homes have to confirm it: fallbacks may know
-// nothing of an object that exists. Only a put continues without it, since it writes a sibling of whatever exists.
+// nothing of an object that exists. A put needs no such confirmation, since its version becomes a sibling of whatever exists.
 //
 // The object's own (N, R). An object may choose them, and a reader learns the choice only from the record that it reads. So the read
 // starts with the defaults and follows what the records say.
@@ -123,7 +123,7 @@ export class QuorumRead {
     return { need: this.#quorum.r, got: this.isUnsure ? this.#homesAnswered : this.#counted }
   }
 
-  /** Whether no node knew the object, and too few homes answered for that to mean that it does not exist. */
+  /** Whether no node knew the object, but too few homes answered to conclude that it does not exist. */
   get isUnsure(): boolean {
     return (
       !this.#plan.maybeNew &&
@@ -191,14 +191,16 @@ export class QuorumRead {
   }
 
   // A quorum that does not know the object may consist of newcomers: nodes that joined nearer to the key than those that hold it. The
-  // former homes are next in the list. Each write is at W of these N, so among any N - W + 1 of them is one that has it. That many more
-  // nodes are asked, and all of them are waited for. If this node is a home that knows nothing, the object is probably new, and they are
-  // asked together with the other homes.
+  // former homes are next in the list. Each write reached W of those N, so any N - W + 1 of them include one that has it. The read asks
+  // that many more nodes, and waits for all of them.
+  //
+  // If this node is a home and has no record, the object is probably new. The read then widens at once, without waiting for R answers.
   #widenIfUnknown(): NodeId[] {
     const { n, r, w } = this.#quorum
     const { self, list } = this.#plan
-    const isLikely = this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
-    if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !isLikely) return []
+    const seemsAbsent =
+      this.#answers.size >= r || (this.#answers.has(self) && list.slice(0, n).includes(self))
+    if (this.phase !== 'reading' || this.#widened || !this.#isUnknown || !seemsAbsent) return []
     this.#widened = true
     return [...this.#askSpares(), ...this.#askMore(n - w + 1)]
   }

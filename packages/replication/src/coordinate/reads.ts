@@ -50,13 +50,14 @@ export interface ReadsInit {
   readonly emit: (effect: ReplicationEffect) => void
 }
 
-/** The versions that the request's origin had durably after the request had begun. */
+/** The versions that were durable at the request's origin (`by`), read after the request had begun. */
 export interface OriginKnowledge {
   readonly by: NodeId
   readonly knows: Knowledge
 }
 
 interface Read {
+  /** The event of the objects core that waits for this read. */
   readonly turn: number
   readonly key: Key
   readonly scope: ReadScope
@@ -70,7 +71,7 @@ interface Read {
   /** The objects core has its answer. */
   isAnswered: boolean
   isOver: boolean
-  cancelLateness: Cancel
+  cancelHedge: Cancel
 }
 
 /** A narrow read asks only R homes. One in this many asks all of them, which finds stale homes and shows how fast each home answers. */
@@ -107,7 +108,7 @@ export class Reads {
       list: [],
       isAnswered: false,
       isOver: false,
-      cancelLateness: () => {}
+      cancelHedge: () => {}
     }
     const locate = (): void => preferences.find(key, now(), (list) => this.#located(read, list, isNarrow))
     replica.read(key, {
@@ -167,7 +168,7 @@ export class Reads {
   #loaded(read: Read, copy: Copy): void {
     if (read.isOver) return
     read.here = copy
-    this.#answerHere(read)
+    this.#answerFromOwnCopy(read)
     this.#advance(read)
   }
 
@@ -201,11 +202,11 @@ export class Reads {
       ...(isNarrow ? { narrow: fastestFirst } : {})
     })
     this.#ask(read, read.quorumRead.start())
-    this.#answerHere(read)
+    this.#answerFromOwnCopy(read)
     this.#advance(read)
     if (!isNarrow || read.isOver) return
     const lateAt = now() + (this.#hedging.begin() ?? LATE_MS)
-    read.cancelLateness = this.#deadlines.set(lateAt, 'a replica is late', read)
+    read.cancelHedge = this.#deadlines.set(lateAt, 'a replica is late', read)
   }
 
   #ask(read: Read, nodes: readonly NodeId[]): void {
@@ -237,7 +238,7 @@ export class Reads {
     }
   }
 
-  #answerHere(read: Read): void {
+  #answerFromOwnCopy(read: Read): void {
     const { self } = this.#init
     if (read.here !== undefined && read.quorumRead?.asks(self)) this.#answered(read, self, read.here.record)
   }
@@ -310,7 +311,7 @@ export class Reads {
 
   #end(read: Read): void {
     read.isOver = true
-    read.cancelLateness()
+    read.cancelHedge()
     this.#inFlight--
   }
 }

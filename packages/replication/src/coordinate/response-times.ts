@@ -7,9 +7,9 @@ const RECENT_ANSWERS = 64
 /** The percentile is computed again after this many answers. With fewer, it would be meaningless. */
 const COMPUTED_EVERY = 16
 
-/** One request in this many may be hedged, on average, and a burst of HEDGES_AT_MOST. */
-const HEDGED_SHARE = 20
-const HEDGES_AT_MOST = 10
+/** One request in this many may be hedged on average, in bursts of up to HEDGE_BURST. */
+const REQUESTS_PER_HEDGE = 20
+const HEDGE_BURST = 10
 
 /**
  * When to hedge a request, that is, to ask a second node because the first is late: after the 95th percentile of recent answers
@@ -21,7 +21,7 @@ export class Hedging {
   readonly #recent: Millis[] = []
   #answers = 0
   #p95: Millis | undefined
-  #allowance = HEDGES_AT_MOST
+  #allowance = HEDGE_BURST
 
   /** @param leastMs an answer that takes no longer than this is never late */
   constructor(leastMs: Millis) {
@@ -37,13 +37,13 @@ export class Hedging {
     this.#p95 = sorted[Math.ceil(0.95 * sorted.length) - 1]
   }
 
-  /** A request begins. Returns after how long its answer is late; undefined before there were enough answers to tell. */
+  /** A request begins. Returns the delay after which to hedge it, or undefined until there are enough answers to estimate one. */
   begin(): Millis | undefined {
-    this.#allowance = Math.min(HEDGES_AT_MOST, this.#allowance + 1 / HEDGED_SHARE)
+    this.#allowance = Math.min(HEDGE_BURST, this.#allowance + 1 / REQUESTS_PER_HEDGE)
     return this.#p95 === undefined ? undefined : Math.max(this.#leastMs, this.#p95)
   }
 
-  /** Whether one more request may be hedged now. If so, it counts. */
+  /** Whether one more request may be hedged now. If so, the hedge is charged to the rate limit. */
   hedge(): boolean {
     if (this.#allowance < 1) return false
     this.#allowance--

@@ -11,7 +11,7 @@ type Answer = ReplicationEffect & { type: 'reconciled' | 'unread' }
 interface Shared {
   /** Gets after this time do not join the read. The window is shorter than the time between two gets of one watcher. */
   readonly until: Millis
-  /** Turns that wait for it, besides the one that began it. */
+  /** The gets that wait for the read, by turn number, besides the one that began it. */
   readonly turns: number[]
   found?: ReadObject
   hasFailed?: true
@@ -31,7 +31,7 @@ export class SharedReads {
     this.#emit = emit
   }
 
-  /** Returns whether an earlier read answers the turn. Otherwise the turn has to read, and others may join it. */
+  /** Returns whether an earlier read answers this get (`turn`). Otherwise the caller has to start a read, which later gets may join. */
   joins(turn: number, key: Key, now: Millis): boolean {
     const shared = this.#byKey.get(key)
     if (shared === undefined || shared.hasFailed || shared.until <= now) {

@@ -4,9 +4,9 @@
 // If this node's disk refuses the copy, the write fails here, although other nodes may have stored theirs. As after a crash of the
 // coordinator, the write may then become visible anyway.
 //
-// A write also fails if this node was paused for a long time since the object was read, because the new version is dated from the read.
-// Once it is older than the grace time, nodes without a copy do not accept it, because the object may have been deleted since
-// (replica/grace.ts).
+// A write also fails if this node was paused for a long time after it read the object. The new version carries the time of that read, and
+// tombstones are kept only for the grace time (replica/grace.ts). Nodes without a copy do not accept a version older than that, because the
+// object may have been deleted since.
 import {
   type Cancel,
   CODE_BYTES,
@@ -48,7 +48,7 @@ export interface WritesInit {
   readonly handoff: Handoff
   readonly counts: ReplicationCounts
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node's version is known not to read a form (see model/peer-version.ts). */
+  /** Whether the node is known not to support a protocol level, or form (see model/peer-version.ts). */
   readonly lacks: (node: NodeId, form: number) => boolean
   /** A new version is durable in this node's own copy. */
   readonly stored: (key: Key, record: ObjectRecord) => void
@@ -58,6 +58,7 @@ export interface WritesInit {
 }
 
 interface Write {
+  /** The event of the objects core that waits for this write. */
   readonly turn: number
   readonly commit: Commit
   readonly until: Millis
@@ -69,7 +70,7 @@ interface Write {
   /** Homes that get a later version instead, unless one of the others is late or fails (late-copies.ts). */
   postponed: readonly Recipient[]
   cancelLateness: Cancel
-  /** Disks that have reported the copy durable. It is counted apart from `quorumWrite`, to assert its verdict. */
+  /** Disks that have reported the copy durable. Counted independently of `quorumWrite`, to assert that it acknowledges no write early. */
   durable: number
   /** The objects core has its answer. */
   isAnswered: boolean
@@ -105,7 +106,7 @@ export class Writes {
     return this.#inFlight
   }
 
-  /** Objects whose latest version some homes get later. */
+  /** The number of objects whose latest version is still owed to some homes (late-copies.ts). */
   get late(): number {
     return this.#lateCopies.size
   }
@@ -127,7 +128,7 @@ export class Writes {
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { self, strict, isDown, handoff, replica, counts, emit } = this.#init
     const { key, base, edits, local, quorum } = commit
-    const failure = this.#isOutdated(commit) ? OUTDATED : this.#unreadable(commit, list)
+    const failure = this.#isOutdated(commit) ? OUTDATED : this.#tooLargeForOlderNodes(commit, list)
     if (failure !== undefined) {
       this.#inFlight--
       return emit({ type: 'uncommitted', turn, failure })
@@ -189,8 +190,8 @@ export class Writes {
     return edits.length > 0 && wall() - at > graceMs / 4
   }
 
-  /** Why the new version may not be written yet, because one of the nodes that may get a copy runs an earlier version. */
-  #unreadable({ edits }: Commit, list: PreferenceList): Failure | undefined {
+  /** The failure to answer with if the new version is too large for a node in the list that runs an earlier release. */
+  #tooLargeForOlderNodes({ edits }: Commit, list: PreferenceList): Failure | undefined {
     for (const { content } of edits) {
       if (content === undefined || !hasLargeValue({ siblings: [content] })) continue
       const form = content.code === undefined ? FORMS.largeValues : FORMS.largeObjects
@@ -201,7 +202,9 @@ export class Writes {
   }
 
   #begin(write: Write, recipients: readonly Recipient[]): void {
-    const atOnce = this.#mayPostpone(write, recipients) ? Math.max(1, write.commit.quorum.w - 1) : N_AT_MOST
+    const atOnce = this.#mayPostpone(write, recipients)
+      ? Math.max(1, write.commit.quorum.w - 1)
+      : ALL_RECIPIENTS
     write.postponed = recipients.slice(atOnce)
     if (write.postponed.length > 0) {
       const lateAt = this.#init.now() + (this.#hedging.begin() ?? LATE_MS)
@@ -270,7 +273,7 @@ export class Writes {
       } else if (this.#isOutdated(commit)) {
         emit({ type: 'uncommitted', turn, failure: OUTDATED })
       } else {
-        this.#owe(write)
+        this.#scheduleLateCopies(write)
         emit({ type: 'committed', turn, record, dots })
         this.#tellFormerHomes(write)
       }
@@ -283,14 +286,15 @@ export class Writes {
     }
   }
 
-  #owe({ commit, record, postponed, quorumWrite }: Write): void {
+  #scheduleLateCopies({ commit, record, postponed, quorumWrite }: Write): void {
     if (postponed.length === 0) return this.#lateCopies.settle(commit.key)
     const homes = postponed.map(({ node }) => node)
     this.#lateCopies.owe(commit.key, record, homes)
     quorumWrite.spare(postponed)
   }
 
-  // The object has fewer homes than before. A former home that does not hear of it finds out when it compares its copy with the homes.
+  // If the write lowered the object's N, its former homes get the new version too. One that misses it finds out when it compares its copy
+  // with the homes.
   #tellFormerHomes({ commit, list, record }: Write): void {
     const { self, isDown, remote } = this.#init
     const { key, quorum, formerN = 0 } = commit
@@ -301,7 +305,7 @@ export class Writes {
 }
 
 /** All homes get their copies at once. */
-const N_AT_MOST = Number.POSITIVE_INFINITY
+const ALL_RECIPIENTS = Number.POSITIVE_INFINITY
 
 const OUTDATED: Failure = {
   code: 'TIMEOUT',

@@ -1,5 +1,5 @@
-// Merges concurrent versions in the background. Versions meet without a request when a hint is delivered, a read repairs a home, or
-// anti-entropy moves a copy. If the object has an onMerge for them, one home runs it as a separate event.
+// Merges concurrent versions in the background. Such versions can end up in one copy ("meet") without a client request: through hinted
+// handoff, read repair or anti-entropy. If the object has an onMerge handler for them, one home runs it as a separate event.
 //
 //   versions met ──► waiting ──► due ──► still unmerged? ──► this home acts? ──► merging ──► merged
 //                     ▲   ▲                                         │                 │
@@ -44,7 +44,7 @@ const KEYS_AT_MOST = 10_000
 /** The average time until the first check of a key, and between two checks. So a burst of transfers leads to one merge. */
 const CHECK_MS = 1_000
 
-/** A home takes over after this many checks for each home before it. */
+/** Before it takes over, a home waits this many checks for each live home that precedes it in the preference list. */
 const CHECKS_PER_HOME = 5
 
 /** Waiting times double with each failure, from the first to the second value. */

@@ -1,18 +1,18 @@
 // Runs the timers of objects when they are due. A node may hold a million timers. They are on the disk, in the order of time
 // (model/stored/wake-entry.ts). In memory are only the next ones, with one deadline for the first.
 //
-//   read from the disk, or stored ──► waiting ──► due ──► looking ──► this home acts? ────► running ──► done
+//   read from the disk, or stored ──► waiting ──► due ──► checking ─► this home acts? ────► running ──► done
 //                                      ▲   ▲                                 │                 │
 //                                      │   └── not yet: waits until then ◄───┘                 │
 //                                      └────── the object was not written: tries again ◄───────┘
 //
 // There are two kinds of timers:
-//   primary   runs once for the object, at the first home that is up (precedence.ts), as an event of the object. What the event writes
-//             says when the timer is due next, and reaches all homes. If the timer is still due in a home's own copy after
-//             `timerPatienceMs` for each home before it, that home takes over.
+//   primary   runs once for the object, at the first home that is up (precedence.ts). The event writes the next due time, which is
+//             replicated to all homes. Each other home waits `timerPatienceMs` for every home before it, and takes over if its own copy
+//             still shows the timer as due.
 //   replica   runs at every home, for that home alone.
 //
-// What is in memory. All waiting timers up to a horizon are in memory. Those beyond it are read later, a page at a time. If too many are
+// Paging. All waiting timers up to a point in time, the horizon, are in memory. Later ones are read a page at a time. If too many are
 // stored before the horizon, it moves nearer. A node that is not a home of an object drops its timer from memory. It may become a home
 // later, so it reads all timers again after REVIEW_MS.
 import {
@@ -70,12 +70,12 @@ const REVIEW_MS = 60_000
 /** A clock that is set back by less than this delays timers by as much, and no harm is done. */
 const SET_BACK_MS = 60_000
 
-/** An object in memory whose next timer is due at `due`. */
+/** The in-memory state of an object's next timer. A `Wake` is its entry on the disk: the key and the due time. */
 interface Alarm extends Wake {
-  phase: 'waiting' | 'due' | 'looking' | 'running'
+  phase: 'waiting' | 'due' | 'checking' | 'running'
   /** Consecutive attempts in which the object was not written. */
   tries: number
-  /** The object was written while it was looked at or its timer ran. Its next timer is due then; null: it has none. */
+  /** The new due time, if it changed while the alarm was being checked or run. Null: there is no timer left to wait for. */
   nextDue?: Millis | null
   cancel: Cancel
 }
@@ -88,7 +88,7 @@ export class Timers {
   /** When to try again, by the monotonic clock. */
   readonly #retries = new Deadlines<Alarm>()
   readonly #due: Alarm[] = []
-  /** Alarms that are looked at, or whose timers run. */
+  /** Alarms in the phases `checking` and `running`. */
   #inFlight = 0
   /** All waiting timers up to this one are in memory. Undefined before the first page. */
   #horizon: Wake | undefined
@@ -117,7 +117,7 @@ export class Timers {
   /** A copy is durable. Its next timer is due at `due`; undefined if it has none any more. */
   stored(key: Key, due: Millis | undefined): void {
     const alarm = this.#alarms.get(key)
-    if (alarm?.phase === 'looking' || alarm?.phase === 'running') {
+    if (alarm?.phase === 'checking' || alarm?.phase === 'running') {
       alarm.nextDue = due ?? null
       return
     }
@@ -185,7 +185,7 @@ export class Timers {
       if (alarm === undefined) return
       if (this.#alarms.get(alarm.key) !== alarm) continue
       this.#inFlight++
-      alarm.phase = 'looking'
+      alarm.phase = 'checking'
       this.#check(alarm)
     }
   }

@@ -4,14 +4,14 @@
 //     ▲                          └──► refused, lost ──┐
 //     └──────────── again after handoffRetryMs ◄──────┘
 //
-// The copy itself stays here after the handoff, as a leftover (repair/leftovers.ts).
+// After the handoff the copy itself stays here as a leftover, until it is garbage-collected (repair/leftovers.ts).
 //
 // Homes that never come back. Once the overlay no longer counts such a node among the key's homes, the copy goes to the current homes.
 // Otherwise it would stay where no reader looks.
 //
-// Copies older than the grace time. The object may have been deleted, and its tombstone purged, so the copy is not handed over
-// blindly. Its hint is given up, and its homes are asked what they know before they get it (repair/vouching.ts). There is one
-// exception: a copy that is kept for every home was given to none of them, as far as this node knows. It may be the only one, so it
+// Copies older than the grace time, for which tombstones are kept. The object may have been deleted and its tombstone purged, so a handoff
+// could bring it back. The hint is dropped instead, and the homes are asked what they know before they get the copy (repair/vouching.ts).
+// The exception is a copy with a hint for every home. As far as this node knows, no home ever received it. It may be the only copy, so it
 // is handed over.
 //
 // No room. A fallback without room for the hint refuses the copy (BUSY) before anything is stored, and the coordinator asks the next
@@ -268,8 +268,8 @@ export class Handoff {
     const { home, key } = delivery
     if (this.#hints.delivered(delivery)) {
       this.#init.counts.add(reason)
-      const keepOn = (): void => this.restore(home, key)
-      this.#init.replica.write(key, { unhint: home }, { stored: () => {}, refused: keepOn })
+      const restoreHint = (): void => this.restore(home, key)
+      this.#init.replica.write(key, { unhint: home }, { stored: () => {}, refused: restoreHint })
     }
     this.#init.throttle.ended()
     this.#sendNext(home)

@@ -148,8 +148,8 @@ export class ExtraCopies {
   }
 
   /**
-   * The object has chosen these nodes. Those whose leases are less than half over are not asked again, so a round that changes nothing costs
-   * nothing most of the time.
+   * The object has chosen these nodes. Those whose leases are less than half over are not asked again, so choosing the same nodes again
+   * usually sends no message.
    *
    * @param sent gets the number of bytes sent to all of them together
    */
@@ -211,7 +211,7 @@ export class ExtraCopies {
     this.#holders.set(key, holders.set(node, holder))
   }
 
-  // If the copy does not arrive, the object's next round finds that it is missing.
+  // If the copy does not arrive, the next request for the lease finds that it is missing.
   #send(key: Key, node: NodeId, holder: Holder, record: ObjectRecord, digest: string): void {
     const { counts, remote } = this.#init
     counts.add('copiesSpread')

@@ -1,21 +1,20 @@
-// Leases: copies that this node keeps because an object chose it, although it is not a home of the object. A lease says until when the copy
-// is kept. If it is not renewed, the copy is a leftover like any other when it ends (repair/leftovers.ts). Apart from that, a leased copy
-// is a normal copy: writes are merged into it, and reads are answered from it.
+// Grants leases on extra copies: copies that this node keeps because the object's handlers chose it, although it is not one of the object's
+// homes. extra-copies.ts requests them. When a lease expires, its copy becomes a leftover, which is garbage-collected
+// (repair/leftovers.ts). Otherwise a leased copy is a normal copy: writes are merged into it, and reads are answered from it.
 //
 //   asked ──► leased ──► asked again ──► … ──► leaseMs without renewal ──► a leftover
 //               └──► its copy outgrows the room: at once
 //
 // The copy of a deleted object is dropped as well. If the object is put again meanwhile, the lease holds for the new copy.
 //
-// Leases are in memory only. After a restart a copy may be dropped too early, and the object's next round brings it back; on the disk, each
-// renewal would cost a write. Nobody relies on a leased copy, because the homes have the object. If the copy turns out to know something
-// that the home which asked does not, the homes are told, as with a leftover, but the copy stays.
+// Leases are kept in memory only, so that a renewal costs no disk write. After a restart a copy may therefore be dropped early, until the
+// next renewal brings it back. That is safe, because the homes have the object. If a leased copy has versions that the requester lacks,
+// they are sent to the homes, as with a leftover, but the copy stays.
 //
-// While a network begins, and nodes do not know their neighbours yet, some consider themselves homes and copy the object from a node with a
-// lease. Their copies are leftovers, too.
+// In a new network, nodes that do not know their neighbours yet may consider themselves homes, and copy the object from a node with a
+// lease. Their copies become leftovers, too.
 //
-// A node that asks does not prove that it speaks for the object. So the leases are limited in time, number and bytes, and in number for
-// each node that asks.
+// A requester does not prove that it acts for the object. So leases are limited in duration, number and bytes, and in number per requester.
 import {
   type Failure,
   includes,
@@ -67,7 +66,7 @@ export class Leases {
   readonly #init: LeasesInit
   readonly #leases = new Map<Key, Lease>()
   /** Leases of each node that asked for any. */
-  readonly #askers = new Map<NodeId, number>()
+  readonly #countByCaller = new Map<NodeId, number>()
   #bytes = 0
   #prunedAt = 0
   #isClosed = false
@@ -86,7 +85,7 @@ export class Leases {
     this.#prune()
     const before = this.#leases.get(key)
     this.#remove(key)
-    const failure = this.#full(caller, bytes)
+    const failure = this.#refusalIfFull(caller, bytes)
     if (failure === undefined) {
       const until = now() + Math.min(forMs, options.leaseMs)
       this.#add(key, { caller, until, bytes, isAhead: before?.isAhead === true, isDead: false })
@@ -130,10 +129,10 @@ export class Leases {
     this.#isClosed = true
   }
 
-  #full(caller: NodeId, bytes: number): Failure | undefined {
+  #refusalIfFull(caller: NodeId, bytes: number): Failure | undefined {
     const { leasesAtMost, leaseBytes } = this.#init.options
     const ofOne = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
-    const isFull = this.#leases.size >= leasesAtMost || (this.#askers.get(caller) ?? 0) >= ofOne
+    const isFull = this.#leases.size >= leasesAtMost || (this.#countByCaller.get(caller) ?? 0) >= ofOne
     if (!isFull && !this.#isClosed && this.#bytes + bytes <= leaseBytes) return undefined
     const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${ofOne} for one node that asks`
     return { code: 'BUSY', message, details: { used: this.#leases.size, allowed: leasesAtMost } }
@@ -142,7 +141,7 @@ export class Leases {
   #add(key: Key, lease: Lease): void {
     this.#leases.set(key, lease)
     this.#bytes += lease.bytes
-    this.#askers.set(lease.caller, (this.#askers.get(lease.caller) ?? 0) + 1)
+    this.#countByCaller.set(lease.caller, (this.#countByCaller.get(lease.caller) ?? 0) + 1)
   }
 
   #remove(key: Key): void {
@@ -150,9 +149,9 @@ export class Leases {
     if (lease === undefined) return
     this.#leases.delete(key)
     this.#bytes -= lease.bytes
-    const left = (this.#askers.get(lease.caller) ?? 0) - 1
-    if (left > 0) this.#askers.set(lease.caller, left)
-    else this.#askers.delete(lease.caller)
+    const left = (this.#countByCaller.get(lease.caller) ?? 0) - 1
+    if (left > 0) this.#countByCaller.set(lease.caller, left)
+    else this.#countByCaller.delete(lease.caller)
   }
 
   #prune(): void {

@@ -1,7 +1,7 @@
 // Collects the objects of all nodes for an export, page by page. Each node has only the copies of its own keys.
 //
-// 1. This node and all others list the keys that follow the page before, each with the digest of its copy.
-// 2. The page ends where the first of these lists ends, because that node may have further keys that its list does not show.
+// 1. Every node lists its keys after the end of the previous page, each with the digest of its copy.
+// 2. The page ends where the earliest of the truncated lists ends, because that node may have further keys that its list does not show.
 // 3. Copies with the same digest are equal, so only one of them is read, at this node if it has one. Copies that differ are merged.
 import {
   type Bits64,

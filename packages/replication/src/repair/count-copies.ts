@@ -1,9 +1,9 @@
 // Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one, but does not know how many there are.
 //
 // The key space is divided into 4,096 cells. For each cell, the hash tree of each home has a sum: the number of copies there, and a hash of
-// them (replica/hash-tree.ts). The fullest home has all objects of the cell, so the difference to another home's count is missing there. A
-// home that is down misses everything. Where two homes have equally many copies but different sums, at least one copy is out of date, and
-// counts as missing.
+// them (replica/hash-tree.ts). The home with the highest count is assumed to have all objects of the cell, and each other home lacks the
+// difference. A home that is down lacks everything. If two homes have equal counts but different hashes, at least one copy is out of date,
+// and counts as missing.
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
@@ -55,7 +55,7 @@ const CELL_BITS = 12
 const ASKED_BITS = 8
 
 /** A key range with its homes, for the objects with N = `n`. */
-interface Part extends Range {
+interface RangeForN extends Range {
   readonly n: number
 }
 
@@ -80,7 +80,7 @@ export function countCopies(
       lacking: new Set(),
       lacksHomes: false
     })
-  const parts = [...new Set([n, ...trees.sizes])].flatMap((size) => partsWith(ranges, size))
+  const parts = [...new Set([n, ...trees.sizes])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
   const asked = new Map<string, Set<Region>>()
   for (const part of parts)
@@ -105,7 +105,7 @@ export function countCopies(
 }
 
 /** Ranges that are smaller than a cell are left out: they are few, and their share is unknown. */
-function partsWith(ranges: Ranges, n: number): Part[] {
+function rangesForN(ranges: Ranges, n: number): RangeForN[] {
   return (ranges.everywhere?.(n) ?? ranges.of(n)).flatMap((range) =>
     range.bits > CELL_BITS ? [] : [{ ...range, n }]
   )
@@ -152,7 +152,7 @@ function sumsAt(
 
 function tallyMissing(
   { self, trees }: CountCopiesInit,
-  parts: readonly Part[],
+  parts: readonly RangeForN[],
   answers: ReadonlyMap<string, Sums>,
   down: ReadonlySet<NodeId>,
   before: CopyCount['missing'] | undefined
@@ -162,7 +162,11 @@ function tallyMissing(
   const lacking = new Set<NodeId>()
   let lacksHomes = false
   let [objects, cells, unknown] = [0, 0, 0]
-  const compareCell = (region: Region, { n, homes }: Part, theirs: readonly (Sums | undefined)[]): void => {
+  const compareCell = (
+    region: Region,
+    { n, homes }: RangeForN,
+    theirs: readonly (Sums | undefined)[]
+  ): void => {
     const here = trees.tree(n).sum(region)
     const sums = theirs.map((sums) => sums && (sums.get(region) ?? here))
     const fullest = fullestOf(sums)
@@ -174,7 +178,7 @@ function tallyMissing(
       const sum = sums[at]
       const home = homes[at]
       if (sum === undefined && home !== undefined && !down.has(home)) return 0
-      const now = sum === undefined ? fullest.count : lackOf(sum, fullest)
+      const now = sum === undefined ? fullest.count : missingCopies(sum, fullest)
       const name = `${region} ${n} ${home ?? at}`
       if (now > 0) missing.set(name, now)
       const gap = Math.min(now, before?.get(name) ?? (before === undefined ? now : 0))
@@ -208,7 +212,7 @@ function fullestOf(sums: readonly (Sum | undefined)[]): Sum | undefined {
   return full[votes.indexOf(Math.max(...votes))]
 }
 
-function lackOf(sum: Sum, fullest: Sum): number {
+function missingCopies(sum: Sum, fullest: Sum): number {
   return sameSum(sum, fullest) ? 0 : Math.max(1, fullest.count - sum.count)
 }
 

@@ -1,5 +1,5 @@
-// Schedules anti-entropy exchanges. Time is divided into rounds. In one round, this node compares with each other home every region that
-// both are homes of, for each N in use. Urgent exchanges come first.
+// Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with every other home, in all regions of the
+// key space that both are homes of, for each replication factor N in use. A plan describes one such exchange. Urgent exchanges come first.
 //
 // A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
 // backed off exponentially.
@@ -9,7 +9,7 @@ import type { ExchangeEnd, ExchangePlan } from './exchange.ts'
 const MAX_FRUITLESS = 3
 
 /** A peer waits 2, 4, 8 … exchange periods, and at most this many. */
-const WAIT_PERIODS = 64
+const MAX_BACKOFF_PERIODS = 64
 
 interface Backoff {
   fruitless: number
@@ -113,7 +113,7 @@ export class ExchangeQueue {
     }
     const fruitless = (this.#backoffs.get(peer)?.fruitless ?? 0) + 1
     const periods =
-      fruitless < MAX_FRUITLESS ? 0 : Math.min(WAIT_PERIODS, 2 ** (fruitless - MAX_FRUITLESS + 1))
+      fruitless < MAX_FRUITLESS ? 0 : Math.min(MAX_BACKOFF_PERIODS, 2 ** (fruitless - MAX_FRUITLESS + 1))
     this.#backoffs.set(peer, { fruitless, until: now + periods * this.#periodMs })
   }
 
@@ -149,7 +149,7 @@ export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): Exch
   }
   const plans: ExchangePlan[] = []
   for (const [peer, regions] of shared) {
-    const joined = joinHalves(regions)
+    const joined = mergeHalves(regions)
     for (let at = 0; at < joined.length; at += COMPARED_REGIONS)
       plans.push({ peer, n, regions: joined.slice(at, at + COMPARED_REGIONS) })
   }
@@ -157,7 +157,7 @@ export function plansOf(self: NodeId, n: number, ranges: readonly Range[]): Exch
 }
 
 /** The same part of the key space in as few regions as possible: two halves of a region become that region. @param regions in order */
-function joinHalves(regions: readonly Region[]): Region[] {
+function mergeHalves(regions: readonly Region[]): Region[] {
   const joined: Region[] = []
   let before: Region | undefined
   for (const next of regions) {

@@ -1,9 +1,11 @@
 // Anti-entropy: one exchange with one other home (Dynamo, section 4.7). The two homes compare their Merkle trees to find the keys whose
 // copies differ, and then each gives the other what it lacks.
 //
-//   compare   sums of regions, then of the parts of those that differ, down to where few keys are left
-//   list      the keys and digests of both sides there
+//   compare   the sums of regions, descending into those that differ until few keys are left
+//   list      the keys in those regions, with the digests of their copies, on both sides
 //   transfer  read the peer's copy, merge it into the local one, and send back what the peer lacks
+//
+// A region is a part of the key space, and its sum is the hash and the number of the copies in it (replica/hash-tree.ts).
 //
 // The three steps run concurrently, as the throttle allows. Nothing is remembered of an exchange that ends early: the next one finds what
 // still differs.
@@ -38,7 +40,7 @@ export interface ExchangeEnd {
   readonly differing: number
   /** Copies from which this node learned something. */
   readonly learned: number
-  /** There is more to move than one exchange may. */
+  /** The exchange stopped at MAX_RPCS or MAX_KEYS, so differences may remain. */
   readonly hasMore: boolean
 }
 
@@ -65,13 +67,13 @@ export type Transfer = 'learned' | 'given' | 'nothing' | 'failed'
 /** A region with at most this many keys on both sides is listed, which costs less than the sums of its parts. */
 const FEW_KEYS = 8
 
-/** Most regions in one RPC. */
+/** The maximum number of regions in one RPC. */
 const REGIONS_AT_ONCE = 64
 
 /** While this many differing keys wait to be moved, no more are looked for. */
-const ENOUGH_KEYS = 256
+const MAX_QUEUED_KEYS = 256
 
-/** Most RPCs and keys of one exchange. A peer that lies about its sums costs no more than that. */
+/** The limits of one exchange. A peer that lies about its sums costs no more than that. */
 const MAX_RPCS = 4_096
 const MAX_KEYS = 16_384
 
@@ -82,9 +84,9 @@ export class Exchange {
   readonly #toCompare: Region[]
   readonly #toList: Region[] = []
   /** The rest of a listing that took more than one page. */
-  #toListOn: { readonly regions: readonly Region[]; readonly after: Key } | undefined
+  #nextPage: { readonly regions: readonly Region[]; readonly after: Key } | undefined
   readonly #toTransfer: Difference[] = []
-  #isAsking = false
+  #isRpcPending = false
   #transferring = 0
   #rpcs = 0
   #hasDiffered = false
@@ -102,26 +104,26 @@ export class Exchange {
   /** Starts as much work as the throttle allows. To be called again when it opens. */
   advance(): void {
     while (!this.#isOver && this.#hasWork && this.#steps.begin()) this.#work()
-    const isIdle = !this.#isAsking && this.#transferring === 0
+    const isIdle = !this.#isRpcPending && this.#transferring === 0
     if (!this.#isOver && isIdle && (this.#isBroken || !this.#hasWork)) this.#end()
   }
 
-  get #isFull(): boolean {
+  get #isAtLimit(): boolean {
     return this.#rpcs >= MAX_RPCS || this.#differing >= MAX_KEYS
   }
 
   get #hasWork(): boolean {
     if (this.#isBroken) return false
     if (this.#toTransfer.length > 0) return true
-    if (this.#isAsking || this.#isFull) return false
-    return this.#toListOn !== undefined || this.#toList.length > 0 || this.#toCompare.length > 0
+    if (this.#isRpcPending || this.#isAtLimit) return false
+    return this.#nextPage !== undefined || this.#toList.length > 0 || this.#toCompare.length > 0
   }
 
   #work(): void {
-    const mayAsk = !this.#isAsking && !this.#isFull && this.#toTransfer.length < ENOUGH_KEYS
+    const mayAsk = !this.#isRpcPending && !this.#isAtLimit && this.#toTransfer.length < MAX_QUEUED_KEYS
     const isTimeToList =
       this.#toList.length >= REGIONS_AT_ONCE || (this.#toList.length > 0 && this.#toCompare.length === 0)
-    if (mayAsk && this.#toListOn !== undefined) this.#list(this.#toListOn.regions, this.#toListOn.after)
+    if (mayAsk && this.#nextPage !== undefined) this.#list(this.#nextPage.regions, this.#nextPage.after)
     else if (mayAsk && isTimeToList) this.#list(this.#toList.splice(0, REGIONS_AT_ONCE).sort(byPosition))
     else if (mayAsk && this.#toCompare.length > 0)
       this.#compare(this.#toCompare.splice(-REGIONS_AT_ONCE).reverse())
@@ -129,9 +131,9 @@ export class Exchange {
   }
 
   #compare(regions: readonly Region[]): void {
-    this.#ask()
+    this.#beginRpc()
     this.#steps.compare(regions, (parts) => {
-      this.#isAsking = false
+      this.#isRpcPending = false
       if (parts?.length !== regions.length) this.#isBroken = true
       else for (const [at, region] of regions.entries()) this.#descend(region, parts[at] as readonly Sum[])
       this.#done()
@@ -162,8 +164,8 @@ export class Exchange {
   }
 
   #list(regions: readonly Region[], after?: Key): void {
-    this.#ask()
-    this.#toListOn = undefined
+    this.#beginRpc()
+    this.#nextPage = undefined
     const listing: Listing = {
       n: this.#plan.n,
       regions,
@@ -172,7 +174,7 @@ export class Exchange {
     }
     this.#steps.listThere(listing, (there) => {
       if (there === undefined) {
-        this.#isAsking = false
+        this.#isRpcPending = false
         this.#isBroken = true
         this.#done()
       } else this.#steps.listHere(listing, (here) => this.#listed(here, there, listing))
@@ -180,13 +182,13 @@ export class Exchange {
   }
 
   #listed(here: Page, there: Page, { regions, after }: Listing): void {
-    this.#isAsking = false
+    this.#isRpcPending = false
     const compared = comparePages(here, there, regions, after)
     if (compared === undefined) this.#isBroken = true
     else {
       this.#differing += compared.differences.length
       this.#toTransfer.push(...compared.differences)
-      if (compared.after !== undefined) this.#toListOn = { regions, after: compared.after }
+      if (compared.after !== undefined) this.#nextPage = { regions, after: compared.after }
     }
     this.#done()
   }
@@ -202,8 +204,8 @@ export class Exchange {
     })
   }
 
-  #ask(): void {
-    this.#isAsking = true
+  #beginRpc(): void {
+    this.#isRpcPending = true
     this.#rpcs++
   }
 
@@ -219,7 +221,7 @@ export class Exchange {
       hasDiffered: this.#hasDiffered,
       differing: this.#differing,
       learned: this.#learned,
-      hasMore: this.#isFull && !this.#isBroken
+      hasMore: this.#isAtLimit && !this.#isBroken
     })
   }
 }
@@ -256,18 +258,18 @@ function comparePages(
   const theirs = there.keys.map((listed) => ({ ...listed, position: positionOf(listed.key) }))
   if (!isInOrder(theirs, regions, after)) return undefined
   const end = endOf(here, there)
-  const isBehindEnd = (position: Bits64): boolean =>
+  const isPastEnd = (position: Bits64): boolean =>
     end !== undefined && compareBits64(position, end.position) > 0
   const mine = new Map(here.keys.map(({ key, digest }) => [key, digest]))
   const differences: Difference[] = []
   for (const { key, digest, position } of theirs) {
-    if (isBehindEnd(position)) continue
+    if (isPastEnd(position)) continue
     const own = mine.get(key)
     mine.delete(key)
     if (own === undefined) differences.push({ key, there: digest })
     else if (compareBits64(own, digest) !== 0) differences.push({ key, here: own, there: digest })
   }
-  for (const [key, digest] of mine) if (!isBehindEnd(positionOf(key))) differences.push({ key, here: digest })
+  for (const [key, digest] of mine) if (!isPastEnd(positionOf(key))) differences.push({ key, here: digest })
   return { differences, ...(end === undefined ? {} : { after: end.key }) }
 }
 

@@ -60,7 +60,7 @@ export interface ExchangesInit {
   readonly roundCompleted: () => void
 }
 
-/** Urgent exchanges follow each other after this share of the usual time. */
+/** The interval between urgent exchanges, as a fraction of `exchangeEveryMs`. */
 const URGENT_SHARE = 0.05
 
 export class Exchanges {
@@ -68,7 +68,7 @@ export class Exchanges {
   readonly #queue: ExchangeQueue
   #ranges: Ranges | undefined
   /** The ranges that there would be if no home were skipped because it is down. */
-  #all: Ranges | undefined
+  #unskippedRanges: Ranges | undefined
   /** Cache of a round's plans, valid until the ranges or the trees change. A node with many connections needs them constantly. */
   #planned: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
@@ -88,7 +88,7 @@ export class Exchanges {
    */
   rangesChanged(ranges: Ranges, all: Ranges): void {
     this.#ranges = ranges
-    this.#all = all
+    this.#unskippedRanges = all
     this.#planned = undefined
     this.#queue.replan(this.#plans())
     this.#schedule()
@@ -164,7 +164,7 @@ export class Exchanges {
   #plan(sizes: readonly number[]): ExchangePlan[] {
     const { self } = this.#init
     const ranges = this.#ranges
-    const all = this.#all
+    const all = this.#unskippedRanges
     if (ranges === undefined || all === undefined) return []
     return sizes.flatMap((size) => {
       const plans = plansOf(self, size, ranges.of(size))

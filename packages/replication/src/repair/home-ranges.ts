@@ -3,7 +3,7 @@
 //
 //   HomeRanges    which neighbours count at the moment (one that has been down for a while is skipped)
 //   XorRanges     the ranges of keys of which this node is one of the N nearest, and the other homes of each
-//   gapsBetween   everything else: copies there are leftovers
+//   gapsBetween   the rest of the key space: copies there are leftovers, to be garbage-collected (leftovers.ts)
 import {
   type Cancel,
   type Deadline,
@@ -117,8 +117,8 @@ export class HomeRanges {
   }
 }
 
-/** Most ranges for one N: the exchanges with one other home take 64 RPCs then. */
-const RANGES = 4_096
+/** The maximum number of ranges for one N. At this limit, the exchanges with one other home take 64 RPCs. */
+const MAX_RANGES = 4_096
 
 interface Placed {
   readonly id: NodeId
@@ -139,15 +139,16 @@ interface Part {
 /**
  * The ranges of this node, for each N.
  *
- * All keys that begin with the same bits agree about the nodes up to those bits. So the space is halved until the *set* of the N nearest is
- * the same for all keys of a part. Halving looks at the next bit. If it is 1, open nodes whose next bit is 1 are nearer than all the
- * others:
+ * By XOR distance, keys with a common prefix rank two nodes alike if the nodes differ within that prefix. So the key space is halved, bit
+ * by bit, until the *set* of the N nearest nodes is the same for all keys of a part. A node is "open" while it is undecided whether it is
+ * in that set. In each half, the open nodes whose next bit matches the keys' are nearer than the other open nodes. If the matching nodes
+ * are
  *
  *   as many as are still needed   the range is found
- *   more                          only these stay open
- *   fewer                         all of these are among the N, and the others stay open
+ *   more                          only they stay open
+ *   fewer                         they are all among the N nearest, and the others stay open
  *
- * A part in which this node is neither surely nearer nor open is dropped, so the work is proportional to the ranges found.
+ * A part is dropped as soon as this node cannot be among its N nearest, so the work is proportional to the ranges found.
  *
  * Among random nodes a few dozen ranges are usual. Two nodes that share many bits cut the space around them into many ranges, because which
  * of them is the N-th alternates with the next bit of the key. An attacker who chooses node ids could make a million. So there is a limit.
@@ -177,7 +178,7 @@ export class XorRanges implements Ranges {
     return this.#nodes.length > SURVEYED_NODES ? this.of(n) : this.#find(n, () => true)
   }
 
-  /** @param isWanted whether ranges with these homes are wanted. Also called with more nodes: whether any of them is */
+  /** @param isWanted whether ranges with these homes are wanted. Also called with the candidates of an undecided part, to prune it. */
   #find(n: number, isWanted: (homes: readonly NodeId[]) => boolean): readonly Range[] {
     const found: Range[] = []
     this.#split({ prefix: 0, bits: 0, nearer: [], open: this.#nodes }, n, found, isWanted)
@@ -191,7 +192,7 @@ export class XorRanges implements Ranges {
     isWanted: (homes: readonly NodeId[]) => boolean
   ): void {
     const need = n - nearer.length
-    if (found.length >= RANGES) return
+    if (found.length >= MAX_RANGES) return
     if (!isWanted(nearer) && !isWanted(open.map(({ id }) => id))) return
     if (open.length <= need || need === 0 || bits === REGION_BITS) {
       const homes = [...nearer, ...this.#nearestOf(open, prefix, bits).slice(0, need)]

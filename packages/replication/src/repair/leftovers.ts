@@ -2,12 +2,12 @@
 //
 //   leftovers   copies of keys that this node is not (or no longer) a home of: a nearer node joined, or this node stood in for a home
 //               and has handed the copy over
-//   purgeable   copies, here or at home, of objects that were deleted or have expired longer ago than the grace time
+//   purgeable   copies of objects that were deleted, or expired, longer ago than the grace time (replica/grace.ts)
 //
 // Each copy is checked by itself, in this order:
-//   1. Is it kept for a home (a hint) or for the object (a lease)? Then it stays.
+//   1. Does a hint or a lease protect it? Then it stays.
 //   2. Which nodes are its homes, and are all of them up?
-//   3. Does each of them vouch for all that the copy knows (vouching.ts)?
+//   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy knows (vouching.ts)?
 //   4. Are the same nodes still its homes?
 // Then the copy is dropped, in one write with its index entry.
 import {
@@ -221,10 +221,10 @@ export class Leftovers {
       const isHome = others.length < homes.length
       // A list with fewer than N homes that lacks this node comes from a node that does not know the neighbourhood.
       const isShort = homes.length < n && this.#ranges?.complete !== true
-      const isDoubtful = homes.length === 0 || (isShort && !isHome)
+      const isListUnreliable = homes.length === 0 || (isShort && !isHome)
       const up = others.filter((home) => !isDown(home))
       const down = others.length - up.length
-      if (isDoubtful || isHome !== isPurgeable || (isPurgeable && down > 0)) this.#done()
+      if (isListUnreliable || isHome !== isPurgeable || (isPurgeable && down > 0)) this.#done()
       else this.#askHomes(candidate, homes, up, down)
     })
   }
@@ -241,8 +241,8 @@ export class Leftovers {
     replica.read(key, {
       refused: () => this.#done(),
       copied: ({ record }) => {
-        const isMeant = (ownQuorum(record)?.n ?? this.#init.n) === n && !isNothing(record)
-        if (!isMeant || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
+        const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isNothing(record)
+        if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
         vouching.askAll(up, down, n, key, record, (all) => {
           if (!all || down > 0) return this.#done()
           this.#confirmHomes(candidate, homes, record)

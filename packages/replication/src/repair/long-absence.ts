@@ -1,6 +1,8 @@
-// A node that was away for longer than the grace time must not bring deleted objects back: it may still hold them, while the tombstones are
-// purged everywhere else (see replica/grace.ts). A node is away while it does not run, and while it hears from no other node. `Absence`
-// detects that the node was away. `Quarantine` then checks each copy with the other homes before it is used.
+// Keeps a node that was away for a long time from bringing deleted objects back. Tombstones are purged after the grace time
+// (replica/grace.ts), so a node that was away for longer may hold objects whose deletion no other node remembers.
+//
+// A node is away while it does not run, and while it hears from no other node. `Absence` detects that the node was away. Its copies are
+// then "in doubt", and `Quarantine` checks each of them with the other homes before it is used.
 import {
   type Deadline,
   type Failure,
@@ -190,7 +192,7 @@ export interface Verdict {
 }
 
 /** Keys remembered as trusted. */
-const TRUSTED = 10_000
+const MAX_TRUSTED_KEYS = 10_000
 
 const UNSURE: Failure = {
   code: 'STORAGE_FAILED',
@@ -215,7 +217,7 @@ const UNSURE: Failure = {
  */
 export class Quarantine {
   readonly #init: QuarantineInit
-  #trusted = new LruMap<Key, true>(TRUSTED)
+  #trusted = new LruMap<Key, true>(MAX_TRUSTED_KEYS)
   readonly #doubted = new Map<Key, ObjectRecord>()
 
   constructor(init: QuarantineInit) {
@@ -224,7 +226,7 @@ export class Quarantine {
 
   /** Forgets which copies were found to be good. */
   distrustAll(): void {
-    this.#trusted = new LruMap(TRUSTED)
+    this.#trusted = new LruMap(MAX_TRUSTED_KEYS)
   }
 
   /** Whether the other homes have to be asked about the copy before it is used. */
@@ -271,9 +273,9 @@ export class Quarantine {
     })
   }
 
-  #trust(key: Key, verdict: Verdict, forGood = true): void {
+  #trust(key: Key, verdict: Verdict, cachesVerdict = true): void {
     this.#doubted.delete(key)
-    if (forGood) this.#trusted.set(key, true)
+    if (cachesVerdict) this.#trusted.set(key, true)
     verdict.trusted()
   }
 }

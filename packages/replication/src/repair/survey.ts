@@ -1,10 +1,10 @@
 // Finds out whether an old copy belongs to an object that was deleted, after all homes have purged the tombstone. It asks the key's homes
 // what they know of the copy. This is needed after a long absence of this node (long-absence.ts), and when it has kept a copy for longer
-// than the grace time (vouching.ts).
+// than tombstones are kept, which is the grace time (vouching.ts).
 //
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
-//   - It already existed when the copy was written, and when this node went away. A home that came later may simply never have received the
-//     object.
+//   - The home was already present when the copy was written, or when this node went away if that was later. A home that came after that
+//     may simply never have received the object.
 //   - Some home has received the copy. If this node still has a hint for each of them, none ever did, as far as is known here.
 // A home may know the key but none of the copy's versions, because the object was created again since. Then it is a witness, too.
 import {

@@ -2,13 +2,13 @@
 // knows all that the copy knows, *as a home*. A node that does not consider itself a home may be about to drop its own copy, and then two
 // nodes would each rely on the other.
 //
-// A home that lacks something is sent the copy, and asked again. If it still does not vouch, it has pruned entries of the version vector
-// that this copy still has. Then this node merges that home's copy, prunes likewise, and is vouched for the next time.
+// A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
+// vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.
 //
 // A record that may be purged (replica/grace.ts) counts as no record. So a home that has dropped it already, or never had it, vouches.
 //
 // A record older than the grace time may belong to an object whose tombstone has been purged. All homes are asked what they know
-// (survey.ts) before any of them is sent the copy:
+// (survey.ts) before any of them is sent the copy. A witness is a home that should have the object, but knows none of the copy's versions.
 //
 //   no home knows it, two witnesses    The object was deleted: the copy is dropped.
 //   no home knows it, and homes that   No home is sent the copy, and it stays.
@@ -19,8 +19,8 @@
 //                                      node merges the copies of the homes that know the record, so that its copy does not outlive a
 //                                      deletion that is being purged.
 //
-// What this node acknowledged alone while it was cut off counts as written at its return. Otherwise the price of this rule is the same as
-// after a long absence (long-absence.ts).
+// A write that this node acknowledged alone (W = 1) while it was cut off is aged from the node's return. For other records this rule has
+// the same price as in long-absence.ts: the last surviving copy of an object is dropped if two homes are witnesses.
 import { includes, isNothing, type Key, type NodeId, type ObjectRecord } from '@halley/model'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
@@ -33,7 +33,7 @@ export interface VouchingInit extends SurveyInit {
   readonly isOld: (record: ObjectRecord) => boolean
 }
 
-/** Which homes are sent the copy if they lack something: all, or only those that know something of the key. */
+/** Which homes are sent the copy if they miss versions: all, only those that have a record of the key, or none (it was just sent). */
 type SendTo = 'all' | 'knowing' | 'none'
 
 export class Vouching {

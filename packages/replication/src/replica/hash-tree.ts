@@ -1,7 +1,7 @@
-// The hash tree for anti-entropy: a variant of a Merkle tree over the positions of keys. For every region of the key space it has the XOR
-// of the digests of all records there, and their number. Two replicas that hold the same records have the same sums. Where their sums
-// differ, they descend into the 16 parts of the region, and so find the records that differ. A record that changes costs one step at each
-// level, however many others there are.
+// The hash tree for anti-entropy: a variant of a Merkle tree over the hashes (positions) of keys. A region is all positions with
+// a given prefix. For every region the tree has a sum: the XOR of the digests of the records there, and their number. Two replicas that
+// hold the same records have the same sums. Where their sums differ, they descend into the 16 parts of the region, and so find the records
+// that differ. A record that changes costs one step at each level, however many others there are.
 //
 //   everything ─16─► first 4 bits ─16─► 8 bits ─16─► 12 ─16─► 16 ─16─► 20 bits: a bucket
 //
@@ -18,10 +18,10 @@ export interface Sum extends Bits64 {
   readonly count: number
 }
 
-const WAYS = 16
+const FANOUT = 16
 const STEP_BITS = 4
 const WORDS = 4
-const GROUP_WORDS = WAYS * WORDS
+const GROUP_WORDS = FANOUT * WORDS
 const SLAB_GROUPS = 64
 
 export class HashTree {
@@ -47,7 +47,7 @@ export class HashTree {
     const bits = regionBits(region)
     const depth = Math.floor(bits / STEP_BITS)
     const rest = bits - depth * STEP_BITS
-    if (rest === 0 && depth > 0) return this.#sumOf(region >>> STEP_BITS, depth - 1, region % WAYS, 1)
+    if (rest === 0 && depth > 0) return this.#sumOf(region >>> STEP_BITS, depth - 1, region % FANOUT, 1)
     const width = 2 ** (STEP_BITS - rest)
     return this.#sumOf(region >>> rest, depth, (region % 2 ** rest) * width, width)
   }
@@ -61,14 +61,14 @@ export class HashTree {
   #sumOf(parent: Region, depth: number, from: number, width: number): Sum {
     let group = 0
     for (let level = depth - 1; level >= 0; level--) {
-      const way = (parent >>> (level * STEP_BITS)) % WAYS
-      group = this.#slab(group)[wordOf(group, way) + 3] as number
+      const child = (parent >>> (level * STEP_BITS)) % FANOUT
+      group = this.#slab(group)[wordOf(group, child) + 3] as number
       if (group === 0) return { high: 0, low: 0, count: 0 }
     }
     const slab = this.#slab(group)
     let [high, low, count] = [0, 0, 0]
-    for (let way = from; way < from + width; way++) {
-      const word = wordOf(group, way)
+    for (let child = from; child < from + width; child++) {
+      const word = wordOf(group, child)
       high ^= slab[word] as number
       low ^= slab[word + 1] as number
       count += slab[word + 2] as number
@@ -79,7 +79,7 @@ export class HashTree {
   #toggle(position: Bits64, digest: Bits64, by: 1 | -1): void {
     let group = 0
     for (let bits = STEP_BITS; ; bits += STEP_BITS) {
-      const word = wordOf(group, (position.high >>> (32 - bits)) % WAYS)
+      const word = wordOf(group, (position.high >>> (32 - bits)) % FANOUT)
       const slab = this.#slab(group)
       slab[word] = (slab[word] as number) ^ digest.high
       slab[word + 1] = (slab[word + 1] as number) ^ digest.low
@@ -116,8 +116,8 @@ export function sameSum(a: Sum, b: Sum): boolean {
   return a.high === b.high && a.low === b.low && a.count === b.count
 }
 
-function wordOf(group: number, way: number): number {
-  return (group % SLAB_GROUPS) * GROUP_WORDS + way * WORDS
+function wordOf(group: number, child: number): number {
+  return (group % SLAB_GROUPS) * GROUP_WORDS + child * WORDS
 }
 
 /** Sums as messages carry them: concatenated, SUM_BYTES each. */

@@ -4,14 +4,18 @@
 //   read  ──► answered from what is durable, never from what a crash could take back
 //   write ──► merged into `latest` at once; one store to the disk at a time; later writes are batched into the next store
 //
-// Dots. A new version gets its dot here, from `latest`. Other nodes hear of it before it is durable here, so this disk may still lose it.
-// Even so, no dot is issued twice: there is a new actor after each start, and after a refused store (see model/record/version.ts). While
-// the disk refuses writes, other nodes hear only of versions that are durable here. The same holds for a copy with `local`, so that a
-// version of this database that the copy lacks proves that its `local` is out of date (revision.ts).
+// Dots. A dot is the id of a version: the name of its writer (the actor) and a counter (model/record/version.ts). A new version gets its
+// dot here, from `latest`, and is sent to other nodes before it is durable here. This disk may still lose the counter. So that no dot is
+// issued twice, the node takes a new actor after each start, and after a refused store.
 //
-// Forgetting. A copy that is not needed here any more can be dropped ("forgotten"). If the key gets another copy later, that one is of a
-// later epoch, and its dots are those of another actor. The highest epoch is written with the store that forgets, so every later start on
-// this disk knows it. The same holds for a copy that has pruned its own entry of the version vector (revision.ts).
+// In two cases a version is sent only once it is durable here:
+//   - The disk is refusing writes.
+//   - The copy has replica-local state (`local`). If another node then knows a version by this database that the copy lacks, the disk must
+//     have been rolled back, and `local` is out of date (revision.ts).
+//
+// Forgetting. A copy that is no longer needed here can be dropped ("forgotten"), and its counter with it. So a later copy of the key has a
+// higher generation number (its epoch), and each epoch has its own actor. The store that drops the copy also writes the highest epoch, so
+// that it survives a restart. A copy also begins a new epoch when it prunes its own entry of the version vector (revision.ts).
 //
 // Failing disks. If the disk fails while it forgets a copy, the copy may be gone anyway, which only the next start would show. Until
 // the disk has stored that copy again, no node is told that it is durable here.
@@ -55,7 +59,7 @@ export interface ReplicaInit extends RevisionRules {
   readonly trees: Trees
   /** A changed copy is durable. `isOwn`: this node has written a version of it. */
   readonly changed: (key: Key, record: ObjectRecord, isOwn: boolean) => void
-  /** A copy is durable that has versions for onMerge to merge. */
+  /** A copy with concurrent versions for onMerge has become durable. */
   readonly versionsMet: (key: Key) => void
   /** A copy with timers was written. Its next timer is due at `wakesAt`; undefined if it has none any more. */
   readonly timersChanged: (key: Key, wakesAt: Millis | undefined) => void
@@ -122,10 +126,10 @@ export class Replica {
   /** The last dot issued for each recently written key. */
   readonly #issued = new LruMap<Key, Dot>(ISSUED_KEYS)
   /** Keys whose copies the disk failed to forget: they may be gone. */
-  readonly #unsure = new Set<Key>()
+  readonly #maybeDropped = new Set<Key>()
   #rules: RevisionRules
   /** Whether the disk refused the last store. */
-  #refuses = false
+  #isDiskRefusing = false
   #nextStore = 0
 
   constructor(init: ReplicaInit) {
@@ -139,7 +143,7 @@ export class Replica {
    * its copy because of this one.
    */
   read(key: Key, reader: Reader, fresh = false): void {
-    if (fresh && this.#unsure.has(key)) return this.#storeAndRead(key, reader)
+    if (fresh && this.#maybeDropped.has(key)) return this.#storeAndRead(key, reader)
     const entry = this.#entryOf(key, fresh)
     if (entry.durable === undefined) entry.readers.push(reader)
     else reader.copied(entry.durable)
@@ -163,7 +167,7 @@ export class Replica {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.durable !== undefined) return
     const isGone = isNothing(copy.record)
-    if (isGone) this.#unsure.delete(key)
+    if (isGone) this.#maybeDropped.delete(key)
     const found = isGone ? { ...this.#emptyCopy(), local: copy.local } : copy
     entry.durable = found
     entry.latest = found
@@ -213,17 +217,17 @@ export class Replica {
   written(id: number): void {
     const entry = this.#takeStoring(id)
     if (entry?.storing === undefined) return
-    this.#refuses = false
+    this.#isDiskRefusing = false
     const { changed, versionsMet, timersChanged, trees } = this.#init
     const { copy, acknowledge, before, after, timers } = entry.storing
     delete entry.storing
     delete entry.disowned
-    this.#unsure.delete(entry.key)
-    const isNews = entry.durable?.record !== copy.record
+    this.#maybeDropped.delete(entry.key)
+    const hasChanged = entry.durable?.record !== copy.record
     entry.durable = copy
     const isOwn = acknowledge.some(({ dots }) => dots.length > 0)
-    if (isNews) changed(entry.key, copy.record, isOwn)
-    if (isNews && isApart(copy.record, BEFORE_ALL)) versionsMet(entry.key)
+    if (hasChanged) changed(entry.key, copy.record, isOwn)
+    if (hasChanged && isApart(copy.record, BEFORE_ALL)) versionsMet(entry.key)
     if (timers !== undefined) timersChanged(entry.key, timers.wakesAt)
     trees.stored(before, after)
     for (const { growth } of acknowledge) trees.storage.release(growth)
@@ -236,12 +240,12 @@ export class Replica {
     const entry = this.#takeStoring(id)
     if (entry?.storing === undefined) return
     // While the disk refuses, no version leaves this node before it is durable. So the dots of refused ones may be issued again.
-    if (this.#refuses) this.#issued.delete(entry.key)
+    if (this.#isDiskRefusing) this.#issued.delete(entry.key)
     // Changes the actor, because other nodes may have seen dots that this disk has now lost.
-    if (!this.#refuses) this.#rules = { ...this.#rules, actor: actorOfStart(this.#rules.actor, 1) }
-    this.#refuses = true
+    if (!this.#isDiskRefusing) this.#rules = { ...this.#rules, actor: actorOfStart(this.#rules.actor, 1) }
+    this.#isDiskRefusing = true
     const refused = [...entry.storing.acknowledge, ...entry.unacknowledged]
-    if (entry.storing.forgets && entry.disowned === undefined) this.#unsure.add(entry.key)
+    if (entry.storing.forgets && entry.disowned === undefined) this.#maybeDropped.add(entry.key)
     delete entry.storing
     entry.unacknowledged = []
     entry.dirty = clean()
@@ -311,14 +315,14 @@ export class Replica {
     entry.latest = after
     if (trusted !== before.local) this.#init.localDropped?.()
     const { dirty } = entry
-    if (isNew || this.#unsure.has(entry.key)) dirty.record = true
+    if (isNew || this.#maybeDropped.has(entry.key)) dirty.record = true
     if (local !== before.local) dirty.local = true
     if (change.hint !== undefined) dirty.hints = new Set([...dirty.hints, change.hint])
     // A hint that is being stored belongs to a newer copy than the one that was handed over. It stays.
     const isRenewed = change.unhint !== undefined && entry.storing?.hints.has(change.unhint)
     if (change.unhint !== undefined && !isRenewed) dirty.unhints = new Set([...dirty.unhints, change.unhint])
     entry.unacknowledged.push({ writer, dots, growth })
-    if (dots.length > 0 && !this.#refuses && local === null) writer.made?.(record, dots)
+    if (dots.length > 0 && !this.#isDiskRefusing && local === null) writer.made?.(record, dots)
   }
 
   #forget(entry: Entry, record: ObjectRecord, writer: Writer): void {

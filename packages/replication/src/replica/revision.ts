@@ -1,9 +1,9 @@
-// Applies a change to a copy's record: the incoming record is merged, old entries of the version vector are pruned, and new versions
-// get their dots.
+// Applies a change to a copy's record, for replica.ts: the incoming record is merged, old entries of the version vector are pruned, and new
+// versions get their dots. A dot is the id of a version: the name of its writer (the actor) and a counter.
 //
 // When a database prunes its own entry, it no longer knows its counter. If it began again at 1, its new dots would look old
-// to every copy that still has the entry, and its writes would be silently lost. So the copy begins a new epoch then, in which its
-// dots are those of another actor (see model/record/version.ts).
+// to every copy that still has the entry, and its writes would be silently lost. So the copy then begins a new generation (an epoch), in
+// which it writes as another actor (see model/record/version.ts).
 import {
   type Actor,
   actorOf,
@@ -68,9 +68,9 @@ export function revise(
   }
 
   const { record: incoming, edits = [] } = change
-  const isWorthless = (other: ObjectRecord): boolean =>
+  const isPurgeableHere = (other: ObjectRecord): boolean =>
     isNothing(record) && edits.length === 0 && isPurgeable(other)
-  const merged = incoming === undefined || isWorthless(incoming) ? record : merge(record, incoming)
+  const merged = incoming === undefined || isPurgeableHere(incoming) ? record : merge(record, incoming)
   replaceRecord(pruned(merged, vectors))
   if (edits.length === 0) return { record, merged, dots: [], epoch }
 
@@ -84,9 +84,9 @@ export function revise(
 }
 
 /**
- * The copy's `local`, or what remains of it without its state if the disk has gone back in time. That shows when `record` knows a version
- * which this database made and the copy does not know: the node runs on a snapshot. A crash does not look like this, because a copy with
- * `local` tells other nodes only of durable versions (replica.ts).
+ * The copy's replica-local state (`local`), with the handlers' state removed if the disk was rolled back to a snapshot. A rollback shows
+ * when `record` has a version that this database wrote, but that the copy lacks. A crash cannot cause that, because a copy with `local`
+ * sends other nodes only durable versions (replica.ts).
  *
  * @param record the copy's record, merged with those of other nodes
  */
@@ -97,10 +97,10 @@ export function trustedLocal(
 ): Copy['local'] {
   if (copy.local === null || record === copy.record) return copy.local
   // Another node may still have entries that this copy has pruned.
-  const isFromThePast = Object.entries(pruned(record, vectors).context).some(
+  const wasRolledBack = Object.entries(pruned(record, vectors).context).some(
     ([name, counter]) => sameDatabase(name, actor) && counter > (copy.record.context[name] ?? 0)
   )
-  return isFromThePast ? withoutState(copy.local) : copy.local
+  return wasRolledBack ? withoutState(copy.local) : copy.local
 }
 
 function pruned(record: ObjectRecord, { vectorKeep, vectorGraceMs }: VectorOptions): ObjectRecord {

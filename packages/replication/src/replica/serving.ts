@@ -35,9 +35,9 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly requestBegan: () => void
   /** The keys that this node is a home of. */
   readonly ranges: () => Ranges | undefined
-  /** The record of a copy that this node asks the other homes about (see repair/long-absence.ts). */
+  /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
   readonly doubted: (key: Key) => ObjectRecord | undefined
-  /** When this database began. */
+  /** When this database began, or when the node returned from its latest long absence. */
   readonly since: () => Millis
 }
 

@@ -1,5 +1,5 @@
-// Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the limits. Durable copies are counted by the
-// same index entries as the hash trees. Space for writes in flight is reserved.
+// Storage quotas: counts the bytes of this node's copies, in total and by owner, and enforces the limits. An object's owner is the node
+// through which it was put. Durable copies are counted by the same index entries as the hash trees. Space for writes in flight is reserved.
 //
 // Only new versions that this node coordinates are refused, before anything is written. Copies of what other coordinators have
 // acknowledged, or are about to, are counted but never refused: an acknowledged version must not vanish because one home is full.

@@ -1,4 +1,5 @@
-// Summaries of a watched key: what a node reports about its copy (`Present`), and what a watcher has seen (`Shown`).
+// Decides whether a watcher (a client that follows an object's changes) is out of date. It compares two summaries of the object's versions:
+// what a node reports about its copy (`Present`), and what the watcher has been sent so far (`Shown`).
 import {
   descends,
   distinctSiblings,
@@ -27,7 +28,7 @@ export function presentOf(record: ObjectRecord, wall: Millis): Present {
   }
 }
 
-/** Whether the copy has something that was not shown: a write, or the end of a version that has expired since. */
+/** Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version. */
 export function isNewer({ context, versions }: Present, shown: Shown): boolean {
   if (!descends(shown.context, context)) return true
   return shown.versions !== undefined && shown.versions !== versions && descends(context, shown.context)

@@ -1,6 +1,7 @@
-// Subscriptions of other nodes to changes of this node's copies. A node subscribes when its clients watch an object.
+// Subscriptions of other nodes to changes of this node's copies. A node subscribes when its clients watch an object (watched-keys.ts). It
+// sends the message `watch`, and receives notices: `present` messages, which summarize the versions of the copy.
 //
-//   watch ──► present (the copy as it is) ──► present, each time that a change is durable ──► … until the time is over
+//   watch ──► present (the copy as it is) ──► present, each time that a change is durable ──► … until the subscription expires
 //
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the object. Others need not send it again.
 //
@@ -24,7 +25,7 @@ import { presentOf } from './present.ts'
 export interface SubscribersInit {
   readonly replica: Replica
   readonly counts: ReplicationCounts
-  /** Whether the node's version reads a form (model/peer-version.ts). */
+  /** Whether the node supports a protocol level, or form (model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -40,7 +41,7 @@ interface Subscription {
 }
 
 /** Maximum number of subscriptions, about 200 bytes each. */
-const SUBSCRIPTIONS = 100_000
+const MAX_SUBSCRIPTIONS = 100_000
 
 /** While there is no room, expired subscriptions are swept at most this often. Each sweep goes through all of them. */
 const SWEEP_MS = 1_000
@@ -49,7 +50,7 @@ const SWEEP_MS = 1_000
 const LONGEST_MS = 600_000
 
 /** Larger copies are not sent along; subscribers read them when needed. */
-const COPIED_BYTES = 32_768
+const MAX_ATTACHED_BYTES = 32_768
 
 /** A subscriber gets at most one copy in this time, because its watchers are not updated more often. */
 const PACE_MS = 50
@@ -62,7 +63,7 @@ export class Subscribers {
   #size = 0
   #sweptAt = Number.NEGATIVE_INFINITY
 
-  constructor(init: SubscribersInit, capacity = SUBSCRIPTIONS) {
+  constructor(init: SubscribersInit, capacity = MAX_SUBSCRIPTIONS) {
     this.#init = init
     this.#capacity = capacity
   }
@@ -86,14 +87,14 @@ export class Subscribers {
     const { now, wall, send, counts, reads } = this.#init
     const present = presentOf(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
-    const isSent = isOwn && bytes <= COPIED_BYTES
+    const mayAttach = isOwn && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
       const { id, until, copiedAt } = subscription
       if (until <= now()) {
         this.#remove(key, node)
         continue
       }
-      const isCopied = isSent && now() - copiedAt >= PACE_MS && reads(node, FORMS.copied)
+      const isCopied = mayAttach && now() - copiedAt >= PACE_MS && reads(node, FORMS.copied)
       if (isCopied) subscription.copiedAt = now()
       counts.add('noticesSent')
       send(node, { type: 'present', id, key, ...present, ...(isCopied ? { record } : {}) })

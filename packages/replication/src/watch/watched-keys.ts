@@ -5,7 +5,8 @@
 // A write is noticed at once, because a home sends a notice. The renewal is also the version check: its answer says what the home has. So
 // if a notice is lost, or a coordinator crashes before it sends one, the change is noticed by the next renewal.
 //
-// The node that coordinated a change sends its copy along. If that has all that the homes have, watchers are shown it without a read.
+// The node that coordinated a change sends its copy along. If it covers every version that the homes report, watchers get it without a
+// quorum read.
 //
 // If a home is down, the next node of the preference list is asked, because writes go there meanwhile. A node of an earlier version
 // sends no notices, so its copy is read at each renewal.
@@ -40,7 +41,7 @@ export interface WatchedKeysInit {
   readonly remote: RemoteCopies
   readonly rpcDeadline: () => Millis
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node's version reads a form (model/peer-version.ts). */
+  /** Whether the node supports a protocol level, or form (model/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly now: () => Millis
   readonly wall: () => Millis
@@ -64,8 +65,8 @@ interface Followed {
 /** Each key is renewed this often. Its subscriptions last three times as long. */
 const RENEW_MS = 5_000
 
-/** With many keys they are renewed less often: one in this many milliseconds. */
-const RENEWAL_MS = 10
+/** The minimum average time between two renewals. With many keys, each is therefore renewed less often than RENEW_MS. */
+const RENEWAL_SPACING_MS = 10
 
 /** How soon a home whose clock is behind is asked again whether a version has expired. */
 const EXPIRY_RETRY_MS = 1_000
@@ -91,9 +92,9 @@ export class WatchedKeys {
   }
 
   /**
-   * Whether homes have something that was not shown. `settled`: enough of them have it that a read quorum must find it.
+   * Whether the homes report a change that a watcher has not seen (`shown`). `settled`: enough of them have it that a read must find it.
    *
-   * It is also news if none of them has all that was shown: the object was lost, or deleted and then purged.
+   * It also counts as a change if no home has all that the watcher has seen: the object was lost, or deleted and then purged.
    */
   newsFor(key: Key, shown: Shown): 'none' | 'unsettled' | 'settled' {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
@@ -113,8 +114,8 @@ export class WatchedKeys {
     // Some of the nodes that reported may be unreachable by now. A strict read must not count them.
     if (copy === undefined || reports === undefined || strict) return undefined
     const present = [...reports.values()].filter((one) => one !== undefined)
-    const isAll = present.every(({ context }) => descends(copy.context, context))
-    return isAll && present.length >= (ownQuorum(copy) ?? quorum).r ? copy : undefined
+    const coversAll = present.every(({ context }) => descends(copy.context, context))
+    return coversAll && present.length >= (ownQuorum(copy) ?? quorum).r ? copy : undefined
   }
 
   /** The union of the homes' reports for the key. */
@@ -130,13 +131,13 @@ export class WatchedKeys {
 
   /** A home reports its versions. */
   heard(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
-    this.#take(from, key, { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }, record)
+    this.#store(from, key, { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }, record)
   }
 
   /** This node's own copy has changed. */
   changed(key: Key, record: ObjectRecord, isOwn: boolean): void {
     if (!this.#keys.has(key)) return
-    this.#take(this.#init.self, key, presentOf(record, this.#init.wall()), isOwn ? record : undefined)
+    this.#store(this.#init.self, key, presentOf(record, this.#init.wall()), isOwn ? record : undefined)
   }
 
   /** The node is down, so another one takes its place; or it is up again, and may have lost the subscription. */
@@ -161,7 +162,7 @@ export class WatchedKeys {
   #renewAll(isConcerned: (followed: Followed) => boolean): void {
     const concerned = [...this.#keys.values()].filter(isConcerned)
     for (const [at, followed] of concerned.entries())
-      this.#renewBy(followed, this.#init.now() + RENEWAL_MS * (at + 1))
+      this.#renewBy(followed, this.#init.now() + RENEWAL_SPACING_MS * (at + 1))
   }
 
   #renewBy(followed: Followed, at: Millis): void {
@@ -180,7 +181,7 @@ export class WatchedKeys {
   }
 
   get #renewMs(): Millis {
-    return Math.max(RENEW_MS, RENEWAL_MS * this.#keys.size)
+    return Math.max(RENEW_MS, RENEWAL_SPACING_MS * this.#keys.size)
   }
 
   #ask(followed: Followed, list: PreferenceList): void {
@@ -195,7 +196,7 @@ export class WatchedKeys {
 
   #askNode(node: NodeId, key: Key): void {
     const { self, replica, rpcs, remote, rpcDeadline, reads, wall } = this.#init
-    const copied = (record: ObjectRecord): void => this.#take(node, key, presentOf(record, wall()))
+    const copied = (record: ObjectRecord): void => this.#store(node, key, presentOf(record, wall()))
     if (node === self) return replica.read(key, { copied: ({ record }) => copied(record), refused: () => {} })
     if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { copied, failed: () => {} })
     const forMs = 3 * this.#renewMs
@@ -204,7 +205,7 @@ export class WatchedKeys {
     rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'watch', id, key, forMs }), caller)
   }
 
-  #take(from: NodeId, key: Key, present: Present, copy?: ObjectRecord): void {
+  #store(from: NodeId, key: Key, present: Present, copy?: ObjectRecord): void {
     const followed = this.#keys.get(key)
     if (followed?.reports.has(from) !== true) return
     const before = followed.reports.get(from)
