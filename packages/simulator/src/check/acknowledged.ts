@@ -1,11 +1,13 @@
 // Checks that no acknowledged write is lost.
 //
-// At the end of a run, the value of each acknowledged put can be read, or a later write has superseded it. That later write must be safe in
-// the same sense. The clients' history shows which write may supersede another one: a put or delete whose context covers it, or a delete
-// without a context that was not over when the put began. A client that never saw a version cannot have meant to replace it.
+// Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the run, its tag can be read or a safe write
+// has superseded it. Only two kinds of writes may supersede it, since a client that never saw a version cannot have meant to replace it:
 //
-// A write may be lost if W of the nodes that held it have died or lost their copies. With W = 1, it is also lost if its only holder slept
-// past the grace time.
+// - a put or delete whose context covers it;
+// - a delete without a context that had not finished when the put began.
+//
+// A loss is excused if W of the nodes that held the write have died or lost their copies. With W = 1, it is also excused if its only holder
+// was away for longer than tombstones are kept (sleepers.ts).
 import type { Dot, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
@@ -15,7 +17,7 @@ import { TagHistory, tagOf } from './tags.ts'
 import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
 
 export const acknowledged: Checker = (story, plan) => {
-  const fates = new Fates(story, plan)
+  const safety = new WriteSafety(story, plan)
   const holders = new Holders(story, plan)
   return story.operations.flatMap((operation): Violation[] => {
     const success = successOf(operation)
@@ -23,10 +25,10 @@ export const acknowledged: Checker = (story, plan) => {
     if (success?.op !== 'put' || tag === undefined) return []
     const dot = success.dots.at(-1)
     const { key } = operation.request
-    if (dot === undefined || fates.isSafe(operation, dot)) return []
+    if (dot === undefined || safety.isSafe(operation, dot)) return []
     const lost = [...holders.lost(key, dot), ...holders.sleptAlone(key, dot)]
     if (lost.length >= quorumOf(plan, key).w) return []
-    const isHeld = fates.tags.isHeld(key, tag)
+    const isHeld = safety.tags.isHeld(key, tag)
     const missing = isHeld ? 'cannot be read, though a disk has it' : 'is lost'
     const message = `${tag}, acknowledged by call ${operation.call} as ${nameOf(key, dot)}, ${missing}; lost holders: ${lost.join(' ') || 'none'}`
     return [{ check: 'acknowledged', message, at: operation.answers[0]?.at ?? operation.askedAt }]
@@ -34,7 +36,7 @@ export const acknowledged: Checker = (story, plan) => {
 }
 
 /** Finds out whether a write is safe: it can be read, or a safe write has superseded it. */
-class Fates {
+class WriteSafety {
   readonly tags: TagHistory
   readonly #story: Story
   readonly #plan: Plan
@@ -81,7 +83,7 @@ class Fates {
     const { key } = write.request
     if (by === write) return false
     const tag = tagOf(write.request) as string
-    // Two coordinators may have carried out the same put, as two events. A client that has seen one of them has seen the put.
+    // Two coordinators may have carried out the same put, as two versions. A client that has seen one of them has seen the put.
     const covers = (context: VersionVector): boolean =>
       knows(context, dot) || this.tags.dotsOf(key, tag).some((equal) => knows(context, equal))
     const program = this.#plan.keys.find((plan) => plan.key === key)?.program

@@ -1,4 +1,5 @@
-// Checks the answers to clients: each request gets exactly one, no error is needless, and every value was written by a client.
+// Checks the answers to clients: each request gets exactly one, no request fails without a cause, and every value was written by a client.
+// Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
 import type { Dot } from '@halley/model'
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
@@ -84,7 +85,7 @@ export const available: Checker = (story, plan) => {
     if (phase !== 'last look' && (!calm || askedAt < foundedAt)) return []
     const { code, details } = first.response.failure
     if (!NETWORK_ERRORS.has(code)) return []
-    // A retry is in doubt if another node has written the object, which any home may do with a plain value.
+    // The outcome of a retry is unknown if another node has written the object, which any home may do with a plain value.
     if (details?.outcome === 'unknown' && request.key !== LEDGER) return []
     const { n, r, w } = quorumOf(plan, request.key)
     // Too few nodes are left for a quorum.

@@ -23,10 +23,10 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
   const nodes = new Budgets({ most: nodeMicros, perMs: nodeMicros / MS })
   const begun = new Set<string>()
   const paused = new Map<NodeId, Millis>()
-  const keeps = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
+  const keepsOverdrafts = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
   const found: Violation[] = []
-  // An owner's put may run despite an overdraft, and may begin with a merge. Only the turn's next handler shows whether a merge was part of
-  // such a put.
+  // An owner's put may run despite an overdraft, and may begin with a merge. So a merge over budget is held back here, by turn (one event
+  // at one node). It is excused if the turn's next handler shows that it was part of such a put.
   const merging = new Map<string, Violation>()
   for (const event of events) {
     const { node, at } = event
@@ -36,7 +36,7 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
         break
       case 'crashed':
         nodes.forget(node)
-        if (keeps && (paused.get(node) ?? 0) + WRITTEN_MS < at)
+        if (keepsOverdrafts && (paused.get(node) ?? 0) + WRITTEN_MS < at)
           objects.forget(node, (left, spentAt) => left < 0 && spentAt + WRITTEN_MS < at)
         else objects.forget(node)
         for (const turn of begun) if (turn.startsWith(`${node} `)) begun.delete(turn)

@@ -4,9 +4,9 @@
 // There are three exceptions:
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
-// - Vectors dropped entries while a fault lasted (bringsBack in versions.ts).
-// - A node was away past the grace time, and fewer than two homes stayed up throughout to tell it about the deletion; or it was running but
-//   cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
+// - Version vectors were pruned while a fault lasted (bringsBack in versions.ts).
+// - A node was away for longer than tombstones are kept (the grace time), and fewer than two homes stayed up throughout to tell it about
+//   the deletion; or it was running but cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { Holders } from './holders.ts'

@@ -1,6 +1,6 @@
 // Checks that a put supersedes what its context covers. Wherever the put is known, the versions that its client had read before are gone.
 //
-// This does not hold if vectors drop entries while a fault lasts (bringsBack in versions.ts).
+// This does not hold if version vectors are pruned while a fault lasts (bringsBack in versions.ts).
 import type { Dot, Key, VersionVector } from '@halley/model'
 import { type Checker, type Stored, successOf, type Violation } from './story.ts'
 import { bringsBack, knows, nameOf } from './versions.ts'
@@ -13,11 +13,11 @@ interface Write {
 
 export const causality: Checker = ({ operations, stores }, plan) => {
   if (bringsBack(plan)) return []
-  const passive = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const writes = new Map<Key, Write[]>()
   for (const operation of operations) {
     const { request, call } = operation
-    if (request.op !== 'put' || request.context === undefined || !passive.has(request.key)) continue
+    if (request.op !== 'put' || request.context === undefined || !plainKeys.has(request.key)) continue
     const success = successOf(operation)
     if (success?.op !== 'put') continue
     const { key, context } = request

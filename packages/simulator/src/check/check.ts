@@ -1,4 +1,5 @@
-// The list of all checkers. Each tests one of Halley's guarantees, and has the name under which its violations are reported.
+// The list of all checkers. Each reads the trace of a simulated run (story.ts) and tests one of Halley's guarantees. It has the name under
+// which its violations are reported.
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { acknowledged } from './acknowledged.ts'

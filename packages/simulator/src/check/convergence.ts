@@ -1,4 +1,6 @@
 // Checks that replicas converge: in the end, all homes of a key hold the same record, and objects with an onMerge have a single version.
+//
+// A run ends with a healing phase, in which all faults are over and clients are idle. Then every key is read.
 import type { Key, NodeId, ObjectRecord } from '@halley/model'
 import { isCalm, isScarce, type KeyPlan, type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING, MERGING } from '../world/programs.ts'
@@ -96,13 +98,14 @@ export const merged: Checker = (story, plan) => {
 /**
  * Some objects end with a single version:
  *
- * - A cart merges its versions when it is read. This needs one successful read if handlers have hardly any budget.
+ * - A cart or a ledger (world/programs.ts) merges its versions when it is read. If handlers have hardly any budget, this is required only
+ *   after a successful final read.
  * - In a run without faults, so does every object that accumulates what is put, because its coordinator is the only writer. This does not
  *   hold for a put from before the members of a ring knew each other.
  */
 export const single: Checker = (story, plan) =>
   plan.keys
-    .filter((key) => isOne(key, story, plan))
+    .filter((key) => mustEndWithOneVersion(key, story, plan))
     .flatMap(({ key }) => homesOf(story, plan, key).map((node) => ({ node, key })))
     .flatMap(({ node, key }): Violation[] => {
       const record = story.held.get(key)?.get(node)
@@ -113,7 +116,7 @@ export const single: Checker = (story, plan) =>
     })
 
 /** Whether the object has to end with a single version. */
-function isOne({ key, program = '' }: KeyPlan, story: Story, plan: Plan): boolean {
+function mustEndWithOneVersion({ key, program = '' }: KeyPlan, story: Story, plan: Plan): boolean {
   if (program === 'cart' || program === 'ledger')
     return !isScarce(plan) || story.operations.some((one) => isLastLook(one, key))
   if (!COLLECTING.has(program) || !isCalm(plan)) return false

@@ -1,4 +1,4 @@
-// Checks that a get with a side effect has it once: an object that counts its gets never counts more than there were.
+// Checks that the side effect of a get happens at most once: an object that counts its gets never counts more than clients have sent.
 import { decodeValue } from '@halley/model'
 import { VISITS } from '../plan/draw/counting.ts'
 import { overtaken } from './once.ts'

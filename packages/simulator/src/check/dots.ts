@@ -1,4 +1,5 @@
-// Checks that a dot always names the same version: on all disks and in all messages, before and after every crash, it has the same content.
+// Checks that a dot, the id of a write, always names the same version. On all disks and in all messages, before and after every crash, it
+// has the same content.
 import type { Key, ObjectRecord, Sibling } from '@halley/model'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
@@ -10,14 +11,14 @@ export const dots: Checker = ({ events }) => {
   const asked = new Map<string, Key>()
   for (const event of events) {
     if (event.type === 'stored') {
-      if (event.record !== undefined) contents.look(event.key, event.record, event)
+      if (event.record !== undefined) contents.observe(event.key, event.record, event)
     } else if (event.type === 'sent') {
       const { message, node, to } = event
       if (message.type === 'read') asked.set(`${node}>${to} ${message.id}`, message.key)
-      else if (message.type === 'write') contents.look(message.key, message.record, event)
+      else if (message.type === 'write') contents.observe(message.key, message.record, event)
       else if (message.type === 'record') {
         const key = asked.get(`${to}>${node} ${message.id}`)
-        if (key !== undefined) contents.look(key, message.record, event)
+        if (key !== undefined) contents.observe(key, message.record, event)
       }
     }
   }
@@ -30,7 +31,7 @@ class Contents {
   readonly #contents = new Map<string, string>()
   readonly #seen = new WeakSet<Sibling | ObjectRecord>()
 
-  look(key: Key, record: ObjectRecord, event: TraceEvent): void {
+  observe(key: Key, record: ObjectRecord, event: TraceEvent): void {
     if (this.#seen.has(record)) return
     this.#seen.add(record)
     for (const sibling of record.siblings) {

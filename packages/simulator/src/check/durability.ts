@@ -1,4 +1,4 @@
-// Checks that an acknowledged write is durable: before the answer, at least W disks have stored each of its events. They may lose them
+// Checks that an acknowledged write is durable: before the answer, at least W disks have stored each of its versions. They may lose them
 // later, even while the coordinator waits for the last disk.
 //
 // One exception: a value may have expired longer ago than the grace time when it is written, because the client's node slept. Nodes without

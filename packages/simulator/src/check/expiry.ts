@@ -11,12 +11,12 @@ interface Setting {
 }
 
 export const expiry: Checker = ({ events, operations, byCall }, plan) => {
-  const passive = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const expires = new Map<string, Millis>()
   for (const { request } of operations) {
     const tag = tagOf(request)
     if (tag === undefined || request.op !== 'put' || request.expiresAt === undefined) continue
-    if (passive.has(request.key)) expires.set(nameOf(request.key, tag), request.expiresAt)
+    if (plainKeys.has(request.key)) expires.set(nameOf(request.key, tag), request.expiresAt)
   }
   if (expires.size === 0) return []
   const settings = new Map<NodeId, Setting[]>()

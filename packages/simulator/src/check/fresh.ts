@@ -1,11 +1,11 @@
 // Checks that reads are as fresh as overlapping quorums make them.
 //
-// When a get begins, each replica covers certain events. The coordinator reads at least R replicas, and its own copy. So the answer must
-// cover every event that any R of those replicas would have reported. This implies what clients rely on: they read their own writes,
-// and never read an older state than before, if the quorums overlap and no fallback stood in. An origin that sends its versions along with
-// the get counts as read.
+// When a get begins, the version vector of each replica covers certain writes ("events"). The coordinator reads at least R replicas, and
+// its own copy. So the answer must cover every write that any R of those replicas would have reported. If quorums overlap and no fallback
+// stood in, this implies what clients rely on: read-your-writes and monotonic reads. If the client's node sends its versions along with the
+// get, it counts as a replica that was read.
 //
-// A copy does not count if its node has since been away for longer than the grace time.
+// A copy does not count if its node has since been away for longer than tombstones are kept (sleepers.ts).
 import type { Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'

@@ -1,11 +1,11 @@
-// Checks that the copy on a disk grows monotonically. The next record covers all events that the previous one covered, also after a crash,
+// Checks that the copy on a disk grows monotonically. Its version vector covers all writes that it covered before, also after a crash,
 // and superseded versions do not come back.
 //
 // There are three exceptions:
 //
 // - The copy was damaged.
-// - Vectors drop old entries. An entry may be dropped if it is neither new nor among the latest ones, and if its actor has no version in
-//   the record.
+// - Version vectors are pruned. An entry may be dropped if it is old, the vector has enough others, and its writer (actor) has no version
+//   in the record.
 // - After an absence longer than the grace time, a node discards a copy of which the homes know no version. The same store may contain the
 //   copy that they have instead.
 import type { ObjectRecord, VersionVector } from '@halley/model'
@@ -34,7 +34,7 @@ export const growth: Checker = (story, plan) => {
 function shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: Plan): Violation[] {
   const check = 'growth'
   const violations: Violation[] = []
-  if (!knowsAll(record.context, withoutOld(before, record, plan)))
+  if (!knowsAll(record.context, requiredEntries(before, record, plan)))
     violations.push({ check, message: `${node} forgot events of ${key}`, at })
   // One store may contain two changes. The first may drop an entry, and the second may then bring an old version back.
   for (const dot of bringsBack(plan) ? [] : resurrected(before, record)) {
@@ -60,15 +60,15 @@ function isGivenUp(before: ObjectRecord, { node, record, at }: Stored, absences:
  * The entries of `before` that the next record must still cover. One store may contain two changes: the first drops an entry, and the
  * second may bring an older state of it back.
  */
-function withoutOld(before: ObjectRecord, after: ObjectRecord, plan: Plan): VersionVector {
+function requiredEntries(before: ObjectRecord, after: ObjectRecord, plan: Plan): VersionVector {
   const { vectorKeep, vectorGraceMs } = plan.world.node
   const latest = Math.max(0, ...Object.values(after.times ?? {}))
   const mayForget = Object.keys(after.context).length >= vectorKeep
-  const mayGo = (actor: string): boolean => {
+  const mayBePruned = (actor: string): boolean => {
     const isThere = after.siblings.some(({ dot }) => dot.actor === actor)
     const isOld = (before.times?.[actor] ?? 0) < latest - vectorGraceMs / 1_000
     const isGone = !isThere && after.context[actor] === undefined
     return mayForget && isOld && (isGone || bringsBack(plan))
   }
-  return Object.fromEntries(Object.entries(before.context).filter(([actor]) => !mayGo(actor)))
+  return Object.fromEntries(Object.entries(before.context).filter(([actor]) => !mayBePruned(actor)))
 }

@@ -25,21 +25,21 @@ const NOTHING: VersionVector = {}
 const EMPTY: ObjectRecord = { context: NOTHING, siblings: [] }
 
 export const hints: Checker = (story, plan) => {
-  const keeping = new Keeping(story, plan)
+  const tracker = new HintTracker(story, plan)
   for (const event of story.events) {
-    if (event.type === 'started' || event.type === 'clock') keeping.set(event)
-    else if (event.type === 'stored') keeping.stored(event)
-    else if (event.type === 'located') keeping.located(event)
-    else if (event.type === 'members') keeping.heard(event)
-    else if (event.type === 'received') keeping.received(event)
-    else if (event.type === 'sent') keeping.sent(event)
+    if (event.type === 'started' || event.type === 'clock') tracker.clockSet(event)
+    else if (event.type === 'stored') tracker.stored(event)
+    else if (event.type === 'located') tracker.located(event)
+    else if (event.type === 'members') tracker.heard(event)
+    else if (event.type === 'received') tracker.received(event)
+    else if (event.type === 'sent') tracker.sent(event)
   }
-  return keeping.violations
+  return tracker.violations
 }
 
 type Of<T extends TraceEvent['type']> = TraceEvent & { readonly type: T }
 
-class Keeping {
+class HintTracker {
   readonly violations: Violation[] = []
   readonly #story: Story
   readonly #plan: Plan
@@ -48,9 +48,9 @@ class Keeping {
   readonly #keptCopies = new Map<string, ObjectRecord>()
   readonly #clocks = new Map<NodeId, ClockOptions>()
   /** All hints that were ever on a disk, as `node key home`. */
-  readonly #kept = new Set<string>()
+  readonly #everHinted = new Set<string>()
   /** Hints that a node was asked to keep, by `node sender message`. */
-  readonly #sent = new Map<string, string>()
+  readonly #requestedHints = new Map<string, string>()
   /** All preference lists that a node has found for a key, by `node key`. */
   readonly #lists = new Map<string, Set<readonly NodeId[]>>()
   /** In a ring: the members that each node has heard of. */
@@ -62,7 +62,7 @@ class Keeping {
     this.#plan = plan
   }
 
-  set({ node, clock }: Of<'started' | 'clock'>): void {
+  clockSet({ node, clock }: Of<'started' | 'clock'>): void {
     this.#clocks.set(node, clock)
   }
 
@@ -94,21 +94,21 @@ class Keeping {
       this.heard({ node, members: [...known.values()] })
     }
     if (message.type !== 'write' || message.hint === undefined || message.hint === node) return
-    this.#sent.set(`${node} ${from} ${message.id}`, `${node} ${message.key} ${message.hint}`)
+    this.#requestedHints.set(`${node} ${from} ${message.id}`, `${node} ${message.key} ${message.hint}`)
   }
 
   sent(event: Of<'sent'>): void {
     const { node, to, message, at } = event
-    if (message.type === 'write') this.#handed(node, message, at)
+    if (message.type === 'write') this.#checkHintedHome(node, message, at)
     if (message.type !== 'stored') return
-    const hint = this.#sent.get(`${node} ${to} ${message.id}`)
-    if (hint === undefined || this.#kept.has(hint)) return
+    const hint = this.#requestedHints.get(`${node} ${to} ${message.id}`)
+    if (hint === undefined || this.#everHinted.has(hint)) return
     const problem = `${node} says that it keeps a copy for a home, and has no hint of it: ${hint}`
     this.violations.push({ check: 'hints', message: problem, at })
   }
 
   // The sender may only name a home from one of the preference lists that it has found.
-  #handed(node: NodeId, { key, hint }: Message & { type: 'write' }, at: Millis): void {
+  #checkHintedHome(node: NodeId, { key, hint }: Message & { type: 'write' }, at: Millis): void {
     const lists = this.#lists.get(`${node} ${key}`)
     if (hint === undefined || lists === undefined) return
     const { n } = quorumOf(this.#plan, key)
@@ -129,7 +129,7 @@ class Keeping {
     }
     if (record !== undefined) this.#disks.set(name, record)
     for (const home of added) {
-      this.#kept.add(`${name} ${home}`)
+      this.#everHinted.add(`${name} ${home}`)
       this.#keptCopies.set(`${name} ${home}`, this.#disks.get(name) ?? EMPTY)
     }
   }

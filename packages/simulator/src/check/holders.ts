@@ -1,5 +1,5 @@
-// A helper for checkers: finds out which nodes held an event, and which of them lost it through no fault of their own, because they died,
-// their copy was damaged, or they were away for longer than the grace time.
+// A helper for checkers: finds out which nodes held a write (an "event", named by its dot), and which of them lost it through no fault of
+// their own, because they died, their copy was damaged, or they were away for longer than the grace time.
 import type { Dot, Key, NodeId, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'

@@ -1,9 +1,9 @@
-// Checks that a node that is not a home of a key drops its copy only if all homes cover the events of that copy.
+// Checks that a node that is not a home of a key drops its copy (a leftover) only if all homes know every write in it.
 //
-// There are three exceptions:
+// There are three exceptions, all about the grace time, for which tombstones are kept:
 //
 // - The object was deleted or has expired, and the grace time has passed.
-// - The copy is older than the grace time, no home knows any of its versions, and each of them was superseded once.
+// - The copy is older than the grace time, no home knows any of its versions, and each of them has been superseded.
 // - The copy is from before the node slept past the grace time, no home knows any of its versions, and two homes were up all the time.
 import type { Dot, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'

@@ -1,7 +1,8 @@
 // Checks that a call with an id has at most one effect, however often it is retried (docs/client.md, "Retries").
 //
-// The ledger (world/programs.ts) counts how often each call has changed it, and names the call that made each version. Two of the manual's
-// exceptions apply to it: two coordinators that do not see each other's write, and a first attempt that its own retry has overtaken.
+// The test object is the ledger (world/programs.ts). It counts how often each call has changed it, and names the call that made each
+// version. As the manual says, a call may still run twice in two cases: two coordinators do not see each other's write, or a retry
+// overtakes its own first attempt.
 import { decodeValue, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
@@ -41,7 +42,7 @@ function ledgerRuns(story: Story): Violation[] {
   const seen = new Set<string>()
   /** The record in which a node first showed a version that a call had made, by `node call`. */
   const made = new Map<string, { readonly record: ObjectRecord; readonly at: Millis }>()
-  const look = (node: NodeId, record: ObjectRecord, at: Millis): void => {
+  const checkRecord = (node: NodeId, record: ObjectRecord, at: Millis): void => {
     for (const { dot, state, kind } of record.siblings) {
       const name = nameOf(LEDGER, dot)
       if (kind !== 'value' || seen.has(name)) continue
@@ -65,7 +66,7 @@ function ledgerRuns(story: Story): Violation[] {
   for (const event of story.events) {
     const written = event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
     const { key, record } = event.type === 'stored' ? event : (written ?? {})
-    if (key === LEDGER && record !== undefined) look(event.node, record, event.at)
+    if (key === LEDGER && record !== undefined) checkRecord(event.node, record, event.at)
   }
   return [...violations.values()]
 }

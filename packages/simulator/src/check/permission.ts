@@ -1,4 +1,5 @@
-// Checks that the events of an object do not interfere: one handler runs at a time, and only one coordinator has permission to write.
+// Checks that the events of an object do not interfere: only one coordinator has permission to write (`permission`), a paused
+// node does not execute an obsolete put (`late`), and one handler runs at a time (`serial`).
 import type { ClientRequest, Key, Millis, NodeId } from '@halley/model'
 import { WAITS } from '../world/sandbox.ts'
 import { type Checker, successOf, type Violation } from './story.ts'
@@ -57,15 +58,15 @@ export const permission: Checker = ({ events, byCall }, plan) => {
 }
 
 /**
- * A node that was paused does not make a put that was handed to it meanwhile, if the client has had its answer by then. Objects with
- * handlers are left out, because their later versions may contain the same tag.
+ * A put that reaches a paused node is not executed when the node resumes, if the client has had its answer by then. Puts are recognised by
+ * their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
  */
 export const late: Checker = ({ events, operations }, plan) => {
-  const passive = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const answeredAt = new Map<string, Millis>()
   for (const { request, answers } of operations) {
     const tag = tagOf(request)
-    if (tag !== undefined && passive.has(request.key) && answers[0] !== undefined)
+    if (tag !== undefined && plainKeys.has(request.key) && answers[0] !== undefined)
       answeredAt.set(`${request.key} ${tag}`, answers[0].at)
   }
   const resumesAt = new Map<NodeId, Millis>()

@@ -1,4 +1,4 @@
-// Checks that a signed request is accepted whichever way it takes, and that a forged one is refused.
+// Checks the proofs (signatures) of users: a signed request is accepted whichever way it takes, and a forged one is refused.
 import { VERIFIER } from '../world/users.ts'
 import type { Checker, Violation } from './story.ts'
 

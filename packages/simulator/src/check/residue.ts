@@ -8,7 +8,7 @@ import type { Checker, Story, Violation } from './story.ts'
 export const residue: Checker = (story, plan) => {
   const { events, gone } = story
   const check = 'residue'
-  const tried = isScarce(plan) || triesForEver(story, plan)
+  const mayRetryForever = isScarce(plan) || triesForEver(story, plan)
   const violations: Violation[] = []
   const excused = new Map<string, number>()
   for (const event of events) {
@@ -22,7 +22,7 @@ export const residue: Checker = (story, plan) => {
     }
     if (event.type !== 'load') continue
     for (const [what, count] of Object.entries(event.load)) {
-      if (tried && what !== 'hints') continue
+      if (mayRetryForever && what !== 'hints') continue
       const allowed = what === 'hints' ? (excused.get(event.node) ?? 0) : 0
       if (count > allowed) violations.push({ check, message: `${event.node} still has ${count} ${what}` })
     }

@@ -17,11 +17,11 @@ export const ring: Checker = (story, plan) => {
   ]
 }
 
-/** Live nodes that know other members than the first one. */
+/** Live nodes whose list of members differs from that of the first live node. */
 function disagreements(story: Story): Violation[] {
   const [first, ...others] = liveNodes(story).map((node) => ({
     node,
-    known: shown(story.members.get(node) ?? [])
+    known: membersText(story.members.get(node) ?? [])
   }))
   if (first === undefined) return []
   return others
@@ -91,7 +91,7 @@ function removedNodes({ members }: Story): Set<string> {
 }
 
 /** The members as text, which is equal for equal members. */
-function shown(members: readonly Member[]): string {
+function membersText(members: readonly Member[]): string {
   return members
     .map(({ id, status, stamp }) => `${id}:${stamp}${status === 'left' ? '†' : ''}`)
     .sort()

@@ -1,6 +1,6 @@
 // Checks the storage quotas: that of each owner, and that of all objects together.
 //
-// A coordinator whose disk has been too full for a while does not write a version that takes more room than the versions it replaces.
+// A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
 // Deleting is always possible, and copies that other coordinators have written are always accepted. The checker computes the sizes from the
 // stores in the trace. budgets.ts checks that a refused put has written nothing.
 import {
@@ -33,17 +33,17 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
   /** All records that any disk ever held, by key. */
   const records = new Map<string, ObjectRecord[]>()
   const makers = new Makers()
-  /** Versions that their makers have stored, or whose makers could not. The latter may come back from nodes that were told of them. */
+  /** Versions that their coordinator (maker) has stored, or failed to store. The latter may come back from nodes that received them. */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their makers. */
   const sent = new Map<string, Set<string>>()
   const found: Violation[] = []
   for (const event of events) {
     const { node, at } = event
-    const books = disks.get(node) ?? new DiskUsage()
-    disks.set(node, books)
-    if (event.type === 'started' || event.type === 'clock') books.begin(at)
-    if (event.type === 'paused') books.begin(at + event.ms)
+    const usage = disks.get(node) ?? new DiskUsage()
+    disks.set(node, usage)
+    if (event.type === 'started' || event.type === 'clock') usage.begin(at)
+    if (event.type === 'paused') usage.begin(at + event.ms)
     makers.note(event)
     if (event.type === 'sent' && event.message.type === 'write') {
       const { key, record } = event.message
@@ -60,19 +60,19 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
       return makers.of(name) === node && !seen.has(name)
     })
     for (const { dot } of fresh) seen.add(nameOf(key, dot))
-    const came = books.store(event)
+    const change = usage.store(event)
     const ever = records.get(key) ?? []
     records.set(key, ever)
     if (record !== undefined) ever.push(record)
     // A store with versions that this node has not made comes from another coordinator. Local state never does.
-    if (record !== undefined && (fresh.length === 0 || fresh.length < came.versions)) continue
+    if (record !== undefined && (fresh.length === 0 || fresh.length < change.versions)) continue
     if (fresh.length > 0 && fresh.every(({ kind }) => kind === 'tombstone')) continue
-    for (const [owner, bytes] of came.grown) {
+    for (const [owner, bytes] of change.grown) {
       if (owner === NOBODY || bytes <= 0) continue
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
-      const least = books.least(owner, at)
+      const least = usage.least(owner, at)
       if (least <= allowed) continue
-      const replaced = replacedRemotely(books.copyOf(key).record, came.before, ever)
+      const replaced = replacedRemotely(usage.copyOf(key).record, change.before, ever)
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
       const what =
         record === undefined

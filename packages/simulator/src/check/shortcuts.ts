@@ -1,5 +1,5 @@
 // Checks the two ways of a get that save a round trip, `checked` and `with-copy` (packages/node/src/request/plan.ts). They must still read
-// as many copies as a forwarded get does.
+// as many copies as a forwarded get does. Also checks `old-hedge`, a get that a node of version 0.1 sends to a second coordinator.
 import type { Key, Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
@@ -8,9 +8,9 @@ import { knowsAll, nameOf } from './versions.ts'
 
 /** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
 export const checked: Checker = ({ events }) => {
-  /** What second homes and others have answered, by `origin rpc`. */
+  /** The version vectors in the answers to reads, by `origin rpc`. The origin is the client's node. */
   const copies = new Map<string, VersionVector>()
-  /** For each such answer: the read that the origin sent just before the request. */
+  /** For each answer from a coordinator's own copy: the read of the second home, which the origin sent just before the request. */
   const checks = new Map<readonly Reply[], string>()
   const violations: Violation[] = []
   for (const event of events) {

@@ -1,4 +1,5 @@
-// A helper for checkers: finds the nodes that were away for longer than the grace time, asleep ("sleepers") or cut off. Their old copies
+// A helper for checkers: finds the nodes that were away for longer than the grace time, for which tombstones are kept. They were
+// either asleep ("sleepers") or cut off. Their old copies
 // may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy if the homes that stayed
 // up know none of its versions. The rules are in replication/src/repair/long-absence.ts.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'

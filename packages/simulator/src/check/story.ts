@@ -59,7 +59,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
   const damages = new Set<string>()
   const clocks = new Map<NodeId, ClockOptions>()
   let latestReading = 0
-  const look = (at: Millis, clock: ClockOptions | undefined): void => {
+  const noteClock = (at: Millis, clock: ClockOptions | undefined): void => {
     if (clock !== undefined) latestReading = Math.max(latestReading, readingOf(clock, at))
   }
   for (const event of events) {
@@ -70,7 +70,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
         clocks.set(event.node, event.clock)
         break
       case 'clock':
-        look(event.at, clocks.get(event.node))
+        noteClock(event.at, clocks.get(event.node))
         clocks.set(event.node, event.clock)
         break
       case 'gone':
@@ -95,7 +95,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
       }
     }
   }
-  for (const clock of clocks.values()) look(events.at(-1)?.at ?? 0, clock)
+  for (const clock of clocks.values()) noteClock(events.at(-1)?.at ?? 0, clock)
   const operations = joinAttempts(byCall.values())
   return {
     events,

@@ -1,5 +1,5 @@
-// Checks that in a strict ring a get sees every write that was acknowledged before it began, whatever fails and however the network is
-// split.
+// Checks strict quorums, in which only homes count and fallbacks do not. In a ring with this option, a get sees every write that was
+// acknowledged before it began, whatever fails and however the network is partitioned.
 //
 // This holds once all members know each other, while they stay the same, no copy is damaged, and quorums overlap.
 import { type Plan, quorumOf } from '../plan/plan.ts'
@@ -8,10 +8,10 @@ import { type Checker, successOf, type Violation } from './story.ts'
 import { EVER_MS, knows, nameOf, remembered } from './versions.ts'
 
 /** Steps after which other nodes are homes, or a home has lost its copy. */
-const MOVES: ReadonlySet<string> = new Set(['join', 'die', 'leave', 'remove', 'corrupt', 'sleep'])
+const DISPLACING_FAULTS: ReadonlySet<string> = new Set(['join', 'die', 'leave', 'remove', 'corrupt', 'sleep'])
 
 export const strict: Checker = (story, plan) => {
-  if (!plan.world.node.strict || plan.faults.some((step) => MOVES.has(step.do))) return []
+  if (!plan.world.node.strict || plan.faults.some((step) => DISPLACING_FAULTS.has(step.do))) return []
   const foundedAt = ringFoundedAt(story)
   const writes = story.operations.flatMap((operation) => {
     const success = successOf(operation)

@@ -45,10 +45,10 @@ export class TagHistory {
   /** Tags that the final read (the "last look") returned, as `key tag`. */
   readonly #readable = new Set<string>()
   /** Keys that the final read could read. */
-  readonly #looked = new Set<Key>()
+  readonly #keysRead = new Set<Key>()
   /** Tags that a disk holds at the end, as `key tag`. */
   readonly #held = new Set<string>()
-  /** The events that ever stored the tag. */
+  /** The dots (ids) of the versions that ever contained the tag. */
   readonly #dots = new Map<string, Map<string, Dot>>()
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
@@ -70,14 +70,14 @@ export class TagHistory {
 
   /** Whether the final read returned the tag. If it could not read the key, a disk that holds the tag suffices. */
   isReadable(key: Key, tag: string): boolean {
-    return this.#readable.has(`${key} ${tag}`) || (!this.#looked.has(key) && this.isHeld(key, tag))
+    return this.#readable.has(`${key} ${tag}`) || (!this.#keysRead.has(key) && this.isHeld(key, tag))
   }
 
   isHeld(key: Key, tag: string): boolean {
     return this.#held.has(`${key} ${tag}`)
   }
 
-  /** The events that ever stored the tag. Several coordinators may have carried out the same put. */
+  /** The dots of the versions that ever contained the tag. Several coordinators may have carried out the same put. */
   dotsOf(key: Key, tag: string): Dot[] {
     return [...(this.#dots.get(`${key} ${tag}`)?.values() ?? [])]
   }
@@ -103,7 +103,7 @@ export class TagHistory {
       this.#see(`${client} ${key} ${tag}`, at)
       if (phase === 'last look') this.#readable.add(`${key} ${tag}`)
     }
-    if (phase === 'last look') this.#looked.add(key)
+    if (phase === 'last look') this.#keysRead.add(key)
   }
 
   #see(what: string, at: Millis): void {

@@ -13,14 +13,14 @@ import { bringsBack } from './versions.ts'
 const check = 'timers'
 
 export const timers: Checker = (story, plan) => [
-  // An event runs again if its result finds no room, or if the version before it comes back.
+  // An event may run again if a storage quota refuses its result, or if the version before it comes back.
   ...(isCalm(plan) && !lacksRoom(plan) && !bringsBack(plan) ? runTwice(story) : []),
   ...repeated(story),
-  ...(isScarce(plan) ? [] : forgotten(story, plan)),
-  ...stopped(story)
+  ...(isScarce(plan) ? [] : overdue(story, plan)),
+  ...lostTimers(story)
 ]
 
-/** Events of objects that ran twice, in a calm run. */
+/** Events of objects that ran twice, in a run without faults. */
 function runTwice({ events }: Story): Violation[] {
   const ran = new Set<string>()
   const found: Violation[] = []
@@ -47,7 +47,7 @@ function repeated({ events }: Story): Violation[] {
 }
 
 /** Timers that have been long overdue at the end, although enough nodes are left for a quorum. */
-function forgotten(story: Story, plan: Plan): Violation[] {
+function overdue(story: Story, plan: Plan): Violation[] {
   const clocks = new Map<string, ClockOptions>()
   for (const event of story.events)
     if (event.type === 'started' || event.type === 'clock') clocks.set(event.node, event.clock)
@@ -71,8 +71,8 @@ function forgotten(story: Story, plan: Plan): Violation[] {
   return found
 }
 
-/** Versions of a `clock` that lost their timer before it had run often enough. */
-function stopped({ held }: Story): Violation[] {
+/** Versions of the test object `clock` (world/programs.ts) that lost their timer before it had run BEATS times. */
+function lostTimers({ held }: Story): Violation[] {
   return [...held].flatMap(([key, copies]) =>
     [...copies].flatMap(([node, { siblings }]): Violation[] => {
       const found = siblings.find(

@@ -1,4 +1,5 @@
-// The checkers' own implementation of version vectors.
+// The checkers' own implementation of version vectors, and what the checkers may still expect when a run prunes them. An "event" of a
+// vector is one write, named by its dot.
 //
 // The packages under test have the same functions. The checkers do not use those, because a fault there would then hide itself.
 import type { Actor, Dot, Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
@@ -17,7 +18,7 @@ export function knowsAll(a: VersionVector, b: VersionVector): boolean {
   return true
 }
 
-/** Whether vectors drop entries that are `ms` old. */
+/** Whether this run prunes ("drops") vector entries that are `ms` old. */
 export function forgetsWithin(ms: Millis, { world: { node } }: Plan): boolean {
   return node.vectorGraceMs <= ms
 }
@@ -40,14 +41,14 @@ const FAULTS_MS: Millis = 10_000
  *   vectors remember.
  */
 export function bringsBack(plan: Plan): boolean {
-  if (judged?.plan !== plan) judged = { plan, bringsBack: judge(plan) }
-  return judged.bringsBack
+  if (cached?.plan !== plan) cached = { plan, bringsBack: computeBringsBack(plan) }
+  return cached.bringsBack
 }
 
 /** A one-entry cache: the checkers ask about the same plan for every store. */
-let judged: { readonly plan: Plan; readonly bringsBack: boolean } | undefined
+let cached: { readonly plan: Plan; readonly bringsBack: boolean } | undefined
 
-function judge(plan: Plan): boolean {
+function computeBringsBack(plan: Plan): boolean {
   const { world, faults } = plan
   const { placement, vectorGraceMs, graceMs } = world.node
   const removed = new Set(faults.map((step) => (step.do === 'remove' ? step.node : undefined)))

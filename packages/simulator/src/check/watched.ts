@@ -1,5 +1,6 @@
-// Checks that watchers do not miss the last state: some time after all faults are over, each has been shown the object as its homes have
-// it. In a run without faults, they are also shown each write that is not immediately followed by another.
+// Checks that watchers (clients that follow an object's changes) do not miss the last state. Some time after all faults are over, each has
+// been shown the object as its homes have it. In a run without faults, they are also shown each write that is not immediately followed by
+// another.
 import { covers, distinctSiblings, liveSiblings, type Millis, type ObjectRecord } from '@halley/model'
 import { isCalm, isScarce } from '../plan/plan.ts'
 import { homesOf, liveNodes } from './homes.ts'
@@ -44,13 +45,13 @@ const PROMPT_MS = 2_000
 export const prompt: Checker = ({ events, operations }, plan) => {
   if (plan.watchers.length === 0 || !isCalm(plan)) return []
   const shown = events.filter((event) => event.type === 'shown')
-  const passive = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
+  const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   return operations.flatMap((operation): Violation[] => {
     const { request } = operation
     const { key } = request
     const response = successOf(operation)
     const at = operation.answers[0]?.at ?? 0
-    if (request.op !== 'put' || response?.op !== 'put' || !passive.has(key)) return []
+    if (request.op !== 'put' || response?.op !== 'put' || !plainKeys.has(key)) return []
     // By the watcher's clock, a lifetime may be over before the value arrives.
     if (request.expiresAt !== undefined) return []
     const isFollowed = operations.some(
