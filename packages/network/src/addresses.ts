@@ -34,7 +34,7 @@ export function peerOf(address: Multiaddr): PeerId | undefined {
   }
 }
 
-/** Most addresses of one peer that are kept and dialled. */
+/** The maximum number of addresses that are kept and dialled for one peer. */
 export const PEER_ADDRESSES = 16
 /** Enough for the longest host name with a relay and two peer ids. */
 const ADDRESS_CHARACTERS = 400

@@ -1,12 +1,12 @@
-// A network in memory: nodes in one process that implement the port, for tests and demonstrations.
+// A network in memory: nodes in one process that implement the `Network` interface (port.ts), for tests and demonstrations.
 //
 //     const hub = createMemoryNetwork()
 //     const a = hub.createNode({ id: 'a', events })
 //     hub.partition([['a', 'b'], ['c']])      // frames cross no border until heal()
 //     hub.kill('c')                           // like SIGKILL: the node is silent, and its peers see the connection break
 //
-// It keeps the promises of the port: frames arrive in order and never during `send`, the limits hold, and `closest` is exact. It does not
-// imitate latency, loss or reordering; the simulator (packages/simulator) does that.
+// It keeps the guarantees of that interface: frames arrive in order and never during `send`, the limits hold, and `closest` is exact. It
+// does not imitate latency, loss or reordering; the simulator (packages/simulator) does that.
 import { NetworkError } from './errors.ts'
 import { NETWORK_OPTIONS } from './options.ts'
 import { nearest, nodePosition } from './overlay/nearest.ts'
@@ -121,7 +121,7 @@ class MemoryNode implements Network {
     const bytes = frame.slice()
     setImmediate(() => {
       this.#queued.set(to, (this.#queued.get(to) ?? 0) - bytes.length)
-      // A frame that is in flight when the connection breaks is lost without a report, as the port says.
+      // A frame that is in flight when the connection breaks is lost without a report, as port.ts allows.
       if (this.#hub.reach(this, peer) && !peer.#stopped) peer.#events.onFrame(this.self, bytes)
     })
     return true

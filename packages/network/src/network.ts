@@ -1,4 +1,4 @@
-// The network over libp2p: an implementation of the port that puts these parts together.
+// The network over libp2p: implements the `Network` interface (port.ts) by putting these parts together.
 //
 //     cluster/   admits only nodes of the same cluster
 //     libp2p/    the host: libp2p with Halley's settings, encryption and limits on inbound connections
@@ -110,7 +110,7 @@ export async function createLibp2pNetwork(options: Libp2pNetworkOptions): Promis
   await network.acceptStreams()
   await startHost(host, listen)
   options.events.onListening?.(ports.slice(0, listen.length))
-  await network.openWays(listen[0], ports[0], options.upnp === true)
+  await network.startNatTraversal(listen[0], ports[0], options.upnp === true)
   const others = bootstrap.filter(({ peer }) => peer !== network.self).map(({ address }) => address)
   await network.join(others, options.met ?? new Map(), options.mdns === true)
   return network
@@ -156,7 +156,7 @@ class Libp2pNetwork implements Network {
     this.#reachability = reachability
     const limits = { connections: tuning.relayConnections, bytesPerSecond: tuning.relayBytesPerSecond }
     this.#relay = new Relay(limits, () => !reachability.isClosed)
-    const toldByGate: GateEvents = {
+    const gateEvents: GateEvents = {
       onClash: (clash) => {
         // A start does not wait any longer for nodes that have refused this one.
         if (clash.clash !== 'quorum') this.#firstJoin?.()
@@ -164,10 +164,10 @@ class Libp2pNetwork implements Network {
       },
       onMisfit: (reason) => events.onMisfit?.(reason)
     }
-    this.#gate = new Gate(host, tuning, toldByGate, cluster)
+    this.#gate = new Gate(host, tuning, gateEvents, cluster)
     inbound.watch(host, (connection) => this.#gate.verdictOn(connection))
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
-    const toldByLinks: LinkEvents = {
+    const linkEvents: LinkEvents = {
       onFrame: (from, frame) => {
         if (probe?.takes(from, frame) !== true) events.onFrame(from, frame)
       },
@@ -177,7 +177,7 @@ class Libp2pNetwork implements Network {
     this.#links = new Lanes(
       host,
       tuning,
-      toldByLinks,
+      linkEvents,
       (peer) => this.#presence.dialFailed(peer),
       (connection) => this.#gate.passed(connection)
     )
@@ -228,7 +228,11 @@ class Libp2pNetwork implements Network {
   }
 
   /** Sets up NAT traversal, which nodes on loopback do not need. */
-  async openWays(listen: string | undefined, port: number | undefined, upnp: boolean): Promise<void> {
+  async startNatTraversal(
+    listen: string | undefined,
+    port: number | undefined,
+    upnp: boolean
+  ): Promise<void> {
     const host = ipOf(listen ?? '')
     if (host === undefined || port === undefined || /^(127\.|::1$)/.test(host)) return
     await this.#punch.start({ host, port })

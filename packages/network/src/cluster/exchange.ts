@@ -11,7 +11,7 @@ const MESSAGES = 2
 
 export class Exchange {
   readonly #stream: Stream
-  readonly #heard: string[] = []
+  readonly #received: string[] = []
   #read = 0
   #isOver = false
   #wake = (): void => {}
@@ -19,8 +19,8 @@ export class Exchange {
   constructor(stream: Stream) {
     this.#stream = stream
     const onFrame = (frame: Uint8Array): void => {
-      if (this.#heard.length === MESSAGES) throw violation(`a meeting has only ${MESSAGES} messages`)
-      this.#heard.push(Buffer.from(frame).toString())
+      if (this.#received.length === MESSAGES) throw violation(`a meeting has only ${MESSAGES} messages`)
+      this.#received.push(Buffer.from(frame).toString())
       this.#wake()
     }
     void readFrames(stream, MESSAGE_BYTES, onFrame)
@@ -40,14 +40,14 @@ export class Exchange {
 
   /** @throws Error if the peer ends the meeting instead, or if `parse` throws */
   async hear<Message>(parse: (text: string) => Message): Promise<Message> {
-    while (this.#heard.length === this.#read) {
+    while (this.#received.length === this.#read) {
       if (this.#isOver) throw new Error('the peer has ended the meeting')
       await new Promise<void>((resolve) => {
         this.#wake = resolve
       })
     }
     try {
-      return parse(this.#heard[this.#read++] as string)
+      return parse(this.#received[this.#read++] as string)
     } catch (error) {
       const fault = violation(`invalid message: ${messageOf(error)}`, error)
       this.#stream.abort(fault)

@@ -5,7 +5,7 @@
 // first, so a stranger who dials a node gets nothing against which to guess secrets offline.
 import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto'
 
-/** Most secrets that a node has at a time: an old one and a new one, while it is replaced. */
+/** The maximum number of secrets of one node. It needs more than one while the secret is being rotated. */
 export const SECRETS_AT_MOST = 4
 
 /** The transcript of a handshake. The initiator comes first. */

@@ -1,9 +1,10 @@
-// Decides whether a node is outvoted on the quorum (N, R, W and strictness). An outvoted node leaves requests to the others, because they
-// would not see what it writes. So a vote can take a node out of service, and three rules limit it:
+// Decides whether a node is outvoted on the quorum settings (N, R, W and strictness), which each peer announces in the handshake (gate.ts).
+// An outvoted node leaves requests to the others, because they would not see what it writes. So a vote can take a node out of service, and
+// three rules limit it:
 //
 //   1. Only nodes that take part vote: those that have answered the probe (peers/probe.ts).
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
-//   3. A node that needs no other one (R = W = 1) yields only to a majority with a node that it has a reason to trust.
+//   3. A node that needs no other one (R = W = 1) yields only to a majority that includes a trusted node.
 import type { NodeId } from '../port.ts'
 import type { QuorumTerms } from './terms.ts'
 

@@ -91,7 +91,7 @@ const PING_BYTES = 4_096
  * The order in which a peer's addresses are dialled. Addresses from the peer itself come first, because anybody can claim others. Relay
  * addresses come before direct ones: only an unreachable node has any, so its direct addresses are private and may not answer.
  */
-function inOrder(first: Address, second: Address): -1 | 0 | 1 {
+function compareAddresses(first: Address, second: Address): -1 | 0 | 1 {
   if (first.isCertified !== second.isCertified) return first.isCertified ? -1 : 1
   const [a, b] = [first.multiaddr, second.multiaddr]
   if (isRelayed(a) !== isRelayed(b)) return isRelayed(a) ? -1 : 1
@@ -140,7 +140,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
       maxDialQueueLength: 2 * PARALLEL_DIALS,
       addressDialTimeout: tuning.dialTimeoutMs,
       dialTimeout: tuning.dialTimeoutMs * ADDRESSES,
-      addressSorter: inOrder,
+      addressSorter: compareAddresses,
       inboundUpgradeTimeout: tuning.handshakeTimeoutMs,
       // The redialer reconnects (peers/redialer.ts). It also knows which peers were forgotten.
       reconnectRetries: 0

@@ -1,6 +1,6 @@
-// Limits what inbound connections may take. libp2p has only totals, which one address could use up.
+// Limits the resources of inbound connections by address. libp2p has only overall limits, which one address could use up.
 //
-//   accepted ──► pending (handshake, identify, meeting) ──► admitted or refused by the gate
+//   accepted ──► pending (encryption, identify, cluster handshake) ──► admitted or refused (cluster/gate.ts)
 //
 // A pending connection has little time and few bytes. If its address has no share of the pending slots left, it replaces the oldest
 // pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its share
@@ -10,9 +10,9 @@ import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
 import { type Holder, holdersOf, Shares, sourceOf } from '../shares.ts'
 
-/** Twice as long as new nodes may wait for the id of their cluster, by default. */
+/** How long a connection may stay pending: twice the time for which new nodes wait for their cluster's id, by default. */
 const PENDING_MS = 60_000
-/** Streams that wait at the gate are paused, so an honest peer sends at most the windows of its two links: half of this. */
+/** The streams of a pending connection are paused, so an honest peer sends at most two flow-control windows: half of this. */
 const PENDING_BYTES = 2 ** 20
 
 interface Pending {

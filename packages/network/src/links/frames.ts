@@ -112,7 +112,7 @@ export class FrameDecoder {
   /** The bytes of an unfinished frame, as they arrived. */
   #parts: Uint8Array[] = []
   /** How many bytes these pieces have together. */
-  #kept = 0
+  #bufferedBytes = 0
   /** How many bytes are needed to continue: a header, or a header and its frame. */
   #wanted: number
 
@@ -126,20 +126,20 @@ export class FrameDecoder {
   /** Appends the frames that `chunk` completes to `into`. @throws NetworkError FRAME_TOO_LARGE */
   push(chunk: Uint8Array, into: Uint8Array[]): void {
     let rest = chunk
-    while (this.#kept > 0) {
-      const missing = this.#wanted - this.#kept
-      this.#keep(rest.length > missing ? rest.subarray(0, missing) : rest)
-      if (this.#kept < this.#wanted) return
+    while (this.#bufferedBytes > 0) {
+      const missing = this.#wanted - this.#bufferedBytes
+      this.#buffer(rest.length > missing ? rest.subarray(0, missing) : rest)
+      if (this.#bufferedBytes < this.#wanted) return
       rest = rest.subarray(missing)
       this.#complete(into)
     }
-    this.#take(rest, into)
+    this.#extractFrames(rest, into)
   }
 
   /** The stream has ended. @throws NetworkError FRAME_TRUNCATED if that was in the middle of a frame */
   end(): void {
-    if (this.#kept === 0) return
-    const details = { got: this.#kept, wanted: this.#wanted }
+    if (this.#bufferedBytes === 0) return
+    const details = { got: this.#bufferedBytes, wanted: this.#wanted }
     throw new NetworkError(
       'FRAME_TRUNCATED',
       `the stream ended after ${details.got} of ${details.wanted} bytes of a frame`,
@@ -149,14 +149,14 @@ export class FrameDecoder {
 
   // The kept pieces are a whole header, or a whole frame. Only they are copied, not the bytes that follow.
   #complete(into: Uint8Array[]): void {
-    const bytes = Buffer.concat(this.#parts, this.#kept)
+    const bytes = Buffer.concat(this.#parts, this.#bufferedBytes)
     this.#parts = []
-    this.#kept = 0
-    this.#take(bytes, into)
+    this.#bufferedBytes = 0
+    this.#extractFrames(bytes, into)
   }
 
   // Takes all complete frames out of `bytes`, and keeps the rest.
-  #take(bytes: Uint8Array, into: Uint8Array[]): void {
+  #extractFrames(bytes: Uint8Array, into: Uint8Array[]): void {
     const headerBytes = this.#headerBytes
     let offset = 0
     this.#wanted = headerBytes
@@ -169,12 +169,12 @@ export class FrameDecoder {
       into.push(bytes.subarray(offset + headerBytes, end))
       offset = end
     }
-    if (offset < bytes.length) this.#keep(offset === 0 ? bytes : bytes.subarray(offset))
+    if (offset < bytes.length) this.#buffer(offset === 0 ? bytes : bytes.subarray(offset))
   }
 
-  #keep(bytes: Uint8Array): void {
+  #buffer(bytes: Uint8Array): void {
     this.#parts.push(bytes)
-    this.#kept += bytes.length
+    this.#bufferedBytes += bytes.length
   }
 
   // How long the header at `at` and its frame are together.

@@ -15,7 +15,7 @@ export class Lanes {
   readonly #small: Links
   readonly #large: Links
   /** Connected peers of earlier versions. */
-  readonly #earlier = new Set<NodeId>()
+  readonly #singleLinkPeers = new Set<NodeId>()
 
   /** The parameters are those of Links. */
   constructor(...init: ConstructorParameters<typeof Links>) {
@@ -24,7 +24,7 @@ export class Lanes {
     this.#large = new Links(libp2p, tuning, events, onDialFailed, passed, {
       protocol: LARGE_PROTOCOL,
       unspoken: (peer, frames) => {
-        this.#earlier.add(peer)
+        this.#singleLinkPeers.add(peer)
         for (const frame of frames) this.#small.send(peer, frame)
       }
     })
@@ -33,7 +33,7 @@ export class Lanes {
   /** @param rest the end of a large frame, in memory that other frames share. Returns false if too many bytes wait for the peer. */
   send(to: NodeId, frame: Uint8Array, rest?: Uint8Array): boolean {
     const whole: Frame = rest === undefined ? frame : new Uint8ArrayList(frame, rest)
-    const isLarge = whole.byteLength > PIECE_BYTES && !this.#earlier.has(to)
+    const isLarge = whole.byteLength > PIECE_BYTES && !this.#singleLinkPeers.has(to)
     return (isLarge ? this.#large : this.#small).send(to, whole)
   }
 
@@ -55,7 +55,7 @@ export class Lanes {
 
   /** The peer is connected, or has a new address: the next frame may open a stream at once. It may run another version, too. */
   endBackoff(peer: NodeId): void {
-    this.#earlier.delete(peer)
+    this.#singleLinkPeers.delete(peer)
     for (const links of [this.#small, this.#large]) links.endBackoff(peer)
   }
 

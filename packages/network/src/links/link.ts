@@ -1,7 +1,7 @@
 // A link connects this node with one peer: a queue of frames, and the stream through which they are sent.
 //
 // Frames that are sent in one turn of the event loop go out together, in pieces of at most PIECE_BYTES. While the stream is congested,
-// frames wait in the queue. It holds up to `maxQueuedBytes`; what exceeds that is not taken, because a slow peer must not fill our memory.
+// frames wait in the queue. It holds up to `maxQueuedBytes`; further frames are refused, because a slow peer must not fill our memory.
 //
 // Both nodes may open a stream at the same moment. Both streams then exist, and frames may already travel on both, so neither can simply
 // be closed. Three rules make sure that nothing is lost and that the order is kept:
@@ -61,14 +61,14 @@ export class Link {
   readonly #owner: LinkOwner
   #queue: Frame[] = []
   #queuedBytes = 0
-  #flushAsked = false
+  #isFlushScheduled = false
   /** Frames that were refused since the last report, and the reason for the last of them. */
   #refused = 0
   #refusal: NetworkError | undefined
   /** The channel to which frames are written. */
   #current: Channel | undefined
-  /** The channel that this node has ended in order to use another connection. */
-  #left: Channel | undefined
+  /** The channel that this node has closed for writing, in order to use another connection. */
+  #retired: Channel | undefined
   /** The loser of two channels, until it is read to its end. */
   #loser: Channel | undefined
   /** Frames of the winner that wait until the loser is read to its end. */
@@ -107,7 +107,7 @@ export class Link {
     if (this.#queuedBytes + cost > maxQueuedBytes && this.#queue.length > 0) return false
     this.#queue.push(frame)
     this.#queuedBytes += cost
-    this.#askFlush()
+    this.#scheduleFlush()
     return true
   }
 
@@ -115,7 +115,7 @@ export class Link {
   refuse(reason: NetworkError): void {
     this.#refused++
     this.#refusal = reason
-    this.#askFlush()
+    this.#scheduleFlush()
   }
 
   /** Drops all waiting frames, and reports them as undeliverable. */
@@ -137,19 +137,19 @@ export class Link {
    * connection there is.
    */
   leave(streams: readonly Stream[]): void {
-    if (this.#current === undefined || this.#loser !== undefined || this.#left === this.#current) return
+    if (this.#current === undefined || this.#loser !== undefined || this.#retired === this.#current) return
     if (!streams.includes(this.#current.stream)) return
-    this.#left = this.#current
-    endWriting(this.#left)
+    this.#retired = this.#current
+    endWriting(this.#retired)
   }
 
   /** Takes over a stream, which this node (`ours`) or the peer has opened. */
   adopt(stream: Stream, ours: boolean): void {
-    stream.addEventListener('drain', () => this.#askFlush())
+    stream.addEventListener('drain', () => this.#scheduleFlush())
     if (this.#owner.isPatient) stream.addEventListener('message', () => this.#owner.onProgress(this.peer))
     const newcomer = { stream, ours, unwritten: new Uint8ArrayList() }
-    if (this.#left !== undefined && this.#left === this.#current)
-      return this.#settle(newcomer, this.#left, newcomer)
+    if (this.#retired !== undefined && this.#retired === this.#current)
+      return this.#settle(newcomer, this.#retired, newcomer)
     const rivals = [this.#loser, this.#current]
     for (const rival of rivals) {
       // A node opens a second stream only if its first one is dead, even if we have not noticed that yet.
@@ -159,7 +159,7 @@ export class Link {
     if (rival === undefined) {
       this.#current = newcomer
       void this.#read(newcomer)
-      this.#askFlush()
+      this.#scheduleFlush()
       return
     }
     const oursWins = this.#owner.self < this.peer
@@ -206,7 +206,7 @@ export class Link {
       if (this.#loser === loser) this.#loser = undefined
       if (this.#loser === undefined) this.#release()
       if (this.#current === winner && newcomer === winner) void this.#read(winner)
-      this.#askFlush()
+      this.#scheduleFlush()
     })
   }
 
@@ -219,7 +219,7 @@ export class Link {
       this.#reading.delete(channel)
       if (this.#current !== channel) return
       this.#current = undefined
-      if (this.#queue.length > 0) this.#askFlush()
+      if (this.#queue.length > 0) this.#scheduleFlush()
       else if (!this.busy) this.#owner.onIdle(this)
     })
     this.#reading.set(channel, reading)
@@ -256,15 +256,15 @@ export class Link {
     }
   }
 
-  #askFlush(): void {
-    if (this.#flushAsked) return
-    this.#flushAsked = true
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled) return
+    this.#isFlushScheduled = true
     const flush = (): void => this.#flush()
     setImmediate(this.#owner.isPatient ? () => setImmediate(flush) : flush)
   }
 
   #flush(): void {
-    this.#flushAsked = false
+    this.#isFlushScheduled = false
     if (this.#refused > 0) {
       const [frames, reason] = [this.#refused, this.#refusal!]
       this.#refused = 0

@@ -1,4 +1,5 @@
-// The links to all peers. This file gives each link its stream, and decides when to stop trying.
+// Manages the links to all peers. A link (link.ts) is the queue of frames for one peer. This file opens a stream for each link, and decides
+// when to stop trying.
 //
 // A stream is opened on the existing connection to the peer, if there is one. Otherwise libp2p dials the addresses that it knows, and if it
 // knows none it searches for the peer in the overlay. All of this together may take `dialTimeoutMs`.
@@ -52,7 +53,7 @@ export class Links implements LinkOwner {
   readonly #libp2p: Libp2p
   readonly #events: LinkEvents
   readonly #onDialFailed: (peer: NodeId) => void
-  readonly #passed: (connection: Connection) => Promise<void>
+  readonly #admitted: (connection: Connection) => Promise<void>
   readonly #lane: Lane | undefined
   readonly #links = new Map<NodeId, Link>()
   readonly #backoffs = new Map<NodeId, Backoff>()
@@ -62,7 +63,7 @@ export class Links implements LinkOwner {
 
   /**
    * @param passed resolves when the peer of a connection is admitted, and rejects if it is refused
-   * @param lane absent: the streams speak HALLEY_PROTOCOL, and go first
+   * @param lane present for the low-priority links of large frames. Without it, the streams speak HALLEY_PROTOCOL.
    */
   constructor(
     libp2p: Libp2p,
@@ -82,7 +83,7 @@ export class Links implements LinkOwner {
     this.#libp2p = libp2p
     this.#events = events
     this.#onDialFailed = onDialFailed
-    this.#passed = passed
+    this.#admitted = passed
   }
 
   /** Returns false if too many bytes wait for the peer. That is not reported. */
@@ -123,7 +124,7 @@ export class Links implements LinkOwner {
     this.#opening.add(link.peer)
     this.#open(link)
       .catch((error: unknown) => {
-        if (this.#lane !== undefined && isUnspoken(error))
+        if (this.#lane !== undefined && isUnsupportedProtocol(error))
           return this.#lane.unspoken(link.peer, link.takeAll())
         const reason = openingError(link.peer, error)
         this.#backOff(link.peer, reason)
@@ -180,7 +181,7 @@ export class Links implements LinkOwner {
     }
     let connection = await dialPeer(this.#libp2p, peer, { signal })
     // A stream that is opened earlier would wait for this, while the peer writes to it already. Frames could then overtake each other.
-    await this.#passed(connection)
+    await this.#admitted(connection)
     // The peer may have opened a stream while this node dialled.
     if (link.hasStream) return
     let stream: Stream
@@ -190,7 +191,7 @@ export class Links implements LinkOwner {
       // For a moment libp2p still offers a connection that is being closed. The peer itself may have restarted already.
       if (!CLOSING.has((error as Error).name)) throw error
       connection = await this.#libp2p.dial(peer, { signal, force: true })
-      await this.#passed(connection)
+      await this.#admitted(connection)
       stream = await connection.newStream(protocol, { signal })
     }
     if (this.#stopped) stream.abort(new Error('stopped'))
@@ -227,12 +228,12 @@ export class Links implements LinkOwner {
   }
 }
 
-function isUnspoken(error: unknown): boolean {
+function isUnsupportedProtocol(error: unknown): boolean {
   return error instanceof Error && error.name === 'UnsupportedProtocolError'
 }
 
 function openingError(peer: NodeId, error: unknown): NetworkError {
-  return isUnspoken(error)
+  return isUnsupportedProtocol(error)
     ? new NetworkError('PROTOCOL_UNSUPPORTED', `${peer} does not speak ${HALLEY_PROTOCOL}`, { peer }, error)
     : new NetworkError('UNREACHABLE', `cannot reach ${peer}: ${messageOf(error)}`, { peer }, error)
 }

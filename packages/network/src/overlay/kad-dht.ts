@@ -96,14 +96,14 @@ export function routingTableOf(dht: KadDHT): RoutingTable {
 const ANSWER_PEERS = 2 * BUCKET_SIZE
 const ANSWER_BYTES = 512 * 1024
 /** A request has one key, and a stream of its own. */
-const QUESTION_BYTES = 16 * 1024
+const REQUEST_BYTES = 16 * 1024
 
 /** kad-dht takes messages of 4 MB, and stores and dials every peer and address in an answer. This checks each message before it does. */
 export function checkMessages(dht: KadDHT): void {
   const { network, rpc } = internalsOf(dht)
   const serve = rpc.onIncomingStream.bind(rpc)
   rpc.onIncomingStream = (stream, connection) => {
-    limitBytes(stream, QUESTION_BYTES)
+    limitBytes(stream, REQUEST_BYTES)
     return serve(stream, connection)
   }
   const exchange = network._writeReadMessage

@@ -1,5 +1,5 @@
-// Decides when a lookup is over: when the k nearest nodes that it has heard of have answered. The paper's lookup ends there, too (Kademlia,
-// section 2.3). kad-dht would continue until each of its paths has nobody left to ask, which takes twice the time and finds nobody nearer
+// Decides when a Kademlia lookup is over: when the k nearest nodes that it has heard of have answered, as in the Kademlia paper (section
+// 2.3). kad-dht would continue until each of its paths has nobody left to ask, which takes twice the time and finds nobody nearer
 // (`halley lab run lookups`).
 import type { NodeId } from '../port.ts'
 import { BUCKET_SIZE } from '../protocol.ts'

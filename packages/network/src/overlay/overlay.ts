@@ -1,7 +1,7 @@
 // Finds the nodes that are nearest to a key.
 //
-// Usually no message is needed. The answer comes from the roster, and is exact if this node knows every node in a region around the key
-// (regions.ts):
+// Usually no message is needed. The answer comes from the roster, the list of known nodes (peers/roster.ts). It is exact if this node
+// knows every node in a region of the key space around the key (regions.ts):
 //
 //     closest('greeting', 3) → position 6a…; region 6 (4 bits), known for 20 s, 9 nodes inside → answer from the roster
 //
@@ -24,15 +24,15 @@ import { LookupProgress } from './lookup.ts'
 import { compareDistance, keyPosition, nodePosition, sharedPrefixBits } from './nearest.ts'
 import { type Knowledge, Regions } from './regions.ts'
 
-/** Most lookups that run at the same time. Others wait in a queue. */
+/** The limit on concurrent lookups. Others wait in a queue. */
 const MAX_LOOKUPS = 4
-/** Most lookups that renew stale regions at the same time, so that they do not delay the lookups that a caller waits for. */
+/** The limit on concurrent lookups that renew stale regions, so that they do not delay the lookups that a caller waits for. */
 const BACKGROUND_LOOKUPS = 2
 /** This many of the nearest nodes must be exact. The rest are the best that are known: a lookup is not sure about them either. */
 const EXACT = BUCKET_SIZE / 2
-/** Most lookups that one call of `closest` waits for. */
+/** One call of `closest` waits for at most this many lookups. */
 const LOOKUPS_PER_CALL = 4
-/** Most lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
+/** The limit on lookups that run or wait. Beyond that a caller gets an answer from the roster at once. */
 const MAX_WAITING = 1_000
 
 /** This many nodes must agree that there is no unknown node in a stale region. */
@@ -45,7 +45,7 @@ const UNREACHABLE_REFRESHES = 2
 const JOIN_AGAIN_MS = [1_000, 4_000, 16_000]
 
 /** kad-dht delays queries until its first self-query has run. It does not delay self-queries, so ours are marked as such. */
-const AT_ONCE = { isSelfQuery: true }
+const WITHOUT_DELAY = { isSelfQuery: true }
 
 export interface Contact {
   /** The connected Halley nodes. */
@@ -175,9 +175,9 @@ export class Overlay {
   /**
    * Queues a lookup, and resolves to whether it was performed. Never rejects.
    * @param isNeeded checked when the lookup leaves the queue, because an earlier one may have made it unnecessary
-   * @param isWhole forces a full lookup, even if the neighbours report no new nodes
+   * @param isFull forces a full lookup, even if the neighbours report no new nodes
    */
-  #lookup(key: Uint8Array, position: Uint8Array, isNeeded: () => boolean, isWhole = false): Promise<boolean> {
+  #lookup(key: Uint8Array, position: Uint8Array, isNeeded: () => boolean, isFull = false): Promise<boolean> {
     const name = Buffer.from(key).toString('base64')
     let lookup = this.#lookups.get(name)
     if (lookup === undefined) {
@@ -185,8 +185,8 @@ export class Overlay {
       lookup = this.#awaitTurn()
         .then(async () => {
           if (!isNeeded()) return false
-          if (isWhole || !(await this.#isUnchanged(key, position, this.#timeLimit())))
-            await this.#lookupWhole(key, position, this.#timeLimit())
+          if (isFull || !(await this.#isUnchanged(key, position, this.#timeLimit())))
+            await this.#fullLookup(key, position, this.#timeLimit())
           return true
         })
         .catch((error: unknown) => {
@@ -225,7 +225,7 @@ export class Overlay {
     return true
   }
 
-  async #lookupWhole(key: Uint8Array, position: Uint8Array, signal: AbortSignal): Promise<void> {
+  async #fullLookup(key: Uint8Array, position: Uint8Array, signal: AbortSignal): Promise<void> {
     const peers = new Map<NodeId, PeerId>()
     const progress = new LookupProgress(position, this.#roster.self)
     const idOf = (peer: PeerId): NodeId => {
@@ -233,7 +233,7 @@ export class Overlay {
       peers.set(id, peer)
       return id
     }
-    for await (const event of this.#dht.getClosestPeers(key, { ...AT_ONCE, signal })) {
+    for await (const event of this.#dht.getClosestPeers(key, { ...WITHOUT_DELAY, signal })) {
       if (event.name === 'SEND_QUERY') progress.heardOf(idOf(event.to))
       if (event.name === 'QUERY_ERROR') progress.failed(idOf(event.from))
       if (event.name !== 'PEER_RESPONSE') continue

@@ -23,7 +23,7 @@ import { BUCKET_SIZE } from '../protocol.ts'
 
 /** The longest prefix of a region. Prefixes are stored as numbers of 32 bits. */
 const MAX_BITS = 32
-/** Each region takes two numbers. Half of the regions are made of others. */
+/** Each region takes two numbers of memory. About half of the regions are the union of two smaller ones. */
 const MAX_REGIONS = 8192
 /** A region is dropped after this many refresh intervals. */
 const DROP_AFTER = 10
@@ -49,7 +49,7 @@ export class Regions {
   readonly #knownAt: Map<number, number>[] = []
   #size = 0
   /** When a lookup found all nodes of a small network. */
-  #fewAt = Number.NEGATIVE_INFINITY
+  #smallNetworkAt = Number.NEGATIVE_INFINITY
   /** When both halves of the whole space were known. */
   #wholeAt = Number.NEGATIVE_INFINITY
 
@@ -61,7 +61,7 @@ export class Regions {
   add(position: Uint8Array, bits: number, nowMs: number): void {
     if (this.#size >= MAX_REGIONS) this.clear()
     if (bits === 0) {
-      this.#fewAt = nowMs
+      this.#smallNetworkAt = nowMs
       return
     }
     let length = Math.min(bits, MAX_BITS)
@@ -88,10 +88,10 @@ export class Regions {
     countWithin: (bits: number) => number,
     nowMs: number
   ): Knowledge {
-    const isFew = countWithin(0) <= BUCKET_SIZE
-    const wholeFor = nowMs - Math.max(this.#wholeAt, isFew ? this.#fewAt : this.#wholeAt)
-    if (wholeFor <= this.#refreshMs) return 'fresh'
-    let best: Knowledge = wholeFor <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
+    const isSmallNetwork = countWithin(0) <= BUCKET_SIZE
+    const wholeAgeMs = nowMs - Math.max(this.#wholeAt, isSmallNetwork ? this.#smallNetworkAt : this.#wholeAt)
+    if (wholeAgeMs <= this.#refreshMs) return 'fresh'
+    let best: Knowledge = wholeAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
     for (const [length, known] of this.#knownAt.entries()) {
       const at = known?.get(prefixOf(position, length))
       if (at === undefined) continue
@@ -126,7 +126,7 @@ export class Regions {
   /** There may be new nodes near `position`: the regions around it become stale. */
   markStale(position: Uint8Array, nowMs: number): void {
     const stale = nowMs - this.#refreshMs - 1
-    this.#fewAt = Math.min(this.#fewAt, stale)
+    this.#smallNetworkAt = Math.min(this.#smallNetworkAt, stale)
     this.#wholeAt = Math.min(this.#wholeAt, stale)
     for (const [length, known] of this.#knownAt.entries()) {
       const prefix = prefixOf(position, length)
@@ -138,7 +138,7 @@ export class Regions {
   clear(): void {
     this.#knownAt.length = 0
     this.#size = 0
-    this.#fewAt = Number.NEGATIVE_INFINITY
+    this.#smallNetworkAt = Number.NEGATIVE_INFINITY
     this.#wholeAt = Number.NEGATIVE_INFINITY
   }
 

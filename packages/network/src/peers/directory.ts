@@ -11,15 +11,15 @@ import type { NodeId } from '../port.ts'
 
 /** A peer takes about 1 KB. */
 const MAX_PEERS = 8192
-/** Most peers from `learn` that stay in the store, however many others the overlay names: as many as a ring may have members. */
+/** This many peers from `learn` are protected from eviction, however many others the overlay names. A ring may have as many members. */
 const MAX_LEARNED = 4096
-/** Most characters of protocol names that are kept for a peer. A node has about 300. */
+/** The limit on the total length of the protocol names that are kept for a peer. A node has about 300 characters. */
 const PROTOCOL_CHARACTERS = 1024
 
 export class Directory {
   readonly #libp2p: Libp2p
   readonly #isNeeded: (peer: NodeId) => boolean
-  /** The peers in the store, the latest to be added or found needed at the end. As text, because a `PeerId` keeps a buffer of 8 KB alive. */
+  /** The peers in the store, in order of eviction. Kept as text, because a `PeerId` keeps a buffer of 8 KB alive. */
   readonly #peers = new Set<NodeId>()
   /** The peers passed to `learn`, most recent last. */
   readonly #learned = new Set<NodeId>()
@@ -28,9 +28,11 @@ export class Directory {
   constructor(libp2p: Libp2p, isNeeded: (peer: NodeId) => boolean) {
     this.#libp2p = libp2p
     this.#isNeeded = isNeeded
-    libp2p.addEventListener('peer:identify', ({ detail }) => this.#log(this.#confirm(detail)))
-    libp2p.addEventListener('peer:discovery', ({ detail }) => this.#log(this.#count(detail.id)))
-    libp2p.addEventListener('peer:update', ({ detail }) => this.#log(this.#trim(detail.peer)))
+    libp2p.addEventListener('peer:identify', ({ detail }) =>
+      this.#logFailure(this.#storeOwnAddresses(detail))
+    )
+    libp2p.addEventListener('peer:discovery', ({ detail }) => this.#logFailure(this.#addAndEvict(detail.id)))
+    libp2p.addEventListener('peer:update', ({ detail }) => this.#logFailure(this.#trim(detail.peer)))
   }
 
   /** Another node says that the peer can be dialled at these addresses. Addresses that are not valid are ignored. */
@@ -38,7 +40,7 @@ export class Directory {
     this.#learned.delete(peer)
     this.#learned.add(peer)
     if (this.#learned.size > MAX_LEARNED) this.#learned.delete(this.#learned.values().next().value!)
-    this.#log(this.#learn(peer, addresses))
+    this.#logFailure(this.#learn(peer, addresses))
   }
 
   async #learn(peer: NodeId, addresses: readonly string[]): Promise<void> {
@@ -62,7 +64,7 @@ export class Directory {
    * record has a higher number than the last one. The number is the time of the peer's wall clock, so libp2p would keep old addresses after
    * that clock was set back.
    */
-  async #confirm({ peerId, listenAddrs, protocols }: IdentifyResult): Promise<void> {
+  async #storeOwnAddresses({ peerId, listenAddrs, protocols }: IdentifyResult): Promise<void> {
     const addresses = usable(listenAddrs).map((multiaddr) => ({ multiaddr, isCertified: true }))
     let room = PROTOCOL_CHARACTERS
     const fits = (name: string): boolean => {
@@ -84,8 +86,8 @@ export class Directory {
     if (own.length < addresses.length) await this.#libp2p.peerStore.patch(id, { addresses: own })
   }
 
-  // Drops the peers that were added first, once there are too many.
-  async #count(peer: PeerId): Promise<void> {
+  // Evicts the oldest peers once there are too many. A peer that is still needed moves to the back instead.
+  async #addAndEvict(peer: PeerId): Promise<void> {
     this.#peers.add(peer.toString())
     for (const id of this.#peers) {
       if (this.#peers.size <= MAX_PEERS) return
@@ -95,7 +97,7 @@ export class Directory {
     }
   }
 
-  #log(attempt: Promise<void>): void {
+  #logFailure(attempt: Promise<void>): void {
     attempt.catch((error: unknown) =>
       this.#libp2p.logger.forComponent('halley:directory')('failed - %e', error)
     )

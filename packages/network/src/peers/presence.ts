@@ -2,7 +2,7 @@
 //
 // A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
 // (cluster/gate.ts), and has answered the probe (probe.ts). A peer without addresses can send and receive frames, but it does not enter the
-// roster, because nobody could dial it.
+// roster (roster.ts), the list of nodes that may store objects, because nobody could dial it.
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections.
@@ -37,7 +37,7 @@ export interface PresenceOwner {
 }
 
 /** The time allowed for reaching a peer by another route. */
-const NEXT_WAY_MS = 2_000
+const REROUTE_MS = 2_000
 /** A peer's agent string is truncated to this length. */
 const AGENT_CHARACTERS = 128
 
@@ -165,7 +165,8 @@ export class Presence {
     this.#owner.onMet(connection, { ...told, listenAddrs })
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
     const isNode =
-      protocols.includes(HALLEY_PROTOCOL) && (await this.#retry(connection, () => this.#examine(connection)))
+      protocols.includes(HALLEY_PROTOCOL) &&
+      (await this.#retry(connection, () => this.#requireProbe(connection)))
     this.#onIdentified(connection, isNode === true ? agent : undefined)
     if (this.#roster.has(remotePeer.toString())) {
       await this.#retry(connection, () => this.#routingTable.add(remotePeer))
@@ -173,7 +174,7 @@ export class Presence {
   }
 
   /** Resolves if the peer takes part, and rejects if it has not shown that yet. */
-  async #examine(connection: Connection): Promise<true> {
+  async #requireProbe(connection: Connection): Promise<true> {
     const id = connection.remotePeer.toString()
     if (this.#roster.has(id) || this.#identified.get(id) !== undefined || (await this.#owner.probe(id)))
       return true
@@ -223,7 +224,7 @@ export class Presence {
       void this.#retry(connection, () => this.#routingTable.add(peerId))
   }
 
-  /** Returns whether the node is new there. */
+  /** Returns whether the node is new in the roster. */
   #enterRoster(connection: Connection): boolean {
     const id = connection.remotePeer.toString()
     const addresses = this.#addresses.get(connection) ?? []
@@ -247,7 +248,7 @@ export class Presence {
     const source = this.#roster.get(id)?.source ?? NO_SOURCE
     const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0
     this.#redialer.pursue(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
-    await pause(NEXT_WAY_MS, undefined, { ref: false })
+    await pause(REROUTE_MS, undefined, { ref: false })
     // On a busy machine that takes longer. This joins a dial that is in progress.
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
     if (isGone() && !this.#stopped) await this.#libp2p.dial(peer, { signal }).catch(() => {})

@@ -1,5 +1,6 @@
-// Finds out whether a peer takes part in storing objects. Listing the node protocol costs a stranger nothing, and would make it a home of
-// keys and give it a vote on settings and clocks. So a new peer is asked for a copy first, and is a node only once it has answered.
+// Finds out whether a peer really stores objects. Any stranger can advertise Halley's protocol. If that were enough, it would be chosen as
+// a replica, and get a vote on settings and clocks. So a new peer is first sent a read (the probe), and counts as a node once it has
+// answered.
 //
 // The owner of the network supplies the frames, because the network does not read messages. The probe is answered here, not by the owner:
 // nodes that start together would otherwise wait for each other.

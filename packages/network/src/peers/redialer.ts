@@ -25,7 +25,7 @@ interface Target {
   dialling: boolean
 }
 
-/** Most lost peers that are redialled at a time. If all of them are dead, that makes 25 dials a second with pauses of 10 s. */
+/** At most this many lost peers are redialled at a time. If all of them are dead, that makes 25 dials a second with pauses of 10 s. */
 const MAX_TARGETS = 256
 
 export class Redialer {

@@ -15,14 +15,14 @@ import { Talk } from './talk.ts'
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
-/** Most nodes that are dialled back at a time. */
-const DIALS = 16
+/** The limit on concurrent dials. */
+const MAX_DIALS = 16
 
 export class DialBack {
   /** The addresses that are being dialled, and whether the node has answered there. */
   readonly #dials = new Map<string, boolean>()
   readonly #dialling = new Set<NodeId>()
-  readonly #shares = new Shares(DIALS)
+  readonly #shares = new Shares(MAX_DIALS)
 
   /** Ends a dial when the peer's identity is proved, before it becomes a connection. */
   readonly gater: ConnectionGater = {

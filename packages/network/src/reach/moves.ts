@@ -13,25 +13,27 @@ import { MOVED_PROTOCOL } from '../protocol.ts'
 import { OwnNetworks } from './own-networks.ts'
 import { isBehind } from './relayed-transport.ts'
 
-const LOOK_MS = 2_000
+/** How often this machine's addresses are checked for a change. */
+const POLL_MS = 2_000
+/** How often the `vital` connections are pinged. */
 const VITAL_MS = 5_000
 /** The ping timeouts after a move. GONE_MS applies if this machine has lost an address, because most connections are then dead. */
 const MOVED_MS = 2_500
 const GONE_MS = 1_000
 /** The ping timeout at other times. The peer may just be busy, and dropping it would add to the load of an overloaded network. */
 const BUSY_MS = 15_000
-const TELL_MS = 5_000
+const NOTIFY_TIMEOUT_MS = 5_000
 const PING_BYTES = 32
 
 export class Moves {
   readonly #libp2p: Libp2p
   readonly #onMove: () => void
   readonly #onGivenUp: (peer: NodeId) => void
-  readonly #ends: readonly (() => void)[]
+  readonly #stopTimers: readonly (() => void)[]
   /** Connections with a ping in flight. */
-  readonly #checked = new Set<Connection>()
+  readonly #pinging = new Set<Connection>()
   /** Peers that have not been notified of the move yet. */
-  readonly #untold = new Set<NodeId>()
+  readonly #toNotify = new Set<NodeId>()
   #networks = new OwnNetworks()
 
   /**
@@ -48,17 +50,17 @@ export class Moves {
     this.#libp2p = libp2p
     this.#onMove = onMove
     this.#onGivenUp = onGivenUp
-    this.#ends = [
-      every(LOOK_MS, () => this.look(new OwnNetworks())),
+    this.#stopTimers = [
+      every(POLL_MS, () => this.look(new OwnNetworks())),
       every(VITAL_MS, () => {
         for (const connection of vital())
-          if (!this.#checked.has(connection)) void this.#check(connection, BUSY_MS)
+          if (!this.#pinging.has(connection)) void this.#check(connection, BUSY_MS)
       })
     ]
   }
 
   stop(): void {
-    for (const end of this.#ends) end()
+    for (const end of this.#stopTimers) end()
   }
 
   look(networks: OwnNetworks): void {
@@ -72,10 +74,10 @@ export class Moves {
 
   /** A peer is connected. */
   met(connection: Connection): void {
-    if (!this.#untold.delete(connection.remotePeer.toString())) return
+    if (!this.#toNotify.delete(connection.remotePeer.toString())) return
     // A peer of an earlier version finds out by itself.
     connection
-      .newStream(MOVED_PROTOCOL, { signal: AbortSignal.timeout(TELL_MS) })
+      .newStream(MOVED_PROTOCOL, { signal: AbortSignal.timeout(NOTIFY_TIMEOUT_MS) })
       .then((stream) => stream.close())
       .catch(() => {})
   }
@@ -89,15 +91,15 @@ export class Moves {
 
   /** Pings the peer, and closes the connection if it does not reply. */
   async #check(connection: Connection, ms: number): Promise<void> {
-    this.#checked.add(connection)
+    this.#pinging.add(connection)
     const isFine = await Promise.race([isAlive(connection, ms), pause(ms, false, { ref: false })])
-    this.#checked.delete(connection)
+    this.#pinging.delete(connection)
     if (isFine) return
     const { remotePeer } = connection
     // If the peer is a relay, the peers behind it are unreachable too.
     for (const { remotePeer: peer, remoteAddr } of this.#libp2p.getConnections())
       if (peer.equals(remotePeer) || isBehind(remoteAddr, remotePeer)) {
-        this.#untold.add(peer.toString())
+        this.#toNotify.add(peer.toString())
         if (ms < BUSY_MS) this.#onGivenUp(peer.toString())
       }
     hangUp(connection, 'the peer gives no sign of life')

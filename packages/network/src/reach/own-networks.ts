@@ -1,4 +1,5 @@
-// This machine's IP addresses and their subnets.
+// A snapshot of this machine's IP addresses and their subnets. NAT traversal uses it to tell local peers from remote ones, and to notice
+// when the machine has moved to another network.
 import { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Multiaddr } from '@multiformats/multiaddr'
@@ -7,7 +8,7 @@ import type { Endpoint } from './messages.ts'
 export class OwnNetworks {
   /** The subnet of each address of this machine. */
   readonly #networks = new Map<string, BlockList>()
-  #name = ''
+  #fingerprint = ''
 
   constructor(interfaces: ReturnType<typeof networkInterfaces> = networkInterfaces()) {
     for (const { address, cidr, family, mac } of Object.values(interfaces).flatMap((one) => one ?? [])) {
@@ -15,7 +16,7 @@ export class OwnNetworks {
       const bits = Number(cidr?.split('/')[1])
       if (Number.isInteger(bits)) neighbours.addSubnet(address, bits, family === 'IPv6' ? 'ipv6' : 'ipv4')
       this.#networks.set(address, neighbours)
-      this.#name += ` ${address} ${mac}`
+      this.#fingerprint += ` ${address} ${mac}`
     }
   }
 
@@ -42,7 +43,7 @@ export class OwnNetworks {
 
   /** Changes when the machine moves to another network, even if it has the same address there. */
   toString(): string {
-    return this.#name
+    return this.#fingerprint
   }
 }
 

@@ -21,16 +21,17 @@ import { Talk } from './talk.ts'
 import { UdpSocket, type UdxStream } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
-const SEEN_MS = 1_000
-const KNOCK_MS = 4_000
-const ALL_MS = 20_000
-/** Most punches that peers may have begun at a time. Each sends up to 80 packets a second. */
-const PUNCHES = 64
+/** Timeouts: for learning this node's public address, for the probes, and for the whole exchange. */
+const ADDRESS_TIMEOUT_MS = 1_000
+const PROBE_TIMEOUT_MS = 4_000
+const PUNCH_TIMEOUT_MS = 20_000
+/** The limit on concurrent punches that peers have begun. Each sends up to 80 packets a second. */
+const MAX_PUNCHES = 64
 
 export class Punch {
   readonly #host: Host
   readonly #observers: () => readonly Endpoint[]
-  readonly #shares = new Shares(PUNCHES)
+  readonly #shares = new Shares(MAX_PUNCHES)
   #socket: UdpSocket | undefined
 
   /** @param observers nodes that can report this node's public address */
@@ -46,7 +47,7 @@ export class Punch {
     const accept = async (stream: Stream, connection: Connection): Promise<void> => {
       const release = this.#shares.tryTake(holdersOf(connection))
       if (release === undefined) throw new Error('too many punches')
-      await this.#meet(stream, connection, false).finally(release)
+      await this.#punch(stream, connection, false).finally(release)
     }
     await this.#host.handle(PUNCH_PROTOCOL, accept, streamLimit(STREAMS_PER_CONNECTION))
   }
@@ -59,18 +60,20 @@ export class Punch {
   async through(relayed: Connection): Promise<boolean> {
     if (this.#socket === undefined) return false
     try {
-      const stream = await relayed.newStream(PUNCH_PROTOCOL, { signal: AbortSignal.timeout(ALL_MS) })
-      return await this.#meet(stream, relayed, true)
+      const stream = await relayed.newStream(PUNCH_PROTOCOL, {
+        signal: AbortSignal.timeout(PUNCH_TIMEOUT_MS)
+      })
+      return await this.#punch(stream, relayed, true)
     } catch {
       // The peer is busy or of an earlier version, or the relayed connection is gone.
       return false
     }
   }
 
-  /** @param isFirst whether this node began */
-  async #meet(stream: Stream, { remotePeer }: Connection, isFirst: boolean): Promise<boolean> {
+  /** @param isInitiator whether this node began */
+  async #punch(stream: Stream, { remotePeer }: Connection, isInitiator: boolean): Promise<boolean> {
     const socket = this.#socket as UdpSocket
-    const talk = new Talk(stream, ALL_MS)
+    const talk = new Talk(stream, PUNCH_TIMEOUT_MS)
     const id = randomInt(1, 2 ** 32)
     const token = randomBytes(8).toString('hex')
     let itsToken = ''
@@ -80,8 +83,8 @@ export class Punch {
       await talk.say({ token, id, at: await this.#addresses(socket) })
       const other = await talk.hear(readPunchOffer)
       itsToken = other.token
-      await this.#begin(talk, isFirst)
-      const way = await socket.knock(other.at, { token, itsToken }, KNOCK_MS)
+      await this.#synchronise(talk, isInitiator)
+      const way = await socket.knock(other.at, { token, itsToken }, PROBE_TIMEOUT_MS)
       // The stream has to be there before the peer sends something.
       direct = way && socket.connect(id, other.id, way)
       await talk.say({ isFound: direct !== undefined })
@@ -91,10 +94,10 @@ export class Punch {
         `/ip${isIP(way.host)}/${way.host}/udp/${way.port}/p2p/${remotePeer.toString()}`
       )
       const log = this.#host.logger.forComponent('halley:punch')
-      const connection = new UdxConnection(direct, address, isFirst ? 'outbound' : 'inbound', log)
-      const signal = AbortSignal.timeout(ALL_MS)
+      const connection = new UdxConnection(direct, address, isInitiator ? 'outbound' : 'inbound', log)
+      const signal = AbortSignal.timeout(PUNCH_TIMEOUT_MS)
       const { upgrader } = this.#host.services
-      if (isFirst) await upgrader.upgradeOutbound(connection, { signal })
+      if (isInitiator) await upgrader.upgradeOutbound(connection, { signal })
       else await upgrader.upgradeInbound(connection, { signal })
       isConnected = true
       return true
@@ -106,8 +109,8 @@ export class Punch {
   }
 
   /** Synchronises the two nodes, so that each NAT sees an outgoing packet before the first incoming one. */
-  async #begin(talk: Talk, isFirst: boolean): Promise<void> {
-    if (isFirst) {
+  async #synchronise(talk: Talk, isInitiator: boolean): Promise<void> {
+    if (isInitiator) {
       const from = steadyMs()
       await talk.say({})
       await talk.hear(readSignal)
@@ -124,7 +127,7 @@ export class Punch {
   /** The socket's public and local addresses. */
   async #addresses(socket: UdpSocket): Promise<Endpoint[]> {
     const seen = await Promise.all(
-      this.#observers().map((node) => socket.seenBy(node, randomBytes(8).toString('hex'), SEEN_MS))
+      this.#observers().map((node) => socket.seenBy(node, randomBytes(8).toString('hex'), ADDRESS_TIMEOUT_MS))
     )
     const own = new OwnNetworks().addresses.map((host) => ({ host, port: socket.port }))
     const all = [...seen.filter((one) => one !== undefined), ...own]

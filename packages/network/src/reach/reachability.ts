@@ -26,7 +26,7 @@ const RELAYS = 3
 /** How long an answer counts. A node that cannot be dialled asks again sooner, because its operator may be forwarding a port. */
 const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
-const LOOK_MS = 5_000
+const CHECK_MS = 5_000
 
 /** A peer that has tried to dial this node. */
 export interface Witness {
@@ -45,7 +45,10 @@ export interface Told {
   readonly observedAddr?: Multiaddr | undefined
 }
 
-/** Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so half of them suffice. */
+/**
+ * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
+ * of the witnesses succeeded.
+ */
 export function verdictOf(witnesses: readonly Witness[]): boolean | undefined {
   if (witnesses.length === 0) return undefined
   return witnesses.filter(({ isOpen }) => isOpen).length * 2 >= witnesses.length
@@ -56,7 +59,7 @@ export class Reachability {
   readonly #dialBack: DialBack
   readonly #announced: readonly Multiaddr[]
   readonly #witnesses = new Map<NodeId, Witness>()
-  /** The relays of which this node is a client, each with the address behind it. */
+  /** The relays that this node uses, each with the circuit address through which it can be dialled there. */
   readonly #relays = new Map<NodeId, Multiaddr>()
   /** Relays that have refused this node, and when. */
   readonly #refusedAt = new Map<NodeId, number>()
@@ -68,21 +71,21 @@ export class Reachability {
   #forwardedPort: number | undefined
   /** Incremented whenever earlier results are invalidated. */
   #epoch = 0
-  #isSeeking = false
+  #isSeekingRelays = false
   #isAsking = false
-  readonly #endLooks: () => void
+  readonly #stopChecks: () => void
 
   /** @param announced the addresses that the operator has configured for advertising */
   constructor(host: Host, dialBack: DialBack, announced: readonly string[]) {
     this.#host = host
     this.#dialBack = dialBack
     this.#announced = announced.map((address) => multiaddr(address))
-    this.#endLooks = every(LOOK_MS, () => this.#look())
+    this.#stopChecks = every(CHECK_MS, () => this.#check())
   }
 
   /** Whether others can dial this node. An operator who announces an address is believed, because the address may be that of another machine. */
   get isOpen(): boolean | undefined {
-    const verdict = this.#port() === undefined ? false : verdictOf(this.#judges())
+    const verdict = this.#port() === undefined ? false : verdictOf(this.#eligibleWitnesses())
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
@@ -107,7 +110,7 @@ export class Reachability {
 
   get view(): Omit<ReachView, 'relaying' | 'upnp'> {
     const { isOpen } = this
-    const at = this.#judges().find((witness) => witness.at !== undefined)?.at
+    const at = this.#eligibleWitnesses().find((witness) => witness.at !== undefined)?.at
     return {
       reachable: isOpen === undefined ? 'unknown' : isOpen ? 'yes' : 'no',
       ...(at === undefined ? {} : { at }),
@@ -139,7 +142,7 @@ export class Reachability {
     connection.addEventListener('close', () => this.#lost(connection))
     const ip = told.observedAddr && ipOf(told.observedAddr)
     if (ip !== undefined && !this.#networks.isOwn(ip)) this.#isBehindNat = true
-    this.#look()
+    this.#check()
   }
 
   /** Discards all results, because the machine has moved to another network. */
@@ -148,24 +151,24 @@ export class Reachability {
     this.#refusedAt.clear()
     this.#isBehindNat = false
     this.#forwardedPort = undefined
-    this.#beginAnew()
+    this.#reset()
   }
 
   /** Records the external port that the router forwards to this node. */
   forwarded(port: number): void {
     if (port === this.#forwardedPort) return
     this.#forwardedPort = port
-    this.#beginAnew()
+    this.#reset()
   }
 
-  #beginAnew(): void {
+  #reset(): void {
     this.#epoch++
     this.#witnesses.clear()
-    this.#look()
+    this.#check()
   }
 
   stop(): void {
-    this.#endLooks()
+    this.#stopChecks()
     this.#peers.clear()
   }
 
@@ -174,16 +177,16 @@ export class Reachability {
     const relay = connection.remotePeer.toString()
     if (this.#relays.has(relay) && !this.#isConnected(relay)) {
       this.#relays.delete(relay)
-      this.#tell()
+      this.#pushAddresses()
     }
-    this.#look()
+    this.#check()
   }
 
   #isConnected(peer: NodeId): boolean {
     return [...this.#peers.keys()].some(({ remotePeer }) => remotePeer.toString() === peer)
   }
 
-  #look(): void {
+  #check(): void {
     void this.#askPeers()
     void this.#seekRelays()
   }
@@ -214,12 +217,12 @@ export class Reachability {
     }
     if (epoch !== this.#epoch) return this.#askPeers()
     if (this.isOpen === true) this.#relays.clear()
-    if (this.#announcement() !== before) this.#tell()
+    if (this.#announcement() !== before) this.#pushAddresses()
     if (this.isOpen === false) void this.#seekRelays()
   }
 
   /** The peers that count: those in other networks, or neighbours if there are no others. */
-  #jury(): Connection[] {
+  #eligiblePeers(): Connection[] {
     const able = [...this.#peers].flatMap(([one, { protocols }]) =>
       protocols.includes(DIAL_BACK_PROTOCOL) ? [one] : []
     )
@@ -227,22 +230,24 @@ export class Reachability {
     return far.length > 0 ? far : able
   }
 
-  #judges(): Witness[] {
-    return this.#jury().flatMap(({ remotePeer }) => this.#witnesses.get(remotePeer.toString()) ?? [])
+  #eligibleWitnesses(): Witness[] {
+    return this.#eligiblePeers().flatMap(({ remotePeer }) => this.#witnesses.get(remotePeer.toString()) ?? [])
   }
 
   #toAsk(): Connection[] {
-    const unasked = this.#jury().filter(({ remotePeer }) => !this.#witnesses.has(remotePeer.toString()))
-    return unasked.slice(0, Math.max(0, PEERS - this.#judges().length))
+    const unasked = this.#eligiblePeers().filter(
+      ({ remotePeer }) => !this.#witnesses.has(remotePeer.toString())
+    )
+    return unasked.slice(0, Math.max(0, PEERS - this.#eligibleWitnesses().length))
   }
 
   async #seekRelays(): Promise<void> {
-    if (this.#isSeeking || !this.#needsRelays()) return
-    this.#isSeeking = true
+    if (this.#isSeekingRelays || !this.#needsRelays()) return
+    this.#isSeekingRelays = true
     try {
       await this.#askForRelays()
     } finally {
-      this.#isSeeking = false
+      this.#isSeekingRelays = false
     }
   }
 
@@ -267,7 +272,7 @@ export class Reachability {
       if (isClient) {
         const withId = address.decapsulateCode(CODE_P2P).encapsulate(`/p2p/${relay}`)
         this.#relays.set(relay, behindRelay(withId))
-        this.#tell()
+        this.#pushAddresses()
       } else if (isClient === false) this.#refusedAt.set(relay, steadyMs())
     }
   }
@@ -299,7 +304,7 @@ export class Reachability {
   }
 
   /** Pushes this node's addresses to all peers. */
-  #tell(): void {
+  #pushAddresses(): void {
     void this.#host.services.push.push()
   }
 

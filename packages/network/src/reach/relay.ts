@@ -4,9 +4,9 @@
 //
 // That connection is encrypted from A to B, and its two ends run the usual cluster handshake (cluster/gate.ts). The relay reads nothing.
 //
-// Limits. A node relays only for clients that have asked it to, and refuses them and their connections beyond `connections`, or beyond the
-// share of one peer or address (shares.ts). If more bytes arrive than `bytesPerSecond`, it reads more slowly, so a busy relay delays frames
-// and never loses them. Each connection then still gets an equal share of the bandwidth.
+// Limits. A node relays only for its clients: the unreachable nodes that have asked it to. `connections` limits both the clients and the
+// relayed connections, and one peer or address gets only a share of each (shares.ts). If more bytes arrive than `bytesPerSecond`, the relay
+// reads more slowly, so it delays frames and never loses them. Each connection then still gets an equal share of the bandwidth.
 //
 // libp2p's own relay is not used. It either ends a connection at a byte limit or has no limit (`applyDefaultLimit: false`), and cannot
 // throttle all connections to one rate.
@@ -108,7 +108,7 @@ export class Relay {
       if (onward === undefined) return 'that node does not take the connection'
       await talk.say({})
       const inward = talk.end()
-      await Promise.all([this.#pass(inward, onward), this.#pass(onward, inward)])
+      await Promise.all([this.#forward(inward, onward), this.#forward(onward, inward)])
       return undefined
     } catch (error) {
       onward?.abort(passedOn(error))
@@ -119,7 +119,7 @@ export class Relay {
   }
 
   /** Resolves when `from` is closed. */
-  #pass(from: Stream, to: Stream): Promise<void> {
+  #forward(from: Stream, to: Stream): Promise<void> {
     const end = (error?: unknown): void => {
       if (error === undefined) to.close().catch((failure: Error) => to.abort(failure))
       else to.abort(passedOn(error))
@@ -134,17 +134,17 @@ export class Relay {
     }
     const pace = this.#budget.pacer()
     let isOverdrawn = false
-    const goOn = (): void => {
+    const resumeIfPossible = (): void => {
       if (from.readStatus === 'paused' && !to.writableNeedsDrain && !isOverdrawn) guarded(() => from.resume())
     }
     const wait = (ms: number): void => {
       isOverdrawn = true
       setTimeout(() => {
         isOverdrawn = false
-        goOn()
+        resumeIfPossible()
       }, ms).unref()
     }
-    to.addEventListener('drain', goOn)
+    to.addEventListener('drain', resumeIfPossible)
     from.addEventListener('message', ({ data }) =>
       guarded(() => {
         if (to.writeStatus !== 'writable') return

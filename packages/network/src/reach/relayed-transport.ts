@@ -50,7 +50,7 @@ interface Components {
   }
 }
 
-/** @param connections most relayed connections on one connection, at the relay and at its client */
+/** @param connections the limit on relayed connections that one connection to a relay may carry */
 export function relayedTransport(connections: number): (components: Components) => Transport {
   return (components) => new RelayedTransport(components, connections)
 }

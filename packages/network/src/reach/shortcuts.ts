@@ -15,7 +15,7 @@ const CLOSE_MS = 2_000
 const DIAL_MS = 5_000
 /** A router or a busy machine may lose the first packets. */
 const TRIES = 3
-const AGAIN_MS = 60_000
+const RETRY_MS = 60_000
 
 export class Shortcuts {
   readonly #host: Host
@@ -41,7 +41,7 @@ export class Shortcuts {
     const open = this.#host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
     const relayed = open.filter(({ direct }) => !direct)
     if (relayed.length === 0) return
-    if (relayed.length === open.length) void this.#seek(connection, listenAddrs)
+    if (relayed.length === open.length) void this.#tryDirect(connection, listenAddrs)
     else if (this.#isLeader(connection)) for (const one of relayed) this.#replace(one)
   }
 
@@ -50,12 +50,12 @@ export class Shortcuts {
     return this.#host.peerId.toString() < remotePeer.toString()
   }
 
-  async #seek(relayed: Connection, listenAddrs: readonly Multiaddr[]): Promise<void> {
+  async #tryDirect(relayed: Connection, listenAddrs: readonly Multiaddr[]): Promise<void> {
     const addresses = addressesToTry(listenAddrs, new OwnNetworks())
     for (let tries = 0; tries < TRIES; tries++) {
       if (await this.#dial(addresses)) return
       if (this.#isLeader(relayed) && (await this.#punch(relayed))) return
-      await pause(AGAIN_MS, undefined, { ref: false })
+      await pause(RETRY_MS, undefined, { ref: false })
       if (relayed.status !== 'open' || this.#hasDirect(relayed)) return
     }
   }

@@ -16,8 +16,8 @@ export type { UdxStream }
 const PACKET_BYTES = 96
 const ASK_MS = 250
 const KNOCK_MS = 100
-/** Most addresses that one punch knocks at. The peer can forge the source of its packets. */
-const WAYS = 8
+/** One punch knocks at no more addresses than this, because the peer can forge the source of its packets. */
+const MAX_ROUTES = 8
 
 export class UdpSocket {
   readonly #socket: UdxSocket
@@ -74,14 +74,14 @@ export class UdpSocket {
     { token, itsToken }: { readonly token: string; readonly itsToken: string },
     ms: number
   ): Promise<Endpoint | undefined> {
-    const ways = new Map(addresses.map((address) => [`${address.host} ${address.port}`, address]))
+    const routes = new Map(addresses.map((address) => [`${address.host} ${address.port}`, address]))
     // The peer's NAT may use a different port towards this node than towards others.
     this.#awaited.set(`knock ${itsToken}`, (from) => {
-      if (ways.size < WAYS) ways.set(`${from.host} ${from.port}`, from)
+      if (routes.size < MAX_ROUTES) routes.set(`${from.host} ${from.port}`, from)
       this.#send(`heard ${itsToken}`, from)
     })
     const knockAtAll = (): void => {
-      for (const way of ways.values()) this.#send(`knock ${token}`, way)
+      for (const route of routes.values()) this.#send(`knock ${token}`, route)
     }
     return this.#repeat(`heard ${token}`, ms, KNOCK_MS, knockAtAll, (from) => from)
   }

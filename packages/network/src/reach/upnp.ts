@@ -1,11 +1,11 @@
-// Asks the router to forward a port to this machine (UPnP), on request only.
+// Asks the router to forward a port to this machine (UPnP), if the operator has enabled that.
 //
 //   1. A multicast packet on the local network asks for routers, which answer with the address of their description (SSDP).
 //   2. The description names the service that forwards ports, and its address.
 //   3. That service is asked to forward the port (SOAP). Where the port belongs to another machine, the next ones are tried.
 //
-// The router forgets the port after an hour, so it is asked again in time. Every mapping that may exist is noted before it is asked for,
-// and removed when it is not needed any more: at a stop, if only one of TCP and UDP was granted, or if the node has got another port.
+// A mapping is leased for an hour, and renewed after half of that. Each mapping is recorded before it is requested, so that none is left
+// behind. It is removed when the node stops, when only one of TCP and UDP was granted, or when the node has got another port.
 //
 // libp2p's UPnP module is not used. It finds only routers that implement version 2 of the standard, and forwards only the ports of libp2p's
 // listeners, not the UDP port for hole punching.
@@ -16,7 +16,7 @@ import { messageOf } from '../errors.ts'
 import type { Endpoint } from './messages.ts'
 import { OwnNetworks } from './own-networks.ts'
 
-const EVERYBODY: Endpoint = { host: '239.255.255.250', port: 1900 }
+const SSDP_MULTICAST: Endpoint = { host: '239.255.255.250', port: 1900 }
 const DEVICES = [1, 2].map((version) => `urn:schemas-upnp-org:device:InternetGatewayDevice:${version}`)
 const ROUTER_MS = 3_000
 const LEASE_S = 3_600
@@ -64,7 +64,7 @@ export class Upnp {
    * @param onForwarded called with the port of the router
    * @param search where routers are looked for; tests replace it
    */
-  constructor(port: number, onForwarded: (port: number) => void, search = EVERYBODY) {
+  constructor(port: number, onForwarded: (port: number) => void, search = SSDP_MULTICAST) {
     this.#port = port
     this.#onForwarded = onForwarded
     this.#search = search
@@ -194,7 +194,7 @@ async function findForwarder(search: Endpoint, signal: AbortSignal): Promise<For
         () => {}
       )
     })
-    for (const device of DEVICES) socket.send(question(device, search), search.port, search.host)
+    for (const device of DEVICES) socket.send(searchRequest(device, search), search.port, search.host)
     const found = await Promise.race([promise, pause(ROUTER_MS, undefined, { ref: false, signal })])
     if (found === undefined) throw new Error('no router answers that forwards ports')
     return found
@@ -203,7 +203,7 @@ async function findForwarder(search: Endpoint, signal: AbortSignal): Promise<For
   }
 }
 
-function question(device: string, { host, port }: Endpoint): string {
+function searchRequest(device: string, { host, port }: Endpoint): string {
   const lines = [
     'M-SEARCH * HTTP/1.1',
     `HOST: ${host}:${port}`,

@@ -141,8 +141,7 @@ interface Part {
  *
  * By XOR distance, keys with a common prefix rank two nodes alike if the nodes differ within that prefix. So the key space is halved, bit
  * by bit, until the *set* of the N nearest nodes is the same for all keys of a part. A node is "open" while it is undecided whether it is
- * in that set. In each half, the open nodes whose next bit matches the keys' are nearer than the other open nodes. If the matching nodes
- * are
+ * in that set. In each half, the open nodes whose next bit matches the keys' are nearer than the other open ones. Their count decides:
  *
  *   as many as are still needed   the range is found
  *   more                          only they stay open
