@@ -73,6 +73,7 @@ export interface Resumption {
   readonly invocation: Invocation
 }
 
+/** The handler that makes a call, as far as the rules depend on it. */
 export interface Speaker {
   /** The key of the object whose handler calls. */
   readonly key: Key

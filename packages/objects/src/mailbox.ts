@@ -5,8 +5,8 @@ import { type Key, TransitMap } from '@halley/model'
 interface Gate {
   /** The turn that holds the gate. */
   inside?: number
-  readonly line: number[]
-  /** Changes since the gate was created. A turn that read the object before the last change has to read again. */
+  readonly queue: number[]
+  /** How often the object has changed since the gate was created. A turn that read the object before the last change has to read again. */
   changes: number
   /** Turns that are reading, waiting or inside. */
   present: number
@@ -23,7 +23,7 @@ export class Mailboxes {
 
   /** A turn arrives. False: the mailbox is full. */
   arrive(key: Key): boolean {
-    const gate = this.#gates.get(key) ?? { line: [], changes: 0, present: 0 }
+    const gate = this.#gates.get(key) ?? { queue: [], changes: 0, present: 0 }
     if (gate.present >= this.#most) return false
     gate.present++
     this.#gates.set(key, gate)
@@ -43,7 +43,7 @@ export class Mailboxes {
   enter(key: Key, turn: number): boolean {
     const gate = this.#gates.get(key) as Gate
     if (gate.inside !== undefined) {
-      gate.line.push(turn)
+      gate.queue.push(turn)
       return false
     }
     gate.inside = turn
@@ -60,7 +60,7 @@ export class Mailboxes {
       return undefined
     }
     if (gate.inside !== turn) return undefined
-    const next = gate.line.shift()
+    const next = gate.queue.shift()
     if (next === undefined) delete gate.inside
     else gate.inside = next
     return next

@@ -68,7 +68,7 @@ export interface Turn {
   /** Everything that the next step depends on. Absent until the object is read. */
   ctx?: EventContext
   readonly outcomes: Outcome[]
-  /** Microseconds of the parts of the invocation that have ended. */
+  /** Measured microseconds of the invocation so far. A handler that waits for the network runs in several parts. */
   measured: number
   /** The latest invocation. */
   invocation?: Invocation
@@ -94,15 +94,15 @@ export function eventContextOf(
   const { request, caller, options, outcomes } = turn
   const there = afterSetBack(liveSiblings(record, now), now)
   const live = distinctSiblings(there).map((sibling) => withTimersOfEquals(sibling, there))
-  const lives = live.map(({ born }) => born)
+  const incarnations = live.map(({ born }) => born)
   return {
     request,
     caller,
     record,
     live,
     made: new Map(),
-    local: unpackLocal(lives, local),
-    ticks: unpackTicks(lives, local),
+    local: unpackLocal(incarnations, local),
+    ticks: unpackTicks(incarnations, local),
     setting: { key: request.key, now, options },
     bounds: options,
     // The object's own quorum may have been unknown when the read began.

@@ -3,7 +3,7 @@
 //
 //   1. LMDB copies the database. Commits continue, and the keys that they change are recorded.
 //   2. The copy gets the current values of these keys, repeatedly, until few are left.
-//   3. Commits wait. Everything that only the log has is written to the old database, and the log ends. The copy gets the last values, and
+//   3. Commits wait. The write-ahead log is checkpointed into the old database, and closed. The copy gets the last values, and
 //      is renamed to replace the old file.
 //
 // The process may crash at any time. Before the rename the old file has everything, and after it the copy has. A copy that was never
@@ -60,7 +60,7 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
   await renameFile(draftOf(file), file)
 }
 
-/** The draft takes the place of the original, so it must not pass for a copy. */
+/** The draft replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts). */
 async function stampDraft(draft: string): Promise<void> {
   const copy = await openLmdbEngine(draft, MAP_BYTES)
   try {
@@ -72,7 +72,7 @@ async function stampDraft(draft: string): Promise<void> {
 }
 
 export class Compaction {
-  /** The old database, to be used in its place: it notes which keys are changed. */
+  /** A wrapper of the old database that records which keys change. The caller must use it instead of the old one. */
   readonly source: LmdbEngine
   readonly #file: string
   /** Each key, prefixed with the number of its space. */
@@ -155,8 +155,8 @@ export class Compaction {
   }
 
   /**
-   * Renames the complete copy over the old file. That is durable when the folder is synced. @param rename the system's own; tests replace
-   * it
+   * Renames the complete copy over the old file. That is durable when the folder is synced.
+   * @param rename the system's own; tests replace it
    */
   rename(rename: (from: string, to: string) => void = renameSync): void {
     const draft = draftOf(this.#file)

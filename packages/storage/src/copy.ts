@@ -1,7 +1,7 @@
 // The backup format: a snapshot of a live database, as a byte stream that can be sent to another machine.
 //
-//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the actor of the database
-//   frames as in the log                   with all entries of one moment, and the actor as their salt
+//   "halley copy 1 a1b2c3d4e5f60718\n"     the version of this format, and the database's id (its actor)
+//   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their salt
 //   a frame without entries                so that a copy that was cut off is noticed
 //
 // The values keep their checksums, so damage travels with them, and is found by whoever reads them.

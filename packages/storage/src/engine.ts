@@ -15,6 +15,7 @@ export interface Snapshot extends Pick<Engine, 'chunk'> {
   close(): void
 }
 
+/** Runs a task while no commit is in progress. */
 export type Alone = <T>(task: () => Promise<T>) => Promise<T>
 
 export interface Engine {

@@ -50,8 +50,8 @@ export const LOG_BLOCK_BYTES = 4 * KIB
 export const LOG_SEGMENT_BYTES = 4 * MIB
 
 /**
- * Most changes in a segment; a put makes two. Room for them is reserved on the disk, up to a page for each: 80 MB for two segments, if the
- * database has that many pages.
+ * The maximum number of changes in a segment; a put makes two. Room for them is reserved on the disk, up to a page for each: 80 MB for two
+ * segments, if the database has that many pages.
  */
 export const LOG_SEGMENT_CHANGES = BATCH_MAX_CHANGES
 

@@ -36,7 +36,7 @@ export interface ScanOptions {
   readonly after?: Uint8Array
   /** Only keys smaller than this one. Default: up to the last key. */
   readonly before?: Uint8Array
-  /** Most entries. Corrupt ones are not counted. Default: no limit. */
+  /** The maximum number of entries. Corrupt ones are not counted. Default: no limit. */
   readonly limit?: number
   /** Called for each entry whose checksum is wrong; the scan then continues. If it is absent, such an entry makes the scan throw. */
   readonly onCorrupt?: (corrupt: { space: Space; key: Uint8Array }) => void

@@ -41,7 +41,7 @@ const STEP_MS = 60_000
 
 export class Budget {
   readonly #terms: Terms
-  readonly #isForgiving: boolean
+  readonly #hasNoPenalty: boolean
   #bucket: TokenBucket
   #penalty = 1
   /** When the penalty is halved. If the bucket runs dry before, the penalty grows. */
@@ -51,7 +51,7 @@ export class Budget {
   /** @param forgives 'forgiving': there is no penalty */
   constructor(terms: Terms, now: Millis, forgives?: 'forgiving') {
     this.#terms = terms
-    this.#isForgiving = forgives !== undefined
+    this.#hasNoPenalty = forgives !== undefined
     this.#bucket = new TokenBucket(rateOf(terms), now)
   }
 
@@ -77,34 +77,34 @@ export class Budget {
 
   /** Spends the amount, even if that overdraws the bucket. Returns true if the bucket has just run dry. */
   spend(amount: number, now: Millis): boolean {
-    this.#fill(now)
+    this.#refill(now)
     const before = this.#left
     const isDry = this.#bucket.charge(amount) <= 0 && before > 0
-    if (isDry && !this.#isForgiving) this.#ranDry(now)
+    if (isDry && !this.#hasNoPenalty) this.#ranDry(now)
     return isDry
   }
 
   /** Milliseconds until the bucket holds more than `reserved`; 0: it does now. */
   waitMs(now: Millis, reserved = 0): Millis {
-    this.#fill(now)
+    this.#refill(now)
     return this.#left > reserved ? 0 : Math.floor((reserved - this.#left) / this.#gain) + 1
   }
 
   /** The part of the bucket that is used, 0 to 1; above 1 if it is overdrawn. */
   used(now: Millis): number {
-    this.#fill(now)
+    this.#refill(now)
     return 1 - this.#left / this.#terms.most
   }
 
   /** The divisor of the refill rate: 1, 2, 4, 8 or 16. */
   penalty(now: Millis): number {
-    this.#fill(now)
+    this.#refill(now)
     return this.#penalty
   }
 
   /** Whether the budget is empty, overdrawn or under a penalty. Evicting such a budget would forgive a debt. */
   isOwing(now: Millis): boolean {
-    this.#fill(now)
+    this.#refill(now)
     return this.#left <= 0 || this.#penalty > 1
   }
 
@@ -125,7 +125,7 @@ export class Budget {
   }
 
   // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last longer.
-  #fill(now: Millis): void {
+  #refill(now: Millis): void {
     const back = Math.max(0, this.#bucket.at - now)
     this.#easeAt -= back
     this.#steppedAt -= back

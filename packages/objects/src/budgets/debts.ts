@@ -1,7 +1,7 @@
 // Persists debts across restarts. A debt is a budget that is overdrawn or under a penalty. It is stored shortly after it changes, and read
 // at the next start. Otherwise whoever can make a node restart would get a full budget. Other budgets are not stored; a start fills them.
 //
-//   ledgers ──news──► owe ──► the disk ──(the next start)──► owed ──► ledgers
+//   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk ──the next start──► `owed` ──► ledgers
 import type { Deadline, Millis } from '@halley/model'
 import { type BudgetState, moved } from './budget.ts'
 import type { Ledger } from './ledger.ts'

@@ -34,10 +34,10 @@ export interface Statement {
 export class Ledger {
   readonly #perMinute: number
   readonly #terms: Terms
-  readonly #clear = new LruMap<string, Account>(NAMES)
+  readonly #debtFree = new LruMap<string, Account>(NAMES)
   readonly #owing = new LruMap<string, Account>(NAMES)
   /** Names whose debt has changed since `news` reported it. */
-  readonly #news = new Set<string>()
+  readonly #changedDebts = new Set<string>()
 
   /** @param perMinute what each name may spend in a minute, and at once */
   constructor(perMinute: number) {
@@ -47,7 +47,7 @@ export class Ledger {
 
   /** Charges a name. Returns true if its budget has just run dry. */
   spend(name: string, amount: number, now: Millis): boolean {
-    const known = this.#clear.peek(name)
+    const known = this.#debtFree.peek(name)
     const account = known ?? this.#owing.get(name) ?? accountOf(new Budget(this.#terms, now))
     const isDry = account.budget.spend(amount, now)
     account.tally.add(amount, now)
@@ -60,18 +60,18 @@ export class Ledger {
   restore(name: string, state: BudgetState, now: Millis): void {
     if (this.#find(name) !== undefined) return
     this.#keep(name, accountOf(Budget.from(this.#terms, state)), now)
-    if (this.#owing.get(name) === undefined) this.#news.add(name)
+    if (this.#owing.get(name) === undefined) this.#changedDebts.add(name)
   }
 
   /** Whether any debt has changed. */
   get hasNews(): boolean {
-    return this.#news.size > 0
+    return this.#changedDebts.size > 0
   }
 
   /** Takes up to `most` changed debts. A name without a state has no debt any more. */
   news(most: number): [name: string, state: BudgetState | undefined][] {
-    const names = [...this.#news].slice(0, most)
-    for (const name of names) this.#news.delete(name)
+    const names = [...this.#changedDebts].slice(0, most)
+    for (const name of names) this.#changedDebts.delete(name)
     return names.map((name) => [name, this.#owing.get(name)?.budget.state])
   }
 
@@ -91,14 +91,14 @@ export class Ledger {
     account.touchedAt = now
     const wasOwing = this.#owing.peek(name) !== undefined
     const isOwing = account.budget.isOwing(now)
-    if (wasOwing || isOwing) this.#news.add(name)
+    if (wasOwing || isOwing) this.#changedDebts.add(name)
     if (isOwing) {
-      this.#clear.delete(name)
+      this.#debtFree.delete(name)
       const forgotten = this.#owing.set(name, account)
-      if (forgotten !== undefined) this.#news.add(forgotten)
+      if (forgotten !== undefined) this.#changedDebts.add(forgotten)
     } else {
       this.#owing.delete(name)
-      this.#clear.set(name, account)
+      this.#debtFree.set(name, account)
     }
   }
 
@@ -114,7 +114,7 @@ export class Ledger {
   }
 
   #find(name: string): Account | undefined {
-    return this.#owing.get(name) ?? this.#clear.get(name)
+    return this.#owing.get(name) ?? this.#debtFree.get(name)
   }
 }
 

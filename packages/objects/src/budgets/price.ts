@@ -1,7 +1,7 @@
-// The price of an invocation, in microseconds of CPU and in bytes.
+// The price of an invocation (one run of a handler), in microseconds of CPU and in bytes. spending.ts charges it to the budgets.
 //
-// The price is computed from counts, not from a clock, so every node charges the same for the same invocation. Only the node's CPU share is
-// charged the measured time, if that is higher.
+// The price is computed from the sandbox's counts of instructions and native steps, not from a clock, so every node charges the same for
+// the same invocation. Only the node's CPU share is charged the measured time, if that is higher.
 //
 // The prices are rounded from `usage.microseconds` (best of 25 runs, Node 24). Loops, arithmetic, properties and calls took 4 to 7 ns per
 // instruction, and regular expressions 1.3 ns per step. So computation is charged about twice its real cost, and backtracking three times.
@@ -48,7 +48,7 @@ const SOURCE_BYTE_MICROS = 0.3
 const TICK_MICROS = 500
 
 /** An invocation whose worker had to be replaced is charged the maximum that an invocation may use (docs/sandbox.md). */
-const MOST_MICROS = 40_000
+const MAX_MICROS = 40_000
 
 /**
  * The price of an invocation that has ended, with or without success.
@@ -59,7 +59,7 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
   if (!outcome.ok && NEVER_RAN.has(outcome.failure.code) && outcome.usage.steps === NO_USAGE.steps)
     return FREE
   if (!outcome.ok && outcome.failure.code === 'WALL_CLOCK_EXCEEDED')
-    return { micros: MOST_MICROS, bytes: 0, taken: Math.max(MOST_MICROS, measured) }
+    return { micros: MAX_MICROS, bytes: 0, taken: Math.max(MAX_MICROS, measured) }
   const { instructions, steps } = outcome.usage
   const bytes = repliedBytes(outcome)
   const moved = bytesIn(invocation) + bytes + changedBytes(outcome)
@@ -72,8 +72,8 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     Math.max(moved * BYTE_MICROS, (outcome.loading ?? 0) * LOADING_MICROS) +
     loaded * SOURCE_BYTE_MICROS
   const micros = Math.ceil(charged)
-  const isRemembered = outcome.ok && outcome.remembered === true
-  return { micros, bytes, taken: isRemembered ? CACHE_HIT_MICROS : Math.max(micros, measured) }
+  const isCacheHit = outcome.ok && outcome.remembered === true
+  return { micros, bytes, taken: isCacheHit ? CACHE_HIT_MICROS : Math.max(micros, measured) }
 }
 
 /** Whether the code came with the request. Then the caller pays, not the object's owner. */

@@ -11,11 +11,11 @@ interface Refusal {
   readonly at: Millis
 }
 
-const OBJECTS = 1_000
-const LASTS_MS = 1_000
+const MAX_ENTRIES = 1_000
+const TTL_MS = 1_000
 
 export class Refusals {
-  readonly #recent = new LruMap<string, Refusal>(OBJECTS)
+  readonly #recent = new LruMap<string, Refusal>(MAX_ENTRIES)
 
   note({ op, key }: TurnRequest, owner: NodeId, failure: Failure, now: Millis): void {
     this.#recent.set(nameOf(op, key), { failure, owner, at: now })
@@ -34,7 +34,7 @@ export class Refusals {
     if (refusal === undefined || (request.op !== 'get' && caller.id === refusal.owner)) return undefined
     const { failure, at } = refusal
     const left = Number(failure.details?.retryAfterMs) - (now - at)
-    if (now < at || now - at > LASTS_MS || !(left > 0)) return undefined
+    if (now < at || now - at > TTL_MS || !(left > 0)) return undefined
     return { ...failure, details: { ...failure.details, retryAfterMs: left } }
   }
 }

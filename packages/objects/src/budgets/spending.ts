@@ -1,6 +1,7 @@
 // Budgets of handlers: CPU and bytes for each object and for each owner (the caller that put the code), and CPU for the whole node.
 //
 // The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
+// The node's own budget is called its share: the part of a core that all handlers together may take.
 //
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
@@ -53,7 +54,7 @@ export class Spending {
   readonly #counts: ObjectsCounts
   readonly #cpu: Ledger
   readonly #bytes: Ledger
-  readonly #owners: Ledger
+  readonly #ownerCpu: Ledger
   readonly #ownerBytes: Ledger
   readonly #reserve: Reserve
   /** Budgets that are overdrawn or under a penalty, for the disk. */
@@ -74,11 +75,11 @@ export class Spending {
     this.#counts = counts
     this.#cpu = new Ledger(options.objectCpuMs * MICROS_PER_MS)
     this.#bytes = new Ledger(options.objectBytes)
-    this.#owners = new Ledger(options.ownerCpuMs * MICROS_PER_MS)
+    this.#ownerCpu = new Ledger(options.ownerCpuMs * MICROS_PER_MS)
     this.#ownerBytes = new Ledger(options.ownerBytes)
     this.#reserve = new Reserve(options)
     const kinds = { objectCpu: this.#cpu, objectBytes: this.#bytes }
-    const owners = { ownerCpu: this.#owners, ownerBytes: this.#ownerBytes }
+    const owners = { ownerCpu: this.#ownerCpu, ownerBytes: this.#ownerBytes }
     this.debts = new Debts({ ...kinds, ...owners }, options, wall, owe)
   }
 
@@ -104,29 +105,29 @@ export class Spending {
    * however many timers are due.
    */
   shareRefusal(isUnasked: boolean, now: Millis): Failure | undefined {
-    const kept = isUnasked ? this.#nodeMost / 2 : 0
+    const kept = isUnasked ? this.#nodeBucketSize / 2 : 0
     const retryAfterMs = this.#nodeBudget(now).waitMs(now, kept + this.#running.size * this.#expected)
     if (retryAfterMs === 0) return undefined
     this.#counts.add('busyHandlers')
     const allowed = this.#options.handlerPercent
-    const message = `the handlers at this node have used the ${allowed} % of a core that they may take; try again ${soon(retryAfterMs)}`
+    const message = `the handlers at this node have used the ${allowed} % of a core that they may take; try again ${retryText(retryAfterMs)}`
     return { code: 'BUSY', message, details: { allowed, retryAfterMs } }
   }
 
   #overspent({ key, owner }: Spender, now: Millis): Overspent | undefined {
     // Fast path for the usual case, which needs no statements.
     const ofObject = this.#cpu.waitMs(key, now) === 0 && this.#bytes.waitMs(key, now) === 0
-    if (ofObject && this.#owners.waitMs(owner, now) === 0 && this.#ownerBytes.waitMs(owner, now) === 0)
+    if (ofObject && this.#ownerCpu.waitMs(owner, now) === 0 && this.#ownerBytes.waitMs(owner, now) === 0)
       return undefined
-    const books = [
+    const checks = [
       ['cpuOverspent', 'the handlers of this object have used their CPU', this.#cpu, key],
       ['bytesOverspent', 'the handlers of this object have sent their bytes', this.#bytes, key],
-      ['ownersOverspent', 'the objects of this owner have used their CPU', this.#owners, owner],
+      ['ownersOverspent', 'the objects of this owner have used their CPU', this.#ownerCpu, owner],
       ['ownerBytesOverspent', 'the objects of this owner have sent their bytes', this.#ownerBytes, owner]
     ] as const
-    for (const [count, what, ledger, name] of books) {
+    for (const [count, what, ledger, name] of checks) {
       const statement = ledger.statement(name, now)
-      const isCpu = ledger === this.#cpu || ledger === this.#owners
+      const isCpu = ledger === this.#cpu || ledger === this.#ownerCpu
       if (statement.waitMs > 0) return { count, what, statement, unit: isCpu ? 'ms' : 'bytes' }
     }
     return undefined
@@ -146,7 +147,7 @@ export class Spending {
     this.#counts.add('handlerMicros', micros)
     if (micros > 0) {
       if (this.#cpu.spend(key, micros, now)) this.#counts.add('budgetsRunDry')
-      if (this.#owners.spend(owner, micros, now)) this.#counts.add('budgetsRunDry')
+      if (this.#ownerCpu.spend(owner, micros, now)) this.#counts.add('budgetsRunDry')
       // Measured time differs from node to node, so only the node's own share is charged by it.
       this.#counts.add('shareMicros', Math.round(taken))
       this.#nodeBudget(now).spend(taken, now)
@@ -170,7 +171,7 @@ export class Spending {
     return {
       cpuMicros: inMillis(line(this.#cpu.statement(key, now))),
       bytes: line(this.#bytes.statement(key, now)),
-      ownerCpuMicros: inMillis(line(this.#owners.statement(owner, now))),
+      ownerCpuMicros: inMillis(line(this.#ownerCpu.statement(owner, now))),
       ownerBytes: line(this.#ownerBytes.statement(owner, now))
     }
   }
@@ -179,19 +180,19 @@ export class Spending {
     const share = this.#nodeBudget(now)
     return {
       objectsOverBudget: this.#cpu.dry(now) + this.#bytes.dry(now),
-      ownersOverBudget: this.#owners.dry(now) + this.#ownerBytes.dry(now),
+      ownersOverBudget: this.#ownerCpu.dry(now) + this.#ownerBytes.dry(now),
       shareUsed: share.used(now)
     }
   }
 
   #nodeBudget(now: Millis): Budget {
-    const most = this.#nodeMost
+    const most = this.#nodeBucketSize
     const perMs = (most * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
     this.#node ??= new Budget({ most, perMs }, now, 'forgiving')
     return this.#node
   }
 
-  get #nodeMost(): number {
+  get #nodeBucketSize(): number {
     return (this.#options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
   }
 }
@@ -220,11 +221,11 @@ function exceeded({ what, statement, unit }: Overspent, waitMs: Millis): Failure
   const { allowed, penalty } = statement
   const shown = unit === 'ms' ? `${allowed / MICROS_PER_MS} ms` : `${allowed} bytes`
   const less = penalty === 1 ? '' : `, a ${penalty === 2 ? 'half' : `${penalty}th`} because they overdo it`
-  const message = `${what}, ${shown} a minute${less}; try again ${soon(waitMs)}`
+  const message = `${what}, ${shown} a minute${less}; try again ${retryText(waitMs)}`
   return { code: OVER, message, details: { allowed, penalty, retryAfterMs: waitMs } }
 }
 
-function soon(ms: Millis): string {
+function retryText(ms: Millis): string {
   return `in ${Math.ceil(ms / 1_000)} s`
 }
 

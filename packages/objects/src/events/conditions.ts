@@ -1,9 +1,8 @@
 // Conditions of requests. They are checked before any handler runs, and if one does not hold, nothing is written.
 //
-// - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it. Otherwise
-//   PRECONDITION_FAILED.
-//   A deleted or expired object counts as absent.
-// - `pin` of a get or a put: which code the object has. Otherwise PIN_MISMATCH.
+// - `match` and `noneMatch` of a put or a delete: whether the object exists and is unchanged since the client saw it, as with HTTP's
+//   If-Match and If-None-Match. A deleted or expired object counts as absent. Fails with PRECONDITION_FAILED.
+// - `pin` of a get or a put: the hash of the code that the object must have. Fails with PIN_MISMATCH.
 import {
   type Conditions,
   covers,
@@ -72,7 +71,7 @@ function failure(what: string, details?: Failure['details']): Failure {
   return { code: 'PRECONDITION_FAILED', message, ...(details === undefined ? {} : { details }) }
 }
 
-/** Why the pin does not hold, if so. A get of no object has no code that could differ. */
+/** Why the pin does not hold, if so. A get of an absent object passes, because there is no code that could differ. */
 export function pinMismatch({ request, live }: EventContext): Failure | undefined {
   const pin = request.op === 'get' || request.op === 'put' ? request.pin : undefined
   if (pin === undefined) return undefined

@@ -22,17 +22,17 @@ export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
 
   const { context } = request
-  const doomed =
+  const targets =
     context === undefined
       ? live
       : live.filter((sibling) => dotsOf(ctx, sibling).some((dot) => covers(context, dot)))
-  if (doomed.length === 0 && live.length > 0) {
+  if (targets.length === 0 && live.length > 0) {
     const message =
       'the context covers none of the versions that are there now; get the object, and delete with the context that the get answers'
     return { do: 'fail', failure: { code: 'CONFLICT', message } }
   }
   if (outcomes.some((outcome) => outcome.ok && outcome.decision === 'refuse')) return refused('onDelete')
-  const next = doomed.filter((sibling) => handles(sibling, 'onDelete'))[outcomes.length]
+  const next = targets.filter((sibling) => handles(sibling, 'onDelete'))[outcomes.length]
   if (next?.code !== undefined) {
     const { payload } = request
     return invoke(ctx, next.code, 'delete', {
@@ -41,8 +41,9 @@ export function deleteStep(ctx: EventContext<DeleteRequest>): Step {
     })
   }
 
-  const supersedes = doomed.flatMap((sibling) => dotsOf(ctx, sibling))
-  const edits = doomed.length === 0 ? [] : [{ supersedes, content: tombstone(ctx.now, doomed[0] as Sibling) }]
+  const supersedes = targets.flatMap((sibling) => dotsOf(ctx, sibling))
+  const edits =
+    targets.length === 0 ? [] : [{ supersedes, content: tombstone(ctx.now, targets[0] as Sibling) }]
   const known = context ?? record.context
   const answer: Answer = (after, dots) => ({
     context: contextAfter(known, after, dots),

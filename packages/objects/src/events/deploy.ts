@@ -1,7 +1,9 @@
-// A deploy: an object gets new code and keeps its state, its lifetime, its quorum and `local`.
+// A deploy: an object gets new code and keeps its state, its lifetime, its quorum and its replica-local state (`local`).
 //
 //   no live version:  as a put: [put]
 //   live versions:    [load] ──► [update] by the old code ──► [upgrade], or [load] with the old state ──► one edit for each version
+//
+// Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name.
 //
 // - For the owner, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
@@ -38,13 +40,13 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   const { request, live, outcomes, caller } = ctx
   if (live.length === 0) return putStep(ctx)
   const code = codeOf(request, request.code ?? '')
-  const judges = live.filter((version) => handles(version, 'onUpdate') && version.owner !== caller.id)
+  const deciders = live.filter((version) => handles(version, 'onUpdate') && version.owner !== caller.id)
   const failed = outcomes.findIndex(({ ok }) => !ok)
-  const failing = judges[failed - 1]
+  const failing = deciders[failed - 1]
   if (failed >= 0) {
     const stopped = stoppedBy(ctx, failed, failing === undefined ? 'new' : 'stored')
     return stopped.failure.details?.whose === 'stored'
-      ? unaccepted(failing as Sibling, stopped.failure)
+      ? rejectedByOldCode(failing as Sibling, stopped.failure)
       : stopped
   }
 
@@ -52,13 +54,13 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   if (loaded === undefined) return invoke(ctx, code, 'load', {})
   const invalid = handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
-  const refusing = judges.find((_, at) => others[at] !== undefined && others[at].decision !== 'accept')
-  if (refusing !== undefined) return unaccepted(refusing)
-  const judge = judges[others.length]
-  if (judge?.code !== undefined)
-    return invoke(ctx, judge.code, 'update', { state: judge.state, incoming: loaded.state })
+  const refusing = deciders.find((_, at) => others[at] !== undefined && others[at].decision !== 'accept')
+  if (refusing !== undefined) return rejectedByOldCode(refusing)
+  const decider = deciders[others.length]
+  if (decider?.code !== undefined)
+    return invoke(ctx, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
-  const upgrades = others.slice(judges.length)
+  const upgrades = others.slice(deciders.length)
   const former = live.filter((version) => isReplaced(version, live, code))
   const next = former[upgrades.length]
   if (next !== undefined) return upgrade(ctx, code, loaded.handlers, next)
@@ -93,7 +95,8 @@ function upgrade(
   const failure = former === undefined ? tooLargeForHandlers(state, ctx.bounds.limits.stateBytes) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
   if (handlers.includes('onUpgrade') && !isSame) return invoke(ctx, code, 'upgrade', { incoming: state })
-  if (former === undefined && propertiesOf({ state }) === undefined) return { do: 'fail', failure: NO_OBJECT }
+  if (former === undefined && propertiesOf({ state }) === undefined)
+    return { do: 'fail', failure: STATE_NOT_AN_OBJECT }
   return invoke(ctx, code, 'load', { state })
 }
 
@@ -134,7 +137,10 @@ function commit(ctx: EventContext<PutRequest>, edits: readonly Edit[]): Step {
   }
 }
 
-function unaccepted({ owner = 'the node that made it' }: Sibling, failure: Failure = NOT_ACCEPTED): Step {
+function rejectedByOldCode(
+  { owner = 'the node that made it' }: Sibling,
+  failure: Failure = NOT_ACCEPTED
+): Step {
   const message = `${failure.message}. Deploy through ${owner}, which has put the present code: there the object is not asked`
   return { do: 'fail', failure: { ...failure, message, details: { ...failure.details, owner } } }
 }
@@ -151,7 +157,7 @@ const NOT_UPGRADED: Failure = {
   details: { handler: 'onUpgrade' }
 }
 
-const NO_OBJECT: Failure = {
+const STATE_NOT_AN_OBJECT: Failure = {
   code: 'CODE_INVALID',
   message:
     'there is a value without named properties, which cannot be the state of an object: give the new code an onUpgrade(previous) that makes one of it'

@@ -28,14 +28,15 @@ export function declines(
   const isPlain = request.op === 'get' && runsNothing(live)
   if (request.restriction === 'no-handlers') return !isPlain
   if (request.restriction === undefined) return false
-  // A checked get sees two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has chosen.
+  // A checked get (plan.ts) sees only two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has
+  // chosen.
   if (request.op === 'get' && request.alone)
     return live.length === 0 || merges(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return true
   if (isPlain) return false
   const mayRun = isForWatcher(request) || list.slice(0, n).includes(self)
-  return !mayRun || (request.op === 'put' ? live.some(isActive) : merges(live))
+  return !mayRun || (request.op === 'put' ? live.some(hasCode) : merges(live))
 }
 
 /** The outcome, or a refusal if only the coordinator may run such a handler. */
@@ -54,6 +55,6 @@ export function mayWait(request: TurnRequest): boolean {
   return request.op !== 'get' || request.restriction !== 'no-side-effects'
 }
 
-function isActive({ code }: Sibling): boolean {
+function hasCode({ code }: Sibling): boolean {
   return code !== undefined
 }

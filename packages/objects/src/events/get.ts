@@ -1,7 +1,7 @@
 // The get event. Each live version answers for itself: with its onGet or, without one, with its state.
 //
 // If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
-// A replica that is asked alone does not change the object, only its own `local`. A get for a watcher changes nothing.
+// A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
 import {
   type Edit,
   encodeValue,

@@ -3,8 +3,8 @@
 //   replication: { n: 5, r: 3, w: 3, lifetime: '8h', every: '1h' }      all of it optional
 //
 // - n, r, w: the quorum of the object from this version on. Replication moves its copies accordingly.
-// - lifetime: counts from the event that changed the state. An event that leaves the state equal does not prolong it.
-// - every: the interval of the timer `replicas`.
+// - lifetime: counts from the event that set it to this value. Events that leave it equal do not prolong it.
+// - every: the interval of the timer `replicas`, at which the object chooses its extra copies again (select.ts).
 //
 // Versions that a merge made are not touched, because all coordinators that merge the same versions have to make equal ones. Nor are
 // versions from an export, which have all of this already.

@@ -4,6 +4,9 @@
 //   no live version:  [put]                    ──► store, or refuse. A put with `update` fails here
 //   live versions:    [load] [update] [update] ──► the new object supersedes those that accepted it
 //
+// Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name. `putStep` is called again
+// after each run, with all outcomes so far, and returns the next step.
+//
 // A version whose onUpdate decided has seen the put. So the new object supersedes it even if the client sent no context.
 import {
   type Code,
@@ -55,7 +58,7 @@ function createStep(ctx: EventContext<PutRequest>): Step {
   // The new object must not see the `local` of an earlier object with this key.
   const forgotten = supersedes.length === 0 ? {} : { local: null }
   if (request.code === undefined) {
-    return commit(ctx, [{ supersedes, content: contentOf(ctx, passiveValue(request)) }], forgotten)
+    return commit(ctx, [{ supersedes, content: contentOf(ctx, plainValue(request)) }], forgotten)
   }
   const outcome = yielded(ctx.outcomes[0])
   if (outcome === undefined) return invoke(ctx, codeOf(request, request.code), 'put', stateOf(request))
@@ -77,7 +80,7 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
 
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
-  const incoming = loaded?.state ?? passiveValue(request)
+  const incoming = loaded?.state ?? plainValue(request)
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const decisions = ctx.outcomes
     .slice(loaded === undefined ? 0 : 1)
@@ -160,12 +163,12 @@ function commit(
   const known = ctx.request.context ?? EMPTY_VECTOR
   const answered = { ...signedOf(ctx), ...answerOf(ctx.outcomes) }
   const answer: Answer = (record, dots) => ({ context: contextAfter(known, record, dots), dots, ...answered })
-  const selects = edits.some(({ content }) => content !== undefined && isPlaced(ctx, content))
+  const selects = edits.some(({ content }) => content !== undefined && selectsReplicas(ctx, content))
   return { do: 'commit', edits, ...local, quorum, ...(selects ? { selects } : {}), answer }
 }
 
 /** Whether the put made or replaced an object that chooses who holds its copies. */
-function isPlaced({ request }: EventContext<PutRequest>, { code }: Content): boolean {
+function selectsReplicas({ request }: EventContext<PutRequest>, { code }: Content): boolean {
   return request.code !== undefined && (code?.handlers.includes(SELECTS) ?? false)
 }
 
@@ -226,7 +229,7 @@ function stateOf({ value }: PutRequest): { state?: EncodedValue } {
 }
 
 // A put without code has a value; this was checked on arrival.
-function passiveValue({ value }: PutRequest): EncodedValue {
+function plainValue({ value }: PutRequest): EncodedValue {
   return value as EncodedValue
 }
 

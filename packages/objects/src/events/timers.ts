@@ -96,8 +96,8 @@ export function upgradedTimers(
   const kept = (former.timers ?? []).filter(({ name }) =>
     handlers.includes(name === SELECT_TIMER ? SELECTS : 'onTimer')
   )
-  const news = handlers.filter((name) => !former.handlers.includes(name))
-  const { timers: given = [] } = firstTimers({ handlers: news }, [], setting)
+  const addedHandlers = handlers.filter((name) => !former.handlers.includes(name))
+  const { timers: given = [] } = firstTimers({ handlers: addedHandlers }, [], setting)
   return arm([...kept, ...given], actions, setting)
 }
 
@@ -128,9 +128,9 @@ export function checkTimers(outcome: Outcome, { timerLeastMs }: TimersOptions): 
   const least = Math.max(TIMER_EVERY_MS, timerLeastMs)
   for (const action of outcome.timers ?? []) {
     const { name } = action
-    const long = Buffer.byteLength(name)
-    if (long < 1 || long > TIMER_NAME_BYTES)
-      return failed(outcome, `the name of a timer has 1 to ${TIMER_NAME_BYTES} bytes, not ${long}`)
+    const bytes = Buffer.byteLength(name)
+    if (bytes < 1 || bytes > TIMER_NAME_BYTES)
+      return failed(outcome, `the name of a timer has 1 to ${TIMER_NAME_BYTES} bytes, not ${bytes}`)
     if (action.type === 'set' && action.every !== undefined && action.every < least)
       return failed(
         outcome,

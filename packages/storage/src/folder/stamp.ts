@@ -1,5 +1,6 @@
-// Detects whether a database file is the original or a copy. The database holds a stamp of the file that it lives in: something that the
-// file system gives each new file, and that `cp`, `rsync` and `tar` cannot carry over. Renaming the file or its folder keeps the stamp.
+// Detects whether a database file is the original or a copy, such as a restored backup, which may be out of date. The database holds a
+// stamp of the file that it lives in: something that the file system gives each new file, and that `cp`, `rsync` and `tar` cannot carry
+// over. Renaming the file or its folder keeps the stamp.
 //
 // A snapshot of the disk, or an old file written over this one in place, has a matching stamp and is not recognised.
 import { statSync } from 'node:fs'

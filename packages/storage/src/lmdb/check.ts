@@ -34,7 +34,7 @@ export function checkDatabaseFile(file: string, walk: boolean): void {
       walkTrees({ descriptor, pageSize, pages, transaction }, trees)
     }
   } catch (error) {
-    if (!(error instanceof Unsound)) throw error
+    if (!(error instanceof BadPage)) throw error
     const what = error.reason === 'TRUNCATED' ? 'was cut short' : 'is damaged'
     throw new StorageError(error.reason, `${file} ${what}: ${error.message}; ${REMEDY}`, {}, error)
   } finally {
@@ -136,7 +136,7 @@ interface PagedFile {
 }
 
 /** A page is missing or damaged. The message names it. */
-class Unsound extends Error {
+class BadPage extends Error {
   readonly reason: 'TRUNCATED' | 'DAMAGED'
 
   constructor(reason: 'TRUNCATED' | 'DAMAGED', page: bigint, what: string) {
@@ -145,7 +145,7 @@ class Unsound extends Error {
   }
 }
 
-/** Checks all pages of all trees. Throws Unsound at the first one that is wrong. */
+/** Checks all pages of all trees. Throws BadPage at the first one that is wrong. */
 function walkTrees(file: PagedFile, roots: readonly Tree[]): void {
   const waiting = [...roots]
   for (let tree = waiting.pop(); tree !== undefined; tree = waiting.pop()) {
@@ -166,7 +166,7 @@ function walkTree(file: PagedFile, tree: Tree): Tree[] {
     else leaves++
     // There are more pages than the head says, because of a cycle or a page of another tree.
     if (branches > tree.branchPages || leaves > tree.leafPages)
-      throw new Unsound('DAMAGED', number, 'is one too many')
+      throw new BadPage('DAMAGED', number, 'is one too many')
     for (const node of nodes) {
       if (flags === BRANCH) {
         open.push(BigInt(page.readUInt32LE(node)) | (BigInt(page.readUInt16LE(node + 4)) << 32n))
@@ -182,7 +182,7 @@ function walkTree(file: PagedFile, tree: Tree): Tree[] {
   const counted =
     branches === tree.branchPages && leaves === tree.leafPages && overflow === tree.overflowPages
   if (!counted || entries !== tree.entries)
-    throw new Unsound('DAMAGED', tree.root, 'is the root of a tree with parts missing')
+    throw new BadPage('DAMAGED', tree.root, 'is the root of a tree with parts missing')
   return subTrees
 }
 
@@ -192,12 +192,12 @@ function readPage(
   number: bigint,
   length: number
 ): Buffer {
-  if (number >= BigInt(pages)) throw new Unsound('TRUNCATED', number, 'is beyond the end of the file')
+  if (number >= BigInt(pages)) throw new BadPage('TRUNCATED', number, 'is beyond the end of the file')
   const page = Buffer.allocUnsafe(length)
   const read = readSync(descriptor, page, 0, length, Number(number) * pageSize)
   const isItself =
     read === length && page.readBigUInt64LE(0) === number && page.readBigUInt64LE(8) <= transaction
-  if (!isItself) throw new Unsound('DAMAGED', number, 'is not what it should be')
+  if (!isItself) throw new BadPage('DAMAGED', number, 'is not what it should be')
   return page
 }
 
@@ -206,7 +206,7 @@ function readNodes(page: Buffer, number: bigint, ordered: boolean, flags: number
   const end = PAGE_HEADER + page.readUInt16LE(20)
   const begin = PAGE_HEADER + page.readUInt16LE(22)
   const isTree = (flags === BRANCH || flags === LEAF) && end <= begin && begin <= page.length && end % 2 === 0
-  if (!isTree) throw new Unsound('DAMAGED', number, 'is no page of a tree')
+  if (!isTree) throw new BadPage('DAMAGED', number, 'is no page of a tree')
   const nodes: number[] = []
   let before: Buffer | undefined
   for (let at = PAGE_HEADER; at < end; at += 2) {
@@ -214,10 +214,10 @@ function readNodes(page: Buffer, number: bigint, ordered: boolean, flags: number
     const data =
       node + NODE_HEADER > page.length ? Infinity : node + NODE_HEADER + page.readUInt16LE(node + 6)
     if (node < begin || data + dataLength(page, node, flags) > page.length)
-      throw new Unsound('DAMAGED', number, 'has a node outside')
+      throw new BadPage('DAMAGED', number, 'has a node outside')
     const key = page.subarray(node + NODE_HEADER, data)
     if (ordered && before !== undefined && before.compare(key) >= 0)
-      throw new Unsound('DAMAGED', number, 'has keys out of order')
+      throw new BadPage('DAMAGED', number, 'has keys out of order')
     before = key
     nodes.push(node)
   }
@@ -237,8 +237,8 @@ function checkOverflow(file: PagedFile, leaf: Buffer, data: number): bigint {
   const [first, count] = [leaf.readBigUInt64LE(data), leaf.readBigUInt64LE(data + 16)]
   const page = readPage(file, first, PAGE_HEADER)
   const isRun = (page.readUInt16LE(18) & OVERFLOW) !== 0 && BigInt(page.readUInt32LE(20)) === count
-  if (!isRun || count === 0n) throw new Unsound('DAMAGED', first, 'does not begin the run of pages it should')
+  if (!isRun || count === 0n) throw new BadPage('DAMAGED', first, 'does not begin the run of pages it should')
   if (first + count > BigInt(file.pages))
-    throw new Unsound('TRUNCATED', first + count, 'is beyond the end of the file')
+    throw new BadPage('TRUNCATED', first + count, 'is beyond the end of the file')
   return count
 }

@@ -56,11 +56,12 @@ const OVERHEAD_PAGES = 64
 /** The same for each of many small commits that follow each other. */
 const PIECE_OVERHEAD_PAGES = 16
 
+/** The reserve at the end of the tail, for removals on a full disk. */
 const SPARE_PAGES = 256
 
 /** When the tail is extended, it gets more pages than are needed: an eighth of the file, within these bounds. */
-const LEAST_STRIDE_PAGES = 256
-const MOST_STRIDE_PAGES = 4096
+const MIN_GROWTH_PAGES = 256
+const MAX_GROWTH_PAGES = 4096
 
 /** Values up to this part of a page are stored in the leaf with their key. Larger ones have overflow pages. */
 const LEAF_PART = 2000 / 4096
@@ -72,7 +73,7 @@ export class Room {
   /** How many pages the file has. */
   #pages: number
   /** The largest size that the database can have now, estimated from its last measured size and the commits since. */
-  #last: Extent | undefined
+  #estimated: Extent | undefined
   /** The exact size, if nothing was committed since it was measured. */
   #measured: Extent | undefined
 
@@ -96,18 +97,18 @@ export class Room {
   async provide(changes: readonly Change[], measure: () => Extent): Promise<void> {
     this.#measured = undefined
     const demand = addDemand(noDemand(this.#pageBytes), changes)
-    if (this.#last !== undefined) {
-      const most = mostPages(demand, this.#last).all
-      this.#last = {
-        ...this.#last,
-        lastPage: this.#last.lastPage + most,
-        usedPages: this.#last.usedPages + most
+    if (this.#estimated !== undefined) {
+      const most = mostPages(demand, this.#estimated).all
+      this.#estimated = {
+        ...this.#estimated,
+        lastPage: this.#estimated.lastPage + most,
+        usedPages: this.#estimated.usedPages + most
       }
-      if (this.#pages >= this.#last.lastPage + 1 + SPARE_PAGES) return
+      if (this.#pages >= this.#estimated.lastPage + 1 + SPARE_PAGES) return
     }
     const extent = measure()
     const { own, all } = mostPages(demand, extent)
-    this.#last = { ...extent, lastPage: extent.lastPage + all, usedPages: extent.usedPages + all }
+    this.#estimated = { ...extent, lastPage: extent.lastPage + all, usedPages: extent.usedPages + all }
     const needed = extent.lastPage + 1 + all
     if (this.#pages >= needed + SPARE_PAGES) return
     const refusal = await this.#extend(needed + SPARE_PAGES, extent)
@@ -142,7 +143,7 @@ export class Room {
 
   /** The database has changed, so its size has to be measured again. */
   forget(): void {
-    this.#last = undefined
+    this.#estimated = undefined
     this.#measured = undefined
   }
 
@@ -158,9 +159,9 @@ export class Room {
    * @throws StorageError WRITE_FAILED for other errors
    */
   async #extend(needed: number, { lastPage }: Extent): Promise<Error | undefined> {
-    const pages = needed + Math.min(MOST_STRIDE_PAGES, Math.max(LEAST_STRIDE_PAGES, lastPage >> 3))
+    const pages = needed + Math.min(MAX_GROWTH_PAGES, Math.max(MIN_GROWTH_PAGES, lastPage >> 3))
     const pageBytes = this.#pageBytes
-    const zeros = new Uint8Array(Math.min(LEAST_STRIDE_PAGES, Math.max(0, pages - this.#pages)) * pageBytes)
+    const zeros = new Uint8Array(Math.min(MIN_GROWTH_PAGES, Math.max(0, pages - this.#pages)) * pageBytes)
     while (this.#pages < pages) {
       const length = Math.min(zeros.length, (pages - this.#pages) * pageBytes)
       try {
@@ -180,7 +181,7 @@ export class Room {
 /** Rejects with DISK_FULL unless there is space for a new database. @param file a path where no file is */
 export async function tryRoom(file: string): Promise<void> {
   try {
-    writeFileSync(file, new Uint8Array((SPARE_PAGES + LEAST_STRIDE_PAGES) * PAGE_BYTES))
+    writeFileSync(file, new Uint8Array((SPARE_PAGES + MIN_GROWTH_PAGES) * PAGE_BYTES))
   } catch (error) {
     if (isNoRoom(error)) throw new StorageError('DISK_FULL', `no room to create ${file}`, {}, error)
     throw error
@@ -198,8 +199,8 @@ function mostPages(demand: Demand, { usedPages, depth }: Extent): { own: number;
 }
 
 /**
- * The most pages for changes that are written in several commits. They come in the order of the keys, from two generations at most. So no
- * page is copied more than twice, except where one commit ends and the next one begins.
+ * The most pages for changes that are written in several commits. They come in key order, in at most two runs (the generations of
+ * log/pending.ts). So no page is copied more than twice, except where one commit ends and the next one begins.
  */
 function pagesOfPieces(demand: Demand, { branchPages, depth, usedPages }: Extent): number {
   const bytes = demand.leafBytes + demand.overflowPages * demand.pageBytes

@@ -9,12 +9,14 @@
 // and those for which the disk has no room. So only the database has to deal with a full disk. The pending changes always fit, because room
 // for them is reserved before they are acknowledged.
 //
+// Generations. The log has two segments, and the pending changes of each form a generation (pending.ts). A checkpoint writes the older one.
+//
 // Full log. If both segments are full, a commit waits for the checkpoint. Then writers wait as well, in a queue of limited size.
 //
 // Failed disk. If a write to the log or a checkpoint fails, nothing is written until `recover` succeeds. Nobody knows what the disk has
 // really stored, but all acknowledged changes are in the log and in memory. `recover` writes them to the database, and ends the log: it may
-// have a frame that was refused. Commits then continue as in a new folder. Only if the process ends before that can a refused commit come
-// back.
+// have a frame that was refused. Commits then continue as in a new folder. A refused commit can come back only if the process ends before
+// that.
 
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -56,9 +58,9 @@ export async function createLoggedEngine(
   let commits = 0
   let committedAt = 0
   /** Settles when the file of a new log is made. */
-  let making: Promise<void> | undefined
+  let creatingLog: Promise<void> | undefined
   /** The salt of a new log whose file is made but not in use yet. */
-  let madeSalt: Uint8Array | undefined
+  let draftSalt: Uint8Array | undefined
   /** The checkpoint in progress. */
   let checkpoint: Promise<void> | undefined
   let timer: NodeJS.Timeout | undefined
@@ -185,16 +187,16 @@ export async function createLoggedEngine(
     if (now - committedAt > LOG_WAIT_MS) commits = 0
     committedAt = now
     commits++
-    if (commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT) making ??= makeDraft()
-    if (madeSalt === undefined) return undefined
-    const salt = madeSalt
+    if (commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT) creatingLog ??= makeDraft()
+    if (draftSalt === undefined) return undefined
+    const salt = draftSalt
     // `close` removes a made file that is not in use. From here on the database may know the log, so the file must stay.
-    madeSalt = undefined
+    draftSalt = undefined
     try {
       await base.notes.set(...logNote(salt, 0))
     } catch (error) {
       if (!(error instanceof StorageError && error.code === 'DISK_FULL')) throw error
-      madeSalt = salt
+      draftSalt = salt
       return undefined
     }
     await renameFile(draftOf(file), file, rename)
@@ -203,23 +205,23 @@ export async function createLoggedEngine(
 
   async function makeDraft(): Promise<void> {
     try {
-      madeSalt = await createLogFile(draftOf(file))
+      draftSalt = await createLogFile(draftOf(file))
     } catch {
       // There is no room for a log. Commits continue without it, and another attempt follows.
-      making = undefined
+      creatingLog = undefined
     }
   }
 
   /** Removes the log, because the database has everything. Later commits begin a new one. */
   async function endLog(): Promise<void> {
-    await making
+    await creatingLog
     await closeLog(base)
     const ended = log
     log = undefined
     await ended?.close()
     for (const name of [file, draftOf(file)]) await removeFile(name)
-    making = undefined
-    madeSalt = undefined
+    creatingLog = undefined
+    draftSalt = undefined
     commits = 0
   }
 
