@@ -1,4 +1,5 @@
-// The names of a cluster in the proofs of users (the claim `aud`), so that a signed request is valid in one cluster only.
+// Computes and checks the audience (the claim `aud`) of a request that a user has signed. It names the cluster, so that the signature is
+// valid in one cluster only. An audience has three parts, of which the two tags are short hashes:
 //
 //   5f1c0a9be2d47733.9d2f01c4.7be0a1f3        its id · a tag of its name · a tag of its secret
 //

@@ -1,10 +1,10 @@
-// Refuses options that are meant to restrict a request, but would be ignored. Untyped programs misspell them, or pass them to a method
-// that lacks them, and the request would then run unrestricted. Other unknown options are harmless, and stay allowed.
+// Catches mistakes in guards: the options that restrict a request, such as `ifMatch`. An untyped program may misspell one, or pass it to a
+// method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
 import { HalleyError } from './errors.ts'
 
 const GUARDS = ['pin', 'update', 'ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey', 'user']
 
-const BY_LETTERS = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
+const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
 
 /**
  * @param lacking the guards that this method does not have. None has `user`: only `halley-dht/client` signs requests.
@@ -12,7 +12,7 @@ const BY_LETTERS = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
  */
 export function checkGuards(options: object, ...lacking: string[]): void {
   for (const [name, value] of Object.entries(options)) {
-    const guard = BY_LETTERS.get(name.toLowerCase().replace(/[-_]/g, ''))
+    const guard = BY_LOWER_CASE.get(name.toLowerCase().replace(/[-_]/g, ''))
     if (guard === undefined || value === undefined || value === false) continue
     if (guard === 'user' || lacking.includes(guard))
       throw new HalleyError('REQUEST_INVALID', `this method has no option "${guard}"`)

@@ -74,7 +74,7 @@ export class Logs {
     this.#byKey.set(key, kept)
     kept.lines.push({ seq: this.#last, at, ...said })
     this.#count(kept, sizeOf(said))
-    while (kept.lines.length > LINES || kept.characters > CHARACTERS) this.#forget(kept)
+    while (kept.lines.length > LINES || kept.characters > CHARACTERS) this.#dropOldestLine(kept)
     this.#makeRoom()
   }
 
@@ -83,12 +83,12 @@ export class Logs {
       const [silent] = this.#byKey
       if (silent === undefined) return
       const [key, kept] = silent
-      this.#forget(kept)
+      this.#dropOldestLine(kept)
       if (kept.lines.length === 0) this.#byKey.delete(key)
     }
   }
 
-  #forget(kept: ObjectLog): void {
+  #dropOldestLine(kept: ObjectLog): void {
     const gone = kept.lines.shift()
     if (gone === undefined) return
     kept.lostUpTo = gone.seq

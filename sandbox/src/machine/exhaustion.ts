@@ -1,4 +1,5 @@
-// Sets the interpreter's budgets, and turns a trap into an error. The meters show which budget ran out.
+// Sets the interpreter's budgets, and turns a WebAssembly trap into an error. The meters, which are globals that the instrumented
+// interpreter updates as it runs, show which budget ran out.
 import type { Limits } from '../limits.ts'
 import { ClockForbidden, HeapFull, type Instance, InterpreterFault } from './instance.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'

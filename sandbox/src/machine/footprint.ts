@@ -25,7 +25,7 @@ export function footprint(interpreter: Interpreter, root: Pointer): Footprint | 
   try {
     return { value: walk.value(root, 0), words: Int32Array.from(walk.words) }
   } catch (error) {
-    if (error instanceof Unfamiliar) return undefined
+    if (error instanceof Unsupported) return undefined
     throw error
   }
 }
@@ -35,7 +35,7 @@ export function isOrdinary({ instance: { view } }: Interpreter, object: Pointer)
   return view.getUint32(view.getUint32(object, true) + OBJECT.flags, true) >>> 16 === CLASS.object
 }
 
-class Unfamiliar extends Error {}
+class Unsupported extends Error {}
 
 // The upper word of a value is its type tag. All other upper words belong to floats, which are shifted so that none collides with a tag.
 const TYPE = {
@@ -107,10 +107,10 @@ class Walk {
       case TYPE.bigint:
         return this.#bigint(low)
       case TYPE.object:
-        if (depth >= VALUE_DEPTH) throw new Unfamiliar()
+        if (depth >= VALUE_DEPTH) throw new Unsupported()
         return this.#object(low, depth + 1)
       default:
-        if (type <= LAST_SPECIAL || type > 0xfffffff0) throw new Unfamiliar()
+        if (type <= LAST_SPECIAL || type > 0xfffffff0) throw new Unsupported()
         return float(low, (type - FLOAT_SHIFT) >>> 0)
     }
   }
@@ -153,12 +153,12 @@ class Walk {
       case CLASS.object:
         return this.#properties(shape, properties, count, depth)
       case CLASS.array:
-        if ((flags & DENSE) === 0) throw new Unfamiliar()
+        if ((flags & DENSE) === 0) throw new Unsupported()
         return this.#elements(at, properties, depth)
       case CLASS.uint8Array:
         return this.#view8(at)
       default:
-        throw new Unfamiliar()
+        throw new Unsupported()
     }
   }
 
@@ -168,7 +168,7 @@ class Walk {
       const flags = this.#word(shape + SHAPE.entries + 8 * index) >>> 26
       const atom = this.#word(shape + SHAPE.entries + 8 * index + 4)
       if (atom === DELETED) continue
-      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw new Unfamiliar()
+      if ((flags & ENUMERABLE_VALUE.mask) !== ENUMERABLE_VALUE.flags) throw new Unsupported()
       setOwn(object, this.#name(atom), this.value(properties + 8 * index, depth))
     }
     return object
@@ -177,8 +177,8 @@ class Walk {
   #name(atom: number): string {
     if (atom >= INTEGER_ATOM) return String(atom - INTEGER_ATOM)
     const text = this.#word(this.#atoms + 4 * atom)
-    if (atom === 0 || text % 4 !== 0) throw new Unfamiliar()
-    if (this.#word(text + TEXT.hash) >>> 30 !== NAME) throw new Unfamiliar()
+    if (atom === 0 || text % 4 !== 0) throw new Unsupported()
+    if (this.#word(text + TEXT.hash) >>> 30 !== NAME) throw new Unsupported()
     return this.#text(text)
   }
 
@@ -187,7 +187,7 @@ class Walk {
     const count = this.#word(at + OBJECT.third)
     // An array's length is its first property.
     const length = this.#word(properties)
-    if (this.#word(properties + 4) !== TYPE.integer || length !== count) throw new Unfamiliar()
+    if (this.#word(properties + 4) !== TYPE.integer || length !== count) throw new Unsupported()
     const items: Value[] = []
     for (let index = 0; index < count; index++) items.push(this.value(elements + 8 * index, depth))
     return items
@@ -201,12 +201,12 @@ class Walk {
     const offset = this.#word(view + VIEW.offset)
     const viewed = this.#word(view + VIEW.length)
     this.#word(view + VIEW.tracks)
-    if (this.#word(owner + OBJECT.flags) >>> 16 !== CLASS.buffer) throw new Unfamiliar()
+    if (this.#word(owner + OBJECT.flags) >>> 16 !== CLASS.buffer) throw new Unsupported()
     const buffer = this.#word(owner + OBJECT.first)
     const size = this.#word(buffer + BUFFER.length)
     this.#word(buffer + BUFFER.most)
     this.#word(buffer + BUFFER.state)
-    if (offset !== 0 || viewed !== length || size !== length) throw new Unfamiliar()
+    if (offset !== 0 || viewed !== length || size !== length) throw new Unsupported()
     return new Uint8Array(this.#run(this.#word(buffer + BUFFER.bytes), length))
   }
 }

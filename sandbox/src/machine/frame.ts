@@ -1,4 +1,4 @@
-// Frames: several encoded messages in one buffer, as passed between threads.
+// Joins encoded messages into one buffer, a frame, to pass them between the caller's thread and a worker. Each message is an array:
 //
 //   request     [state, node's id, node's address]   the object: often the same in the next invocation
 //               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event

@@ -48,7 +48,7 @@ export interface Given {
   readonly first: Pointer
 }
 
-/** Interprets a handler's return value. Returns undefined if the value is invalid for this event. */
+/** Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. */
 export function judge(interpreter: Interpreter, type: EventType, given: Given, answer: Pointer): Verdict {
   const { undefinedValue, nullValue, falseValue } = interpreter
   const is = (pointer: Pointer) => same(interpreter, answer, pointer)

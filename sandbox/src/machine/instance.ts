@@ -37,7 +37,7 @@ export interface Host {
   coordinatesRead: boolean
   /** The number of host calls that the handler has made. */
   asked: number
-  /** Whether the run is an attempt, whose lower limits the program must not see. */
+  /** Whether the run is an attempt in the caller's own thread (pool/attempts.ts), whose lower limits the program must not see. */
   attempted: boolean
   /** Runs the host function with this id. Returns a pointer to a value, or 0 for undefined. */
   call: (context: number, id: number, operands: number) => number

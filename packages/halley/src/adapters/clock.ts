@@ -20,7 +20,7 @@ interface Timed {
  */
 export class Alarm {
   readonly #timed: Timed
-  readonly #ring: () => void
+  readonly #fire: () => void
   #lookup: NodeJS.Immediate | undefined
   /** When the lookup was scheduled, which was in this iteration of the event loop. */
   #lookupSince = 0
@@ -29,9 +29,9 @@ export class Alarm {
   /** When the running timer fires. */
   #firesAt = 0
 
-  constructor(timed: Timed, ring: () => void) {
+  constructor(timed: Timed, fire: () => void) {
     this.#timed = timed
-    this.#ring = ring
+    this.#fire = fire
   }
 
   /** The next deadline may have changed. */
@@ -74,7 +74,7 @@ export class Alarm {
     if (this.#at === undefined) return
     if (steadyNow() < this.#at) return this.#start(this.#at)
     this.#at = undefined
-    this.#ring()
+    this.#fire()
   }
 
   #halt(): void {

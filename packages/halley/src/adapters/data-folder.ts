@@ -7,14 +7,14 @@ import { HalleyError } from '../errors.ts'
  * Creates the missing folders one by one. Node's recursive mkdir never returns on file systems that report a missing parent for every new
  * entry, as /proc does.
  *
- * @param look statSync, or a double with which tests imitate other systems
+ * @param stat statSync, or a double with which tests imitate other systems
  * @throws HalleyError NOT_A_FOLDER, FOLDER_UNUSABLE
  */
-export function prepareDataFolder(data: string, look: Look = statSync): void {
+export function prepareDataFolder(data: string, stat: Stat = statSync): void {
   if (data.trim() === '') throw new HalleyError('FOLDER_UNUSABLE', 'the data folder has no name')
   const missing: string[] = []
   for (let folder = resolve(data); ; folder = dirname(folder)) {
-    const found = lookAt(folder, data, look)
+    const found = statOf(folder, data, stat)
     if (found?.isDirectory()) break
     if (found !== undefined)
       throw new HalleyError('NOT_A_FOLDER', `${folder} is not a folder; the data folder is one`)
@@ -26,11 +26,11 @@ export function prepareDataFolder(data: string, look: Look = statSync): void {
   for (const folder of missing) create(folder, folder === resolve(data) ? 0o700 : 0o777)
 }
 
-type Look = (folder: string, options: { throwIfNoEntry: false }) => Pick<Stats, 'isDirectory'> | undefined
+type Stat = (folder: string, options: { throwIfNoEntry: false }) => Pick<Stats, 'isDirectory'> | undefined
 
-function lookAt(folder: string, data: string, look: Look): ReturnType<Look> {
+function statOf(folder: string, data: string, stat: Stat): ReturnType<Stat> {
   try {
-    return look(folder, { throwIfNoEntry: false })
+    return stat(folder, { throwIfNoEntry: false })
   } catch (error) {
     const message = `cannot use the data folder ${data}: ${(error as Error).message}`
     throw new HalleyError('FOLDER_UNUSABLE', message, {}, error)

@@ -1,5 +1,5 @@
 // Prepares a database that is a backup, or a copy of a data folder. The node may have continued after the copy was taken. Replicated
-// records catch up from the other homes, but nothing brings `local` up to date, so handlers begin without it.
+// records catch up from the other homes, but nothing brings the replica-local state (`local`) up to date, so handlers begin without it.
 import {
   holdingsOf,
   indexKey,

@@ -1,5 +1,5 @@
-// Reads the storage's index of copies (model/src/stored/index-entry.ts). The node reads all of it at the start, in batches, and later asks
-// for pages.
+// Reads the storage's index of copies (model/src/stored/index-entry.ts). It has each copy's digest, ordered by the key's hash. The node
+// reads all of it at the start to build its hash trees, and later asks for pages, for anti-entropy, garbage collection and exports.
 import {
   type IndexEntry,
   type IndexMark,

@@ -131,7 +131,7 @@ function changesOf(change: Store): Change[] {
   return changes
 }
 
-/** The highest epoch of any copy that this database had (see model/record/version.ts). */
+/** The highest epoch (generation number) of any copy that this database had (see model/record/version.ts). */
 export function epochOf(storage: Storage): number {
   const bytes = storage.read('meta', EPOCH)
   return bytes === undefined ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)

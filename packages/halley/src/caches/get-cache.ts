@@ -4,16 +4,17 @@
 // not change. An identical get is then answered from the cache in under 1 µs; running the handler takes about 20 µs.
 //
 // Gets are identical if all that the handler could read is equal, byte for byte: code, state, `local`, caller, payload, key and node. So no
-// object can be made to answer for another. A get with a capability is never cached, because each has another one.
+// object can be made to answer for another. A get with a capability (a token for a later reply) is never cached, because each token is
+// different.
 //
 // Budgets: the object is charged as if the handler had run. The node's CPU share is charged only the real cost.
 import { type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
 import type { Invocation, Yielded } from '@halley/objects'
 
 /** Size of the cache in bytes. */
-const MOST_BYTES = 8 * 1024 * 1024
+const MAX_BYTES = 8 * 1024 * 1024
 
-/** Results of one object, for different callers or payloads. The last one is found in half a microsecond. */
+/** The limit on results of one object, for different callers or payloads. Even the last one is found in half a microsecond. */
 export const MOST_OF_AN_OBJECT = 64
 
 /** Overhead that is counted for each result, in bytes. */
@@ -47,17 +48,17 @@ const TOUCHED_USES = 16
 
 /** Exported as `Recollections`, with the methods `of` and `note`. */
 export class GetCache {
-  readonly #kept = new LruMap<Key, CachedObject>(Number.POSITIVE_INFINITY)
+  readonly #byKey = new LruMap<Key, CachedObject>(Number.POSITIVE_INFINITY)
   readonly #most: number
-  readonly #found: () => void
+  readonly #onHit: () => void
   #bytes = 0
 
   /**
    * @param found is called for each get that the cache answers
    * @param most size in bytes
    */
-  constructor(found: () => void = () => undefined, most = MOST_BYTES) {
-    this.#found = found
+  constructor(found: () => void = () => undefined, most = MAX_BYTES) {
+    this.#onHit = found
     this.#most = most
   }
 
@@ -68,15 +69,15 @@ export class GetCache {
 
   /** The cached outcome of an identical invocation, or undefined. */
   of(invocation: Invocation, node: NodeAddress): Yielded | undefined {
-    const object = invocation.event === 'get' ? this.#kept.peek(invocation.key) : undefined
+    const object = invocation.event === 'get' ? this.#byKey.peek(invocation.key) : undefined
     if (object === undefined) return undefined
     const { gets } = object
     const at = gets.findIndex((kept) => isSame(kept, invocation, node))
     const found = gets[at]
     if (found === undefined) return undefined
     if (at > 0) gets.unshift(...gets.splice(at, 1))
-    if (++object.uses % TOUCHED_USES === 0) this.#kept.get(invocation.key)
-    this.#found()
+    if (++object.uses % TOUCHED_USES === 0) this.#byKey.get(invocation.key)
+    this.#onHit()
     return found.outcome
   }
 
@@ -99,17 +100,17 @@ export class GetCache {
       },
       bytes: bytesOf(given, left)
     }
-    const object = this.#kept.peek(key) ?? { gets: [], uses: 0 }
-    this.#kept.set(key, object)
+    const object = this.#byKey.peek(key) ?? { gets: [], uses: 0 }
+    this.#byKey.set(key, object)
     const { gets } = object
     gets.unshift(kept)
     this.#bytes += kept.bytes
     if (gets.length > MOST_OF_AN_OBJECT) this.#bytes -= (gets.pop() as CachedGet).bytes
-    while (this.#bytes > this.#most) this.#forget()
+    while (this.#bytes > this.#most) this.#evictOldest()
   }
 
-  #forget(): void {
-    const [, { gets }] = this.#kept.shift() as [Key, CachedObject]
+  #evictOldest(): void {
+    const [, { gets }] = this.#byKey.shift() as [Key, CachedObject]
     for (const { bytes } of gets) this.#bytes -= bytes
   }
 }

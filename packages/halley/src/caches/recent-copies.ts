@@ -1,10 +1,8 @@
 // Cache of decoded copies that were recently read or written. A put, for example, needs each home's copy twice: to read it and to write it.
 //
-
 // The cache holds only what is durable: a write takes its copy out and puts the new one back when it is on the disk. Disk corruption is
 // found by reads that bypass the cache (`fresh`).
 import { type Key, LruMap, unshared } from '@halley/model'
-
 import type { Input } from '@halley/node'
 import type { Storage } from '@halley/storage'
 
@@ -16,7 +14,7 @@ interface CachedCopy {
 }
 
 /** Size of the cache in bytes. */
-const MOST_BYTES = 16 * 1024 * 1024
+const MAX_BYTES = 16 * 1024 * 1024
 
 /** Overhead that is counted for each copy, in bytes. A small record takes about 2 KB as objects. */
 const OVERHEAD_BYTES = 2_048
@@ -36,7 +34,7 @@ export class RecentCopies {
     const { local } = copy
     this.#kept.set(key, { copy: local === null ? copy : { ...copy, local: unshared(local) }, bytes })
     this.#bytes += bytes
-    while (this.#bytes > MOST_BYTES) {
+    while (this.#bytes > MAX_BYTES) {
       const [, oldest] = this.#kept.shift() as [Key, CachedCopy]
       this.#bytes -= oldest.bytes
     }

@@ -41,22 +41,22 @@ export class Condition {
   /** @param holds whether it holds now. Undefined: unknown, so nothing changes */
   look(holds: boolean | undefined, now: Millis): 'begins' | 'ends' | undefined {
     if (holds === undefined) return undefined
-    return holds ? this.#holds(now) : this.#isOver(now)
+    return holds ? this.#holds(now) : this.#doesNotHold(now)
   }
 
   #holds(now: Millis): 'begins' | undefined {
     this.#overSince = undefined
     this.#since ??= now
     if (this.#isReported || now - this.#since < this.#afterMs) return undefined
-    const returns = now - this.#endedAt < LONGEST_WAIT_MS
-    this.#waitMs = returns
+    const isFlapping = now - this.#endedAt < LONGEST_WAIT_MS
+    this.#waitMs = isFlapping
       ? Math.min(LONGEST_WAIT_MS, Math.max(FIRST_WAIT_MS, 2 * this.#waitMs))
       : this.#calmMs
     this.#isReported = true
     return 'begins'
   }
 
-  #isOver(now: Millis): 'ends' | undefined {
+  #doesNotHold(now: Millis): 'ends' | undefined {
     if (!this.#isReported) {
       this.#since = undefined
       return undefined

@@ -85,8 +85,9 @@ export function isSound({
   return short.length === 0 && unknown === 0 && refusing === undefined
 }
 
+/** The intervals between counts: usually, while copies are missing, after a node has come or gone, and on an idle node. */
 const COUNT_MS = 30_000
-const COUNT_SHORT_MS = 10_000
+const COUNT_WHILE_MISSING_MS = 10_000
 const COUNT_SOON_MS = 2_000
 const COUNT_AT_REST_MS = 120_000
 
@@ -121,11 +122,11 @@ export class CountTimes {
     const { short } = copies
     const isWhole = isSound(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isWhole ? now + COUNT_AT_REST_MS : 0
-    this.#nextAt = Math.min(this.#nextAt, now + (short.length > 0 ? COUNT_SHORT_MS : COUNT_MS))
+    this.#nextAt = Math.min(this.#nextAt, now + (short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS))
   }
 }
 
-/** Most nodes in a sentence. */
+/** A sentence names at most this many nodes. */
 const MAX_NAMED = 3
 
 /** `12 objects have one copy less than they should; 12D3KooWA refuses writes: its disk is full` */

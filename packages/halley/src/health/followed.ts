@@ -38,7 +38,7 @@ const MAX_TRACKED_RPCS = 1_000
  */
 const TRACED: Rate = { size: 100, gain: 1, everyMs: 10_000 }
 const FAILED: Rate = { size: 20, gain: 1, everyMs: 60_000 }
-const FOREIGN: Rate = { size: 200, gain: 1, everyMs: 2_000 }
+const TRACED_BY_PEERS: Rate = { size: 200, gain: 1, everyMs: 2_000 }
 
 /** Failures of the network, which are logged. All others concern only the client. */
 const NETWORK_FAILURES: ReadonlySet<string> = new Set([
@@ -69,7 +69,7 @@ export class Followed {
   readonly #served = new LruMap<string, Served>(MAX_TRACKED_RPCS)
   readonly #traced = new TokenBucket(TRACED)
   readonly #failed = new TokenBucket(FAILED)
-  readonly #foreign = new TokenBucket(FOREIGN)
+  readonly #tracedByPeers = new TokenBucket(TRACED_BY_PEERS)
 
   constructor(say: (event: Said) => void) {
     this.#say = say
@@ -91,8 +91,8 @@ export class Followed {
     since: Millis
   ): void {
     const failure = response.ok ? undefined : response.failure
-    const isOurs = failure !== undefined && NETWORK_FAILURES.has(failure.code)
-    if (isFollowed || (isOurs && this.#failed.take(steadyNow())))
+    const isNetworkFailure = failure !== undefined && NETWORK_FAILURES.has(failure.code)
+    if (isFollowed || (isNetworkFailure && this.#failed.take(steadyNow())))
       this.#log(id, operationOf(request), since, failure)
   }
 
@@ -117,7 +117,7 @@ export class Followed {
   received(from: NodeId, message: Message): string | undefined {
     if (message.type === 'traced') {
       const since = steadyNow()
-      if (this.#foreign.take(since))
+      if (this.#tracedByPeers.take(since))
         this.#served.set(nameOf(from, message), { request: message.request, since })
       return undefined
     }
@@ -132,7 +132,7 @@ export class Followed {
    * A message is sent.
    *
    * @param request the followed request that it belongs to, if there is one
-   * @param forms which forms the other node reads
+   * @param forms the other node's protocol level
    * @returns the message that has to go before it, if any
    */
   sent(to: NodeId, message: Message, request: string | undefined, forms: () => number): Message | undefined {

@@ -1,9 +1,9 @@
 // Tracks which other nodes refuse writes, so that `halley health` can name them. It reads the messages that arrive; the cores know nothing
 // of it.
 //
-// A node whose disk refuses writes says so whenever it is asked to compare copies, which every count does. The notice is a `failed` with
-// the id 0. No RPC has that id, so older versions ignore it. They do not send it either: only nodes whose writes they have refused know
-// about it.
+// A node whose disk refuses writes sends a notice whenever it is asked to compare copies, as happens in every count of copies (copies.ts).
+// The notice is a `failed` message with the id 0. No RPC has that id, so older versions ignore it. They do not send it either, so their
+// refusals are known only to the nodes whose writes they have refused.
 import { type Failure, LruMap, type Message, type Millis, type NodeId } from '@halley/model'
 import type { RefusingNode } from '../api.ts'
 import type { DiskHealth } from './disk-health.ts'
