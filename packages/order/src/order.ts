@@ -231,6 +231,8 @@ export class Order {
     if (this.#seats?.tick()) for (const node of this.#outbox.keys()) this.#urgent.add(node)
     this.#router.tick()
     this.#survey.tick()
+    // The cores that get the tick after this one see what it has led to.
+    this.flush()
   }
 
   /** Emits the messages and the write that the inputs so far have led to. To be called at the end of each step. */
