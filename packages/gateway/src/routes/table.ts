@@ -51,7 +51,7 @@ export class RouteTable {
     }
     return new GatewayError(
       'ROUTE_UNKNOWN',
-      'there is no such path; an object is at /v1/objects/{key}, with the key percent-encoded'
+      'there is no such path; an object is at /v1/objects/{key} or /v1/ordered/{key}, with the key percent-encoded'
     )
   }
 }
