@@ -10,7 +10,7 @@ import { NO_BROWSER, servePage, startBrowser } from '../packages/client/test/bro
 import { temporaryFolder } from '../test/support/folder.ts'
 
 /** Two windows with the page of an example, whose object is at a node of its own. */
-async function openTwice(t: TestContext, example: string, key: string): Promise<[Page, Page]> {
+async function openTwice(t: TestContext, example: string, path: string): Promise<[Page, Page]> {
   const file = (name: string) => new URL(`${example}/${name}`, import.meta.url)
   const html = await readFile(file('index.html'), 'utf8')
   let node = ''
@@ -19,7 +19,7 @@ async function openTwice(t: TestContext, example: string, key: string): Promise<
   const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
   node = JSON.parse(await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')).http
   const put = { method: 'PUT', headers: { 'content-type': 'text/javascript' } }
-  const stored = await fetch(`${node}/v1/objects/${key}`, {
+  const stored = await fetch(`${node}/v1/${path}`, {
     ...put,
     body: await readObject(file(`${example}.aso.ts`))
   })
@@ -43,7 +43,7 @@ async function shows(page: Page, elements: string, ...texts: readonly string[]):
 }
 
 test('chat room: two people talk, and what looks like HTML is text', { skip: NO_BROWSER }, async (t) => {
-  const [ann, bob] = await openTwice(t, 'chat-room', 'room')
+  const [ann, bob] = await openTwice(t, 'chat-room', 'objects/room')
   const say = async (page: Page, name: string, text: string) => {
     await page.fill('[name=name]', name)
     await page.fill('[name=text]', text)
@@ -59,7 +59,7 @@ test('chat room: two people talk, and what looks like HTML is text', { skip: NO_
 })
 
 test('shared document: two people write in one line at once', { skip: NO_BROWSER }, async (t) => {
-  const [ann, bob] = await openTwice(t, 'shared-document', 'notes')
+  const [ann, bob] = await openTwice(t, 'shared-document', 'objects/notes')
   await ann.focus('main input')
   for (const line of ['milk', 'two eggs', 'tea']) {
     await ann.keyboard.type(line)
@@ -79,7 +79,7 @@ test('shared document: two people write in one line at once', { skip: NO_BROWSER
 })
 
 test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSER }, async (t) => {
-  const [client, worker] = await openTwice(t, 'job-queue', 'queue')
+  const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue')
   for (const job of ['resize a.png', 'resize b.png']) {
     await client.fill('[name=work]', job)
     await client.press('[name=work]', 'Enter')

@@ -13,6 +13,7 @@ import { tell as rateLimiter } from './rate-limiter/run.ts'
 import { tell as recursiveGet } from './recursive-get/run.ts'
 import { tell as replicaMonitor } from './replica-monitor/run.ts'
 import { tell as replication } from './replication/run.ts'
+import { tell as seats } from './seats/run.ts'
 import { tell as smartReplication } from './smart-replication/run.ts'
 import { tell as timeRelease } from './time-release/run.ts'
 import { tell as tracker } from './tracker/run.ts'
@@ -30,6 +31,7 @@ const EXAMPLES = {
   'recursive-get': recursiveGet,
   'replica-monitor': replicaMonitor,
   replication,
+  seats,
   'smart-replication': smartReplication,
   tracker
 }

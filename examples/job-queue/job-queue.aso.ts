@@ -1,11 +1,11 @@
-// A job queue. A worker takes a job with a get, which may wait for one, and reports it with a put when it is done. If that does not happen within
-// a minute, another worker gets the job. So now and then a job is done twice.
+// A job queue, as an ordered object. A worker takes a job with a get, which may wait for one, and reports it with a put when it is done. If
+// that does not happen within a minute, another worker gets the job.
 import type { ActiveObject, Comet } from 'halley-dht/object'
 
 declare const comet: Comet
 
 interface Job {
-  /** Chosen at random by the client, so that a retried put is idempotent. */
+  /** Chosen by the client. Adding a job that is still open has no effect. */
   id: string
   work: string
   /** The current lease: the last worker, the number of attempts, and the expiry time. */
@@ -23,8 +23,8 @@ interface Waiting {
 interface Queue {
   /** The oldest first. */
   jobs: Job[]
-  /** The last jobs that were done, by id, so that neither a repeated put nor a merge brings them back. */
-  done: string[]
+  /** How many jobs were done. */
+  done: number
   waiting: Waiting[]
   take(worker: string): Job | undefined
   serve(): void
@@ -43,7 +43,7 @@ const WORKERS = 20
 
 export default {
   jobs: [],
-  done: [],
+  done: 0,
   waiting: [],
 
   onPut() {
@@ -54,7 +54,7 @@ export default {
     const { worker } = payload ?? {}
     // A watcher only looks: a job that it took would not be marked as taken.
     if (watching || !isText(worker, 40))
-      return { jobs: this.jobs, done: this.done.length, waiting: this.waiting.length }
+      return { jobs: this.jobs, done: this.done, waiting: this.waiting.length }
     const job = this.take(worker)
     if (job === undefined && capability !== undefined) {
       this.waiting = this.waiting.filter((one) => comet.isWaiting(one.capability) && one.worker !== worker)
@@ -66,18 +66,16 @@ export default {
   onUpdate(incoming) {
     const { add, done } = incoming ?? {}
     if (isText(done, 40)) {
-      if (this.done.includes(done)) return this
-      // Otherwise a job could be reported before it is added, and would be dropped then.
       if (!this.jobs.some(({ id }) => id === done)) return null
-      this.done = [...this.done, done].slice(-4 * JOBS)
+      this.done++
       this.jobs = this.jobs.filter(({ id }) => id !== done)
       if (this.jobs.length === 0) comet.clearTimer('late')
       return this
     }
     const { id, work } = add ?? {}
     if (!isText(id, 40) || !isText(work, 200)) return null
-    if (this.done.includes(id) || this.jobs.some((job) => job.id === id)) return this
-    if (this.jobs.length >= JOBS) return null // a merge may leave more
+    if (this.jobs.some((job) => job.id === id)) return this
+    if (this.jobs.length >= JOBS) return null
     if (this.jobs.length === 0) comet.setTimer('late', { every: LEASE_MS / 4 })
     this.jobs.push({ id, work, worker: '', tries: 0, until: 0 })
     this.serve()
@@ -106,19 +104,6 @@ export default {
       comet.reply(capability, job)
       this.waiting.shift()
     }
-  },
-
-  onMerge(siblings) {
-    const states = siblings.map(({ state }) => state)
-    this.done = [...new Set(states.flatMap(({ done }) => done))].slice(-4 * JOBS)
-    const jobs = new Map<string, Job>()
-    for (const job of states.flatMap((state) => state.jobs)) {
-      const other = jobs.get(job.id)
-      if (!this.done.includes(job.id) && !(other && other.until >= job.until)) jobs.set(job.id, job)
-    }
-    this.jobs = [...jobs.values()]
-    this.waiting = states.flatMap(({ waiting }) => waiting).slice(-WORKERS)
-    return this
   },
 
   onDelete() {

@@ -9,9 +9,9 @@ type Answer = { readonly holder: string | null; readonly token?: number }
 export async function tell(say: Say): Promise<void> {
   const code = await readFile(new URL('./lease.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async ([one, other]) => {
-    await one!.put('lease', { code })
+    await one!.ordered.put('lease', { code })
     const ask = async (who: string, node = one!) =>
-      (await node.get('lease', { payload: { who, forMs: 3_000 } })).value as Answer
+      (await node.ordered.get('lease', { payload: { who, forMs: 3_000 } })).value as Answer
     let seen = 0
     const order = (token = 0) => {
       if (token < seen) return 'refused'

@@ -142,7 +142,7 @@ const TARGETS: Record<string, Target> = {
     source: 'one-time/one-time.aso.js',
     value: { value: 'once' },
     begin: async (maker) => assert.equal(await maker.get(), 'once'),
-    puts: [{ value: 'once', limit: 2, reads: {} }],
+    puts: [{ value: 'once', limit: 2, reads: 0 }],
     check: shows(null),
     watcher: { sees: null }
   },
@@ -164,6 +164,12 @@ const TARGETS: Record<string, Target> = {
       assert.equal((await maker.get({ who: 'ann' })).allowed, true)
     },
     watcher: { sees: { allowed: false } }
+  },
+  seats: {
+    source: 'seats/seats.aso.js',
+    begin: (maker) => maker.put({ book: 7 }),
+    puts: [{ cancel: 7 }, { hold: 7 }, { book: 7, count: 1, taken: {} }],
+    check: shows({ count: 100, held: [], booked: [7], yours: [7] })
   },
   'shared document': {
     source: 'shared-document/shared-document.aso.ts',
