@@ -5,7 +5,7 @@ import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index
 
 const TICKETS = `export default {
   last: 0,
-  onUpdate() { console.log('ticket', this.last + 1); return ++this.last },
+  onUpdate() { comet.log('ticket', ++this.last) },
   onGet() { return this.last }
 }`
 
@@ -51,7 +51,7 @@ test('ordered objects survive a crash of all nodes, and so do the receipts of th
 })
 
 test('the two key spaces are apart, and a listing founds no groups', async () => {
-  await using network = await createTestNetwork({ nodes: 1 })
+  await using network = await createTestNetwork({ nodes: 1, n: 1 })
   const node = network.nodes[0]!
   await node.put('a', { value: 'writable' })
   assert.deepEqual((await node.ordered.keys()).keys, [])
