@@ -19,6 +19,22 @@ test('the demo shows all its steps, and leaves no process or folder behind', asy
   await demo.says('"stopped"')
   assert.deepEqual(await demo.ended, { code: 0, signal: null })
   assert.equal(demo.err, '')
+  const events = (name: string) =>
+    demo.lines.map((line) => JSON.parse(line)).filter(({ event }) => event === name)
+  assert.deepEqual(
+    events('tickets')
+      .flatMap(({ numbers }) => numbers)
+      .sort(),
+    [1, 2, 3, 4, 5, 6, 7]
+  )
+  assert.deepEqual(
+    events('booking').map(({ answer }) => answer),
+    ['booked', 'booked', 'NO_MAJORITY', 'booked']
+  )
+  assert.deepEqual(
+    events('healed').map(({ value }) => value.owners),
+    [['Ann', 'Ben'], ['Ben']]
+  )
   assert.match(killed.node, /^node \d$/)
   assert.deepEqual(readdirSync(folder), [])
 })

@@ -100,6 +100,7 @@ function invite(nodes: readonly Child[], narrator: Narrator): void {
     `npx halley inspect greeting --node ${other.http}`,
     `npx halley put note --value '{"text": "mine"}' --node ${one.http}`,
     `npx halley get note --node ${other.http}`,
+    `npx halley put tickets --ordered --value null --node ${one.http}`,
     `npx halley status --node ${one.http}`
   ]) {
     narrator.say(line)

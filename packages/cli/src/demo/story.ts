@@ -1,4 +1,4 @@
-// The steps of the demo. They show that an object runs where it is stored, and survives the loss of a node.
+// The steps of the demo. They show that an object runs where it is stored and survives the loss of a node, and how the two kinds of object differ.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Usage } from '@halley/model'
@@ -6,6 +6,8 @@ import { ask, objectPath } from '../ask.ts'
 import type { Inspected } from '../commands/inspect.ts'
 import type { Child } from './child.ts'
 import type { Narrator } from './narrator.ts'
+import { showSplit } from './split.ts'
+import { drawTickets, putTickets } from './tickets.ts'
 
 const KEY = 'greeting'
 
@@ -20,7 +22,9 @@ export async function tellStory(
   await getEverywhere(nodes, nodes, narrator, 'Get it through every node')
   narrator.say('One replica coordinates and runs onGet. In `local` it counts the gets that it served itself.')
   const victim = await showReplicas(nodes, narrator)
-  narrator.chapter(`Kill ${victim.name}, the coordinator, as "kill -9" does`)
+  await putTickets(nodes[0] as Child, narrator)
+  await drawTickets(nodes, narrator)
+  narrator.chapter(`Kill ${victim.name}, which coordinates "${KEY}", as "kill -9" does`)
   await victim.kill()
   narrator.event('killed', { node: victim.name, id: victim.id, pid: victim.pid })
   narrator.say(`Process ${victim.pid} ended at once, without a clean stop.`)
@@ -28,6 +32,9 @@ export async function tellStory(
   await getEverywhere(rest, nodes, narrator, 'Get it through the other nodes')
   narrator.say('Another replica coordinates now. The object is intact; the new replica counts its own gets.')
   await writeMeanwhile(rest, nodes, narrator)
+  narrator.chapter('Draw more tickets')
+  await drawTickets(rest, narrator)
+  await showSplit(narrator)
   return rest
 }
 
