@@ -136,7 +136,12 @@ async function readExamples() {
     if (file === undefined) continue
     const code = await readFile(join(folder, name, file), 'utf8')
     const [, about = ''] = (await readFile(join(folder, name, 'README.md'), 'utf8')).split(/\n\n/)
-    examples.push({ name, about: withoutLinks(about).replace(/[\s`_*]+/g, ' '), code })
+    examples.push({
+      name,
+      about: withoutLinks(about).replace(/[\s`_*]+/g, ' '),
+      isOrdered: about.includes('ordered.md'),
+      code
+    })
   }
   return examples.sort((a, b) => a.code.length - b.code.length)
 }

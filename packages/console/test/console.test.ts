@@ -3,6 +3,7 @@
 //   SCREENSHOTS=docs/images node --test packages/console/test/console.test.ts      renews the picture of docs/console.md
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { Page } from 'playwright-core'
@@ -65,6 +66,12 @@ async function send(node: string, method: string, path: string, value?: unknown)
     method,
     ...(value !== undefined && { headers, body: JSON.stringify({ value }) })
   })
+}
+
+/** Pictures to look at after a change. The manual does not use them. */
+async function shoot(page: Page, name: string): Promise<void> {
+  if (SCREENSHOTS !== undefined)
+    await page.screenshot({ path: join(tmpdir(), `console-${name}.png`), fullPage: true })
 }
 
 const EVIL = '<img src=x onerror=alert(1)><script>alert(2)</script>\u202e'
@@ -198,6 +205,80 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     assert.deepEqual(JSON.parse(await page.locator('.log code').innerText()), {
       words: ['apples', 'pears', 'plums']
     })
+  })
+
+  await t.test(
+    'an ordered object is played: the majority serves, and the minority says why not',
+    async () => {
+      await page.getByLabel('Ordered').click()
+      await page.getByText('served only where a majority').waitFor()
+      const node = (name: string) => page.getByRole('region', { name, exact: true })
+      await button('Split the network').click()
+      await button('Heal the network').waitFor()
+      await page.getByLabel('What is put').fill('{"add": "served"}')
+      await node('n3').getByRole('button', { name: 'Put' }).click()
+      await page.locator('.side:last-child').getByText('"served"').first().waitFor()
+      await page.getByLabel('What is put').fill('{"add": "refused"}')
+      await node('n1').getByRole('button', { name: 'Put' }).click()
+      await page.getByRole('alert').getByText('NO_MAJORITY').waitFor()
+      await shoot(page, 'play')
+      await button('Heal the network').click()
+      await node('n1').getByRole('button', { name: 'Get' }).click()
+      assert.deepEqual(JSON.parse(await page.locator('.log code').innerText()), { words: ['served'] })
+    }
+  )
+
+  await t.test('looking at the console creates no groups', async () => {
+    await page.goto(`${node}/console#objects.ordered/cart`)
+    await page.getByText('There is no object under').waitFor()
+    assert.deepEqual(await (await send(node, 'GET', '/v1/groups')).json(), { groups: [] })
+  })
+
+  await t.test('an ordered object is put, listed, watched, edited and deleted', async () => {
+    const dialog = page.getByRole('dialog')
+    await page.goto(`${node}/console#objects`)
+    await button('Put').click()
+    await dialog.getByLabel('Key', { exact: true }).fill('cart')
+    await dialog.getByLabel('Ordered').check()
+    await page.getByLabel('Value, as JSON').fill('first')
+    await dialog.getByRole('button', { name: 'Put' }).click()
+    await page.locator('.keys a', { hasText: /^cart\s*ordered/ }).waitFor()
+    await page.getByRole('cell', { name: 'leader' }).waitFor()
+    const put = await send(other, 'PUT', '/v1/ordered/cart', 'second')
+    await page.locator('.changes ins', { hasText: 'second' }).waitFor()
+    await page
+      .locator('dt:text("Revision") + dd', { hasText: `${put.headers.get('halley-revision')}` })
+      .waitFor()
+    await button('Edit').click()
+    await page.getByLabel('Value, as JSON').fill('third')
+    await dialog.getByRole('button', { name: 'Put' }).click()
+    await page.locator('article pre.value', { hasText: 'third' }).waitFor()
+    await button('Delete').click()
+    await dialog.getByRole('button', { name: 'Delete' }).click()
+    await page.getByText('Choose an object').waitFor()
+    assert.equal((await send(other, 'GET', '/v1/ordered/cart')).status, 404)
+    assert.equal((await send(other, 'GET', '/v1/objects/cart')).status, 200)
+  })
+
+  await t.test('ordered code is tried and deployed, and the network shows the groups', async () => {
+    await page.getByRole('link', { name: 'Code', exact: true }).click()
+    await page.getByLabel('Ordered').check()
+    await button('Run onGet').click()
+    await page.getByRole('alert').getByText('ORDERED_UNSUPPORTED').waitFor()
+    await page.getByLabel('Start from').selectOption('lease')
+    await button('Deploy').click()
+    await page.getByText('This makes the object').waitFor()
+    await page.getByRole('dialog').getByRole('button', { name: 'Deploy' }).click()
+    await page.getByRole('link', { name: 'Open the object' }).click()
+    await page.getByLabel('Payload, as JSON').fill('{"who": "ann", "forMs": 60000}')
+    await button('Get').click()
+    await page.locator('.changes ins', { hasText: 'ann' }).waitFor()
+    await shoot(page, 'object')
+    await page.getByRole('link', { name: 'In the network' }).click()
+    await page.getByText('16 of 16 serving').waitFor()
+    await button('Send a get').click()
+    await page.getByText('confirmed with a majority').waitFor()
+    await shoot(page, 'network')
   })
 
   await t.test('an object is deleted', async () => {

@@ -1,5 +1,6 @@
 // The console's requests to the node that serves it. They use only the public HTTP API.
 import { type Client, createClient } from '@halley/client'
+import { bareKey, isOrdered } from './keys.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: docs/http-api.md says what each route answers
 export type Json = any
@@ -47,10 +48,10 @@ export function hasToken(): boolean {
   return token !== undefined
 }
 
-/** The client for watches. It connects on first use. */
-export function watcher(): Client {
+/** The states of an object. The client connects on first use. */
+export function watch(name: string, signal: AbortSignal): AsyncIterable<unknown> {
   client ??= createClient({ nodes: NODE, ...(token !== undefined && { token }) })
-  return client
+  return (isOrdered(name) ? client.ordered : client).watch(bareKey(name), { signal })
 }
 
 /** @throws ApiError */
@@ -75,12 +76,19 @@ function unreachable(): never {
 }
 
 /** @throws ApiError for the keys `.` and `..`, which browsers treat as path segments */
-export function objectPath(key: string, rest = ''): string {
+export function objectPath(name: string, rest = ''): string {
+  const key = bareKey(name)
   if (key === '.' || key === '..') {
     const message = `a browser cannot ask for the key "${key}"; halley get can`
     throw new ApiError({ code: 'URL_INVALID', message })
   }
-  return `/v1/objects/${encodeURIComponent(key)}${rest}`
+  return `/v1/${isOrdered(name) ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
+}
+
+/** The object's state and code, or undefined if there is none. This runs no handler, and creates no groups. @throws ApiError */
+export async function exportOf(name: string): Promise<Json> {
+  const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true' : ''}`
+  return (await ask('GET', `/v1/export?${query}`)).body.objects[0]
 }
 
 const RIGHTS = ['none', 'monitor', 'read', 'write', 'operate']

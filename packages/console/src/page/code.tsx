@@ -3,11 +3,12 @@
 // The trial object lives in this page. Each event starts from the state that the previous one left.
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
-import { type Access, type ApiError, ask, type Json, may, objectPath } from './api.ts'
+import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath } from './api.ts'
 import { Courier } from './courier.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
-import { Card, Dialog, Difference, Meter, Name, Problem, Value } from './parts.tsx'
+import { bareKey, isOrdered, keyIn } from './keys.ts'
+import { Card, Dialog, Difference, KeyName, Meter, OrderedBox, Problem, Value } from './parts.tsx'
 import { bytes, jsonText, printable } from './text.ts'
 
 /** Runs events in a web worker of this page (worker/trials.ts). */
@@ -85,11 +86,17 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
     history.replaceState(null, '', linkTo('code'))
   }, [chosen, access])
   const { code, key } = draft
+  const ordered = isOrdered(key)
   useEffect(() => {
     sessionStorage.setItem(DRAFT, JSON.stringify({ code, key }))
     let isLate = false
     const timer = setTimeout(async () => {
-      const answer = await sandbox.ask({ code, event: 'load', values: {}, limits: await limitsOfNode() })
+      const answer = await sandbox.ask({
+        code,
+        event: 'load',
+        values: { ordered: String(isOrdered(key)) },
+        limits: await limitsOfNode()
+      })
       if (!isLate) setChecked(answer)
     }, CHECK_MS)
     return () => {
@@ -114,7 +121,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
                 onChange={({ currentTarget }) => {
                   const example = EXAMPLES.find(({ name }) => name === currentTarget.value)
                   if (example !== undefined) {
-                    change({ key: example.name, code: example.code })
+                    change({ key: keyIn(example.isOrdered, example.name), code: example.code })
                     setBegin({})
                   }
                   currentTarget.value = ''
@@ -128,6 +135,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
                 ))}
               </select>
             </label>
+            <OrderedBox checked={ordered} onChange={(is) => change({ key: keyIn(is, bareKey(key)) })} />
             <Deploy draft={draft} access={access} change={change} isRight={checked?.error === undefined} />
           </header>
           <Editor
@@ -153,7 +161,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
             </p>
           ))}
         </section>
-        <Trials code={code} loaded={checked?.outcome} begin={begin} onFailed={setFailed} />
+        <Trials code={code} ordered={ordered} loaded={checked?.outcome} begin={begin} onFailed={setFailed} />
       </div>
     </>
   )
@@ -168,8 +176,7 @@ function readDraft(): Draft {
 async function readObject(key: string, access: Access): Promise<{ readonly code: string } & Tried> {
   if (!may(access, 'operate'))
     return { code: (await ask('GET', objectPath(key, '/source'))).body.sources.at(-1).source }
-  const { body } = await ask('GET', `/v1/export?key=${encodeURIComponent(key)}`)
-  const [object] = body.objects
+  const object = await exportOf(key)
   const { code, value } = (object?.versions ?? [object]).at(-1) ?? {}
   if (code === undefined) return { code: '// This object has no code yet.\nexport default {\n}\n' }
   return { code, state: JSON.stringify(value) }
@@ -184,12 +191,13 @@ interface Run {
 
 function Trials(props: {
   readonly code: string
+  readonly ordered: boolean
   /** The result of loading the code. */
   readonly loaded: Json
   readonly begin: Tried
   readonly onFailed: (error: TrialAnswer['error']) => void
 }) {
-  const { code, loaded, begin, onFailed } = props
+  const { code, ordered, loaded, begin, onFailed } = props
   const [event, setEvent] = useState('get')
   const [given, setGiven] = useState('')
   const [tried, setTried] = useState(begin)
@@ -204,10 +212,11 @@ function Trials(props: {
   const has = (name: string): boolean => loaded?.handlers.includes(name) ?? true
   const run = async () => {
     const values = {
+      ordered: String(ordered),
       ...(event !== 'upgrade' && tried.state !== undefined && { state: tried.state }),
       ...(event === 'upgrade' && { previous: tried.state ?? '{}' }),
       ...(event === 'merge' && { siblings: '[{}, {}]' }),
-      ...(tried.local !== undefined && { local: tried.local }),
+      ...(!ordered && tried.local !== undefined && { local: tried.local }),
       ...(takes !== undefined && given.trim() !== '' && { [takes[0]]: given })
     }
     const answer = await sandbox.ask({ code, event, values, limits: await limitsOfNode() })
@@ -421,12 +430,12 @@ function Deploy(props: {
       <label class="row">
         Key
         <input
-          value={key}
+          value={bareKey(key)}
           required
           size={14}
           spellcheck={false}
           autocomplete="off"
-          onInput={({ currentTarget }) => change({ key: currentTarget.value })}
+          onInput={({ currentTarget }) => change({ key: keyIn(isOrdered(key), currentTarget.value) })}
         />
       </label>
       <button type="submit" class="primary" disabled={!isRight}>
@@ -437,14 +446,14 @@ function Deploy(props: {
           <Problem error={error} />
           {isDone ? (
             <p>
-              The nodes that store <Name text={key} /> run the code from now on.
+              The nodes that store <KeyName name={key} /> run the code from now on.
             </p>
           ) : (
             planned.state !== undefined && (
               <>
                 <p>
                   {planned.isNew ? 'This makes the object ' : 'This gives new code to the object '}
-                  <Name text={key} />.{' '}
+                  <KeyName name={key} />.{' '}
                   {planned.isNew ? 'Its state will be:' : 'It keeps its state, which will be:'}
                 </p>
                 <Value value={planned.state} />

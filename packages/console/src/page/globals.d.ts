@@ -10,7 +10,12 @@ declare const WORLD: string
 declare const REMEDIES: Readonly<Record<string, string>>
 
 /** The objects in examples, the smallest first. */
-declare const EXAMPLES: readonly { readonly name: string; readonly about: string; readonly code: string }[]
+declare const EXAMPLES: readonly {
+  readonly name: string
+  readonly about: string
+  readonly isOrdered: boolean
+  readonly code: string
+}[]
 
 /** Functions of `comet`: from packages/aso. */
 declare const COMET: readonly { readonly name: string; readonly type: string; readonly about: string }[]

@@ -1,8 +1,9 @@
 // Hooks shared by the console's sections: the current route, and data loading.
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { ApiError } from './api.ts'
+import { bareKey, isOrdered, keyIn } from './keys.ts'
 
-/** `#objects/caf%C3%A9` → `['objects', 'café']` */
+/** `#objects/caf%C3%A9` → `['objects', 'café']`. After `#objects.ordered/`, the key is that of an ordered object. */
 export function useRoute(): readonly [section: string, rest: string] {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
@@ -10,17 +11,24 @@ export function useRoute(): readonly [section: string, rest: string] {
     addEventListener('hashchange', changed)
     return () => removeEventListener('hashchange', changed)
   }, [])
-  const [, section = '', rest = ''] = /^#(\w*)\/?(.*)$/s.exec(hash) ?? []
+  const [, section = '', ordered, rest = ''] = /^#(\w*)(\.ordered(?=\/.))?\/?(.*)$/s.exec(hash) ?? []
+  return [section, keyIn(ordered !== undefined, decoded(rest))]
+}
+
+function decoded(text: string): string {
   try {
-    return [section, decodeURIComponent(rest)]
+    return decodeURIComponent(text)
   } catch {
     // The URL has invalid percent-encoding, such as a lone `%`.
-    return [section, rest]
+    return text
   }
 }
 
-export function linkTo(section: string, rest = ''): string {
-  return rest === '' ? `#${section}` : `#${section}/${encodeURIComponent(rest)}`
+export function linkTo(section: string, name = ''): string {
+  const key = bareKey(name)
+  return key === ''
+    ? `#${section}`
+    : `#${section}${isOrdered(name) ? '.ordered' : ''}/${encodeURIComponent(key)}`
 }
 
 export interface Loaded<T> {

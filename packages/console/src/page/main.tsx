@@ -5,6 +5,7 @@ import { ask, findAccess, hasToken, may, setToken } from './api.ts'
 import { Code } from './code.tsx'
 import { Figures } from './figures.tsx'
 import { linkTo, useLoaded, useRoute } from './hooks.ts'
+import { bareKey } from './keys.ts'
 import { Network } from './network.tsx'
 import { Objects } from './objects.tsx'
 import { Problem } from './parts.tsx'
@@ -35,7 +36,7 @@ function Console() {
   const shown = Object.entries(SECTIONS).filter(([, { right }]) => may(access, right))
   const [name, { title, View }] =
     shown.find(([name]) => name === section) ?? (shown[0] as (typeof shown)[number])
-  document.title = `${name === section && chosen !== '' ? printable(chosen) : title} · Halley`
+  document.title = `${name === section && chosen !== '' ? printable(bareKey(chosen)) : title} · Halley`
   return (
     <>
       <header class="top">

@@ -4,8 +4,10 @@ import { steadyMs } from '@halley/clock'
 import { drawKeySpace, type KeySpace } from '@halley/drawing'
 import { useEffect, useState } from 'preact/hooks'
 import { type Access, type ApiError, ask, type Json, may, objectPath } from './api.ts'
+import { type Group, Groups } from './groups.tsx'
 import { linkTo, useLoaded } from './hooks.ts'
-import { Card, Drawing, Name, NodeName, Problem } from './parts.tsx'
+import { bareKey, isOrdered, keyOfForm } from './keys.ts'
+import { Card, Drawing, KeyName, NodeName, OrderedBox, Problem } from './parts.tsx'
 import { keyPosition, nodePosition } from './positions.ts'
 import { grouped, plural, printable, shortId, withShortIds } from './text.ts'
 
@@ -57,6 +59,8 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   const holders: string[] = (copies.value?.replicas ?? [])
     .filter(({ versions = [] }: Json) => versions.length > 0)
     .map(({ node }: Json) => node)
+  const groups: readonly Group[] = health.value?.body.groups ?? []
+  const isByDistance = status.placement === 'xor' && !isOrdered(name)
   const follow = async () => {
     setFollowed(undefined)
     const start = steadyMs()
@@ -73,9 +77,9 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
     nodes: members.map((member) => ({ ...member, name: nameOf(member.id, status.id) })),
     ...(name !== '' && {
       key: {
-        name: printable(name),
+        name: printable(bareKey(name)),
         holders,
-        ...(status.placement === 'xor' && { position: keyPosition(name) })
+        ...(isByDistance && { position: keyPosition(name) })
       }
     }),
     hops: followed === undefined ? [] : hopsOf(status.id, followed.coordinator, holders)
@@ -103,17 +107,18 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
               class="row"
               onSubmit={(event) => {
                 event.preventDefault()
-                location.hash = linkTo('network', String(new FormData(event.currentTarget).get('key')))
+                location.hash = linkTo('network', keyOfForm(event.currentTarget))
               }}
             >
               <input
                 key={name}
                 name="key"
                 aria-label="Key"
-                defaultValue={name}
+                defaultValue={bareKey(name)}
                 placeholder="Key"
                 spellcheck={false}
               />
+              <OrderedBox key={`space of ${name}`} defaultChecked={isOrdered(name)} />
               <button type="submit">Show</button>
             </form>
             {name !== '' && (
@@ -121,19 +126,17 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
                 <p>
                   {copies.error?.code === 'NOT_FOUND' ? (
                     <>
-                      There is no object under <Name text={name} />.
+                      There is no object under <KeyName name={name} />.
                     </>
                   ) : copies.value === undefined ? (
                     printable(copies.error?.message ?? 'Loading…')
                   ) : (
                     <>
                       <a href={linkTo('objects', name)}>
-                        <Name text={name} />
+                        <KeyName name={name} />
                       </a>{' '}
                       has {holders.length === 1 ? 'one copy' : `${holders.length} copies`}
-                      {status.placement === 'xor' &&
-                        `, at the ${holders.length === 1 ? 'node' : 'nodes'} nearest to it`}
-                      .
+                      {isByDistance && `, at the ${holders.length === 1 ? 'node' : 'nodes'} nearest to it`}.
                     </>
                   )}
                 </p>
@@ -146,10 +149,18 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
             )}
             <div aria-live="polite">
               <Problem error={error} />
-              {followed !== undefined && <Way followed={followed} self={status.id} quorum={status.quorum} />}
+              {followed !== undefined && (
+                <Way
+                  followed={followed}
+                  self={status.id}
+                  quorum={status.quorum}
+                  isOrdered={isOrdered(name)}
+                />
+              )}
             </div>
           </Card>
-          <Nodes members={members} self={status.id} holders={holders} />
+          <Nodes members={members} self={status.id} holders={holders} groups={groups} />
+          {groups.length > 0 && <Groups groups={groups} />}
         </div>
       </div>
     </>
@@ -224,8 +235,9 @@ interface HealthProps {
 
 function Health({ health, isRing, error, members, quorum }: HealthProps) {
   if (health === undefined) return <Problem error={error} />
-  const { summary, copies, warnings, beforeStop } = health
-  const isWhole = copies.short.every((count: number) => count === 0) && copies.unknown === 0
+  const { summary, copies, warnings, beforeStop, groups = [] } = health
+  const isServing = groups.every(({ state }: Group) => state === 'serving')
+  const isWhole = copies.short.every((count: number) => count === 0) && copies.unknown === 0 && isServing
   const down = members.filter(({ isUp }) => !isUp).length
   const sentence = isWhole ? 'All copies are where they belong.' : `${capital(summary)}.`
   return (
@@ -258,7 +270,12 @@ function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
-function Way(props: { readonly followed: Followed; readonly self: string; readonly quorum: Json }) {
+function Way(props: {
+  readonly followed: Followed
+  readonly self: string
+  readonly quorum: Json
+  readonly isOrdered: boolean
+}) {
   const { followed, self, quorum } = props
   const { coordinator, ms, instructions } = followed
   return (
@@ -272,7 +289,10 @@ function Way(props: { readonly followed: Followed; readonly self: string; readon
         </li>
       )}
       <li>
-        <NodeName id={coordinator} /> compared {quorum.r === 1 ? 'one copy' : `${quorum.r} copies`}
+        <NodeName id={coordinator} />{' '}
+        {props.isOrdered
+          ? 'confirmed with a majority that it leads the group'
+          : `compared ${quorum.r === 1 ? 'one copy' : `${quorum.r} copies`}`}
         {instructions > 0 && ` and ran onGet, in ${grouped(instructions)} instructions`}.
       </li>
       <li>The answer took {ms < 10 ? ms.toFixed(1) : grouped(ms)} ms.</li>
@@ -280,12 +300,18 @@ function Way(props: { readonly followed: Followed; readonly self: string; readon
   )
 }
 
+function seatsOf(id: string, groups: readonly Group[]): string {
+  const own = groups.filter(({ members }) => members.some(({ node }) => node === id))
+  return own.length === 0 ? '' : `leads ${own.filter(({ leader }) => leader === id).length} of ${own.length}`
+}
+
 function Nodes(props: {
   readonly members: readonly Member[]
   readonly self: string
   readonly holders: readonly string[]
+  readonly groups: readonly Group[]
 }) {
-  const { members, self, holders } = props
+  const { members, self, holders, groups } = props
   return (
     <Card title={plural(members.length, 'node')}>
       <div class="scroll">
@@ -297,6 +323,7 @@ function Nodes(props: {
               <th scope="col">Round trip</th>
               <th scope="col">Version</th>
               <th scope="col">Copy</th>
+              {groups.length > 0 && <th scope="col">Groups</th>}
             </tr>
           </thead>
           <tbody>
@@ -309,6 +336,7 @@ function Nodes(props: {
                 <td>{rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`}</td>
                 <td>{version}</td>
                 <td>{holders.includes(id) && 'yes'}</td>
+                {groups.length > 0 && <td>{seatsOf(id, groups)}</td>}
               </tr>
             ))}
           </tbody>

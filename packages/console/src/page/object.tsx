@@ -5,10 +5,11 @@
 import { wallMs } from '@halley/clock'
 import { Fragment } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { type Access, ApiError, ask, type Json, may, objectPath, watcher } from './api.ts'
+import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, watch } from './api.ts'
 import { Editor } from './editor.tsx'
 import { linkTo, useLoaded } from './hooks.ts'
-import { Card, Dialog, Difference, Level, Meter, Name, NodeName, Problem, Value } from './parts.tsx'
+import { isOrdered } from './keys.ts'
+import { Card, Dialog, Difference, KeyName, Level, Meter, Name, NodeName, Problem, Value } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
 
@@ -49,7 +50,7 @@ export function ObjectView({ name, access }: { readonly name: string; readonly a
           Objects
         </a>
         <h2>
-          <Name text={name} />
+          <KeyName name={name} />
         </h2>
         <Actions name={name} shown={shown} access={access} reload={reload} />
       </header>
@@ -84,9 +85,9 @@ export function ObjectView({ name, access }: { readonly name: string; readonly a
               <dl>
                 <dt>Written</dt>
                 <dd title={new Date(latest.writtenAt).toISOString()}>{relative(latest.writtenAt)}</dd>
-                <dt>Version</dt>
+                <dt>{isOrdered(name) ? 'Revision' : 'Version'}</dt>
                 <dd>
-                  <code>{latest.version}</code>
+                  <code>{inspection.revision ?? latest.version}</code>
                 </dd>
                 <dt>Expires</dt>
                 <dd>{latest.expiresAt === undefined ? 'never' : relative(latest.expiresAt)}</dd>
@@ -112,17 +113,17 @@ export function ObjectView({ name, access }: { readonly name: string; readonly a
 
 /** @throws ApiError NOT_FOUND if there is no object */
 async function load(name: string, access: Access): Promise<Shown> {
+  // An inspection would create the groups in a cluster that has none.
+  if (isOrdered(name) && may(access, 'operate') && (await exportOf(name)) === undefined)
+    throw new ApiError({ code: 'NOT_FOUND', message: 'there is no object' })
   const { body: inspection, context } = await ask('GET', objectPath(name, '/inspect'))
   const live = inspection.versions.filter(({ kind }: Json) => kind === 'value')
   if (live.length === 0) throw new ApiError({ code: 'NOT_FOUND', message: 'the object was deleted' })
   const handlers: string[] = [...new Set<string>(live.flatMap((version: Json) => version.handlers))]
   const isActive = live.some(({ codeHash }: Json) => codeHash !== undefined)
   const about = { inspection: { ...inspection, versions: live }, context, handlers, isActive }
-  if (may(access, 'operate')) {
-    const { body } = await ask('GET', `/v1/export?key=${encodeURIComponent(name)}`)
-    const [found] = body.objects
-    if (found !== undefined) return { ...about, versions: found.versions ?? [found] }
-  }
+  const found = may(access, 'operate') ? await exportOf(name) : undefined
+  if (found !== undefined) return { ...about, versions: found.versions ?? [found] }
   if (handlers.includes('onGet')) return { ...about, versions: undefined }
   const { body } = await ask('GET', objectPath(name))
   return { ...about, versions: body.siblings ?? [body] }
@@ -146,7 +147,7 @@ function useChanges(name: string, shown: Shown | undefined, reload: () => Promis
     const ended = new AbortController()
     void (async () => {
       try {
-        for await (const _ of watcher().watch(name, { signal: ended.signal })) await reload()
+        for await (const _ of watch(name, ended.signal)) await reload()
       } catch {
         // If the watch fails, the reload shows the error.
         void reload()
@@ -194,7 +195,7 @@ function Missing({ name, access, reload }: Part) {
   return (
     <div class="empty">
       <p>
-        There is no object under <Name text={name} />.
+        There is no object under <KeyName name={name} />.
       </p>
       {may(access, 'write') && (
         <button type="button" class="primary" onClick={() => setPutting(true)}>
@@ -255,7 +256,7 @@ function Actions({ name, shown, access, reload }: Part & { readonly shown: Shown
       {open === 'delete' && (
         <Dialog title="Delete the object?" onClose={close}>
           <p>
-            <Name text={name} /> goes from all nodes{isActive ? ', unless its onDelete refuses' : ''}.
+            <KeyName name={name} /> goes from all nodes{isActive ? ', unless its onDelete refuses' : ''}.
           </p>
           <Problem error={error} />
           <div class="row end">
@@ -416,13 +417,13 @@ function Copies({ inspection, name, access }: Omit<Part, 'reload'> & { readonly 
   const { replicas, quorum, coordinator } = inspection
   const latest: readonly string[] = inspection.versions.map(({ version }: Json) => version)
   const stateOf = ({ versions }: Json) => {
-    if (versions === undefined) return 'does not answer'
+    if (versions === undefined) return isOrdered(name) ? 'does not have it yet' : 'does not answer'
     if (latest.every((version) => versions.includes(version))) return 'has it'
     return versions.length === 0 ? 'has no copy yet' : 'has an older version'
   }
   return (
     <Card
-      title="Copies"
+      title={isOrdered(name) ? 'Members of its group' : 'Copies'}
       aside={may(access, 'monitor') && <a href={linkTo('network', name)}>In the network</a>}
     >
       <table>
@@ -434,15 +435,23 @@ function Copies({ inspection, name, access }: Omit<Part, 'reload'> & { readonly 
               </th>
               <td>{stateOf(replica)}</td>
               <td class="quiet">
-                {replica.node === coordinator ? 'coordinates' : replica.role === 'home' ? '' : replica.role}
+                {replica.node === coordinator
+                  ? isOrdered(name)
+                    ? 'leader'
+                    : 'coordinates'
+                  : replica.role === 'home'
+                    ? ''
+                    : replica.role}
               </td>
             </tr>
           ))}
         </tbody>
       </table>
       <p class="quiet">
-        {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`}. A write waits for {quorum.w}, a read for{' '}
-        {quorum.r}.
+        {quorum.n === 1 ? 'One copy' : `${quorum.n} copies`}.{' '}
+        {isOrdered(name)
+          ? `Each request needs a majority of ${quorum.w}.`
+          : `A write waits for ${quorum.w}, a read for ${quorum.r}.`}
       </p>
     </Card>
   )

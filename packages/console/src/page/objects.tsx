@@ -1,9 +1,10 @@
-// The console's Objects section: the keys that the node has copies of, and beside them the selected object (object.tsx).
+// The console's Objects section: the keys that the node has copies of, those of all ordered objects, and beside them the selected object (object.tsx).
 import { useState } from 'preact/hooks'
 import { type Access, ask, may, NODE } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
+import { bareKey, keyIn, keyOfForm } from './keys.ts'
 import { ObjectView } from './object.tsx'
-import { Name, Problem } from './parts.tsx'
+import { KeyName, OrderedBox, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { bytes, plural, relative } from './text.ts'
 
@@ -76,7 +77,7 @@ export function Objects({ access, chosen }: { readonly access: Access; readonly 
 /** The introduction, which suggests one of this node's active objects to start with. */
 function Welcome({ access }: { readonly access: Access }) {
   const { value } = useLoaded(
-    async () => (may(access, 'operate') ? (await listKeys('', PAGE)).keys : []),
+    async () => (may(access, 'operate') ? (await listKeys(false, '', PAGE)).keys : []),
     [access.right],
     REFRESH_MS
   )
@@ -88,7 +89,7 @@ function Welcome({ access }: { readonly access: Access }) {
         <p>
           Active objects bring their own code, which those nodes run. Begin with{' '}
           <a href={linkTo('objects', active.key)}>
-            <Name text={active.key} />
+            <KeyName name={active.key} />
           </a>
           .
         </p>
@@ -104,10 +105,11 @@ function OpenKey() {
       class="row"
       onSubmit={(event) => {
         event.preventDefault()
-        location.hash = linkTo('objects', String(new FormData(event.currentTarget).get('key')))
+        location.hash = linkTo('objects', keyOfForm(event.currentTarget))
       }}
     >
       <input name="key" aria-label="Key" placeholder="Key" required autocomplete="off" spellcheck={false} />
+      <OrderedBox />
       <button type="submit">Open</button>
     </form>
   )
@@ -118,10 +120,17 @@ function KeyList({ access, chosen }: { readonly access: Access; readonly chosen:
   const [pages, setPages] = useState(1)
   // While the user types, the list stays until the next one has loaded.
   const { former: value, error } = useLoaded(
-    () => listKeys(prefix, pages * PAGE),
+    () => listKeys(false, prefix, pages * PAGE),
     [prefix, pages],
     REFRESH_MS
   )
+  // Loaded by itself, so that a group without a majority does not hold up the other keys.
+  const { former: ordered, error: orderedError } = useLoaded(
+    () => listKeys(true, prefix, pages * PAGE),
+    [prefix, pages],
+    REFRESH_MS
+  )
+  const keys = [...(value?.keys ?? []), ...(ordered?.keys ?? [])].sort(byKey)
   return (
     <>
       <input
@@ -136,12 +145,13 @@ function KeyList({ access, chosen }: { readonly access: Access; readonly chosen:
         }}
       />
       <Problem error={error} />
-      {value !== undefined && value.keys.length === 0 && <NoObjects prefix={prefix} />}
+      {error === undefined && <Problem error={orderedError} />}
+      {value !== undefined && keys.length === 0 && <NoObjects prefix={prefix} />}
       <ul class="keys">
-        {value?.keys.map((listed) => (
+        {keys.map((listed) => (
           <li key={listed.key}>
             <a href={linkTo('objects', listed.key)} aria-current={listed.key === chosen ? 'page' : undefined}>
-              <Name text={listed.key} />
+              <KeyName name={listed.key} />
               {listed.codeHash !== undefined && <span class="badge">active</span>}
               {listed.versions > 1 && <span class="badge warn">{listed.versions} versions</span>}
               <small>
@@ -151,7 +161,7 @@ function KeyList({ access, chosen }: { readonly access: Access; readonly chosen:
           </li>
         ))}
       </ul>
-      {value?.next !== undefined && (
+      {(value?.next ?? ordered?.next) !== undefined && (
         <button type="button" onClick={() => setPages(pages + 1)}>
           More
         </button>
@@ -159,12 +169,20 @@ function KeyList({ access, chosen }: { readonly access: Access; readonly chosen:
       {value !== undefined && value.unread.length > 0 && (
         <p class="problem">The copies of {plural(value.unread.length, 'key')} are damaged at this node.</p>
       )}
+      {ordered !== undefined && ordered.unread.length > 0 && (
+        <p class="problem">Damaged: {plural(ordered.unread.length, 'ordered object')}.</p>
+      )}
       <Share access={access} />
     </>
   )
 }
 
-async function listKeys(prefix: string, most: number): Promise<Keys> {
+function byKey(one: Listed, other: Listed): number {
+  const [a, b] = [bareKey(one.key), bareKey(other.key)]
+  return Number(a > b) - Number(a < b)
+}
+
+async function listKeys(isOrdered: boolean, prefix: string, most: number): Promise<Keys> {
   const found: Keys = { keys: [], unread: [] }
   let next: string | undefined = ''
   let keys = found.keys
@@ -175,8 +193,8 @@ async function listKeys(prefix: string, most: number): Promise<Keys> {
       after: next,
       limit: String(Math.min(1_000, most - keys.length))
     })
-    const { body } = await ask('GET', `/v1/keys?${query}`)
-    keys = [...keys, ...body.keys]
+    const { body } = await ask('GET', `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`)
+    keys = [...keys, ...body.keys.map((listed: Listed) => ({ ...listed, key: keyIn(isOrdered, listed.key) }))]
     unread = [...unread, ...body.unread]
     next = body.next
   }
@@ -199,11 +217,11 @@ function Share({ access }: { readonly access: Access }) {
   const { value } = useLoaded(findShare, [access.right], 6 * REFRESH_MS)
   if (value === undefined) return null
   const percent = Math.round(100 * value)
-  if (percent >= 100) return <p class="quiet">This node has copies of all objects.</p>
+  if (percent >= 100) return <p class="quiet">This node has copies of all always-writable objects.</p>
   return (
     <p class="quiet">
-      This node has copies of about {percent || 'less than 1'} % of all objects, and lists only those. Any
-      other can be opened by its key: <OpenKey />
+      This node has copies of about {percent || 'less than 1'} % of the always-writable objects, and lists
+      only those. Any other can be opened by its key: <OpenKey />
     </p>
   )
 }

@@ -3,6 +3,7 @@ import type { Drawn } from '@halley/drawing'
 import { type ComponentChildren, createContext, Fragment, h, type VNode } from 'preact'
 import { useContext, useEffect, useRef } from 'preact/hooks'
 import type { ApiError } from './api.ts'
+import { bareKey, isOrdered } from './keys.ts'
 import { changedLines, grouped, jsonText, printable, shortId } from './text.ts'
 
 /** Shows an error, with advice on what to do. */
@@ -35,6 +36,37 @@ function WithCode({ text }: { readonly text: string }) {
 /** User-supplied text, such as a key, isolated in its own writing direction. */
 export function Name({ text }: { readonly text: string }) {
   return <bdi class="name">{printable(text)}</bdi>
+}
+
+/** The key of an object, with a badge if the object is ordered. */
+export function KeyName({ name }: { readonly name: string }) {
+  return (
+    <>
+      <Name text={bareKey(name)} />
+      {isOrdered(name) && <span class="badge">ordered</span>}
+    </>
+  )
+}
+
+/** Chooses the key space. In a form, its field is called `ordered`. */
+export function OrderedBox(props: {
+  readonly checked?: boolean
+  readonly defaultChecked?: boolean
+  readonly disabled?: boolean
+  readonly onChange?: (isOrdered: boolean) => void
+}) {
+  const { onChange, ...state } = props
+  return (
+    <label class="check" title="An ordered object has one order of events, and needs a majority of its nodes">
+      <input
+        type="checkbox"
+        name="ordered"
+        {...state}
+        onChange={({ currentTarget }) => onChange?.(currentTarget.checked)}
+      />
+      Ordered
+    </label>
+  )
 }
 
 export function NodeName({ id, self }: { readonly id: string; readonly self?: string | undefined }) {

@@ -5,7 +5,7 @@ import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 import type { ApiError, Json } from './api.ts'
 import { Courier } from './courier.ts'
 import { Editor } from './editor.tsx'
-import { Card, Problem, Value } from './parts.tsx'
+import { Card, OrderedBox, Problem, Value } from './parts.tsx'
 import { duration, jsonText } from './text.ts'
 
 const OBJECT = `// A list that everybody may add to, on both sides of a split network.
@@ -38,6 +38,15 @@ const STORY: readonly Step[] = [
   { do: 'pass', ms: 3 * MINUTE },
   { do: 'restart', node: 'n4' },
   { do: 'pass', ms: 60 * MINUTE }
+]
+
+const ORDERED_STORY: readonly Step[] = [
+  ...STORY.slice(0, 2),
+  { do: 'put', node: 'n3', value: '{"add": "plums"}' },
+  { do: 'put', node: 'n1', value: '{"add": "pears"}' },
+  { do: 'heal' },
+  { do: 'pass', ms: MINUTE },
+  { do: 'get', node: 'n1' }
 ]
 
 /** The pause between two steps, so that the user can read. */
@@ -102,19 +111,22 @@ export function Play() {
     if (value === putOf(puts.current)) setValue(putOf(++puts.current))
   }
   const error = happened[0]?.answer.error
+  const { isOrdered } = world
+  const begin: Step = { do: 'begin', code, ordered: isOrdered }
   return (
     <>
       <h1>Play</h1>
       <p class="lead">
         Five nodes run in this page, with the real code and a simulated network. Break it, and watch the
         copies of an object become alike again.
+        {isOrdered && ' An ordered object is served only where a majority of its copies is.'}
       </p>
       <div class="row controls">
         <button
           type="button"
           class="primary"
           disabled={busy}
-          onClick={() => void act({ do: 'begin', code }, ...STORY)}
+          onClick={() => void act(begin, ...(isOrdered ? ORDERED_STORY : STORY))}
         >
           Show me
         </button>
@@ -128,9 +140,17 @@ export function Play() {
         <button type="button" disabled={busy} onClick={() => void act({ do: 'pass', ms: MINUTE })}>
           Let a minute pass
         </button>
-        <button type="button" disabled={busy} onClick={() => void act({ do: 'pass', ms: 60 * MINUTE })}>
-          Let an hour pass
-        </button>
+        {/* An hour of the groups' heartbeats would keep the page busy for too long. */}
+        {!isOrdered && (
+          <button type="button" disabled={busy} onClick={() => void act({ do: 'pass', ms: 60 * MINUTE })}>
+            Let an hour pass
+          </button>
+        )}
+        <OrderedBox
+          checked={isOrdered}
+          disabled={busy}
+          onChange={(ordered) => void act({ ...begin, ordered })}
+        />
         <label class="row">
           What is put
           <input
@@ -168,7 +188,7 @@ export function Play() {
         <Card
           title="The object"
           aside={
-            <button type="button" disabled={busy} onClick={() => void act({ do: 'begin', code })}>
+            <button type="button" disabled={busy} onClick={() => void act(begin)}>
               Start over with this code
             </button>
           }

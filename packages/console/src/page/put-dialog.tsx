@@ -1,7 +1,8 @@
 // The dialog for editing and putting a value.
 import { useState } from 'preact/hooks'
 import { ApiError, ask, objectPath } from './api.ts'
-import { Dialog, Name, Problem } from './parts.tsx'
+import { keyIn } from './keys.ts'
+import { Dialog, KeyName, OrderedBox, Problem } from './parts.tsx'
 
 interface PutDialogProps {
   /** The key. If absent, the user enters it. */
@@ -20,7 +21,9 @@ interface PutDialogProps {
 
 export function PutDialog(props: PutDialogProps) {
   const { name, isMerge = false, isActive = false, onClose, onDone } = props
-  const [key, setKey] = useState(name ?? '')
+  const [typed, setTyped] = useState('')
+  const [isOrdered, setOrdered] = useState(false)
+  const key = name ?? keyIn(isOrdered, typed)
   const [text, setText] = useState(props.text ?? '')
   const [error, setError] = useState<ApiError>()
   const [isSending, setSending] = useState(false)
@@ -55,8 +58,8 @@ export function PutDialog(props: PutDialogProps) {
           <label>
             Key
             <input
-              value={key}
-              onInput={({ currentTarget }) => setKey(currentTarget.value)}
+              value={typed}
+              onInput={({ currentTarget }) => setTyped(currentTarget.value)}
               required
               autocomplete="off"
               spellcheck={false}
@@ -64,9 +67,10 @@ export function PutDialog(props: PutDialogProps) {
           </label>
         ) : (
           <p>
-            Key <Name text={name} />
+            Key <KeyName name={name} />
           </p>
         )}
+        {name === undefined && <OrderedBox checked={isOrdered} onChange={setOrdered} />}
         <label>
           Value, as JSON or plain text
           <textarea

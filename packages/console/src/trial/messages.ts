@@ -34,6 +34,8 @@ export interface PlayRequest {
   readonly do: 'begin' | 'put' | 'get' | 'split' | 'heal' | 'kill' | 'restart' | 'pass'
   /** For `begin`: the object. */
   readonly code?: string
+  /** For `begin`: whether the object is ordered. */
+  readonly ordered?: boolean
   /** For a put, a get, `kill` and `restart`. */
   readonly node?: string
   /** For a put: JSON. */
@@ -47,6 +49,7 @@ export interface World {
   /** Simulated time since its beginning. */
   readonly ms: number
   readonly isSplit: boolean
+  readonly isOrdered: boolean
   readonly nodes: readonly {
     readonly id: string
     readonly isUp: boolean

@@ -1,7 +1,7 @@
 // The web worker of the Play section: a simulated network (packages/testing) with one object, whose nodes run the real code. The page sends
 // commands, and gets the replicas back after each step.
 import { ModelError, parseJson, toJson } from '@halley/model'
-import { createTestNetwork, type TestNetwork } from '@halley/testing'
+import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
 import { HalleyError } from 'halley'
 import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 
@@ -11,7 +11,6 @@ declare const self: {
   postMessage(answer: PlayAnswer): void
 }
 
-const KEY = 'object'
 const NODES = 5
 
 /** The nodes on the smaller side of a split, which are enough for a write quorum. */
@@ -21,7 +20,9 @@ const FEW = 2
 const STEPS = 24
 
 let network: TestNetwork | undefined
+let key = ''
 let isSplit = false
+let isOrdered = false
 
 self.onmessage = async ({ data }) => {
   const { id } = data
@@ -40,21 +41,23 @@ async function obey(request: PlayRequest, show: (world: World) => void): Promise
   if (request.do === 'begin') {
     await network?.close()
     isSplit = false
+    isOrdered = request.ordered === true
     // Recording hours of events would fill the memory.
     network = await createTestNetwork({ nodes: NODES, story: false })
-    await network.nodes[0]?.put(KEY, { code: request.code ?? '' })
+    await putObject(network, request.code ?? '')
     return undefined
   }
   const world = network as TestNetwork
   const node = world.nodes.find(({ id }) => id === request.node)
+  const objects = isOrdered ? node?.ordered : node
   switch (request.do) {
     case 'put': {
       const { value } =
-        (await node?.put(KEY, { value: parseJson(request.value ?? 'null', 'the value') })) ?? {}
+        (await objects?.put(key, { value: parseJson(request.value ?? 'null', 'the value') })) ?? {}
       return value === undefined ? undefined : toJson(value)
     }
     case 'get':
-      return toJson((await node?.get(KEY))?.value ?? null)
+      return toJson((await objects?.get(key))?.value ?? null)
     case 'split':
       world.partition(world.nodes.slice(0, FEW))
       isSplit = true
@@ -76,12 +79,32 @@ async function obey(request: PlayRequest, show: (world: World) => void): Promise
   }
 }
 
+/** Keys that are tried. Most groups have their majority on the larger side. */
+const KEYS = 16
+
+/** An ordered object gets a key whose group has its majority on the larger side of a split, as people expect. */
+async function putObject(world: TestNetwork, code: string): Promise<void> {
+  const first = world.nodes[0] as TestNode
+  key = 'object'
+  if (!isOrdered) return void (await first.put(key, { code }))
+  const few = world.nodes.slice(0, FEW).map(({ id }) => id)
+  for (let at = 0; at < KEYS; at++) {
+    key = `object ${at}`
+    await first.ordered.put(key, { code })
+    await world.advance('3s') // until the group has all its members
+    if ((await first.ordered.lookup(key)).filter((id) => few.includes(id)).length <= 1) return
+  }
+}
+
 function seen(): World {
-  if (network === undefined) return { ms: 0, isSplit, nodes: [] }
-  const copies = new Map(network.replicas(KEY).map(({ node, versions }) => [node, versions]))
+  if (network === undefined) return { ms: 0, isSplit, isOrdered, nodes: [] }
+  const copies = new Map(
+    (isOrdered ? network.ordered : network).replicas(key).map(({ node, versions }) => [node, versions])
+  )
   return {
     ms: network.now,
     isSplit,
+    isOrdered,
     nodes: network.nodes.map(({ id, isReachable }, at) => ({
       id,
       isUp: isReachable,

@@ -1,0 +1,52 @@
+// The groups that hold ordered objects, in the Network section.
+import { Card, NodeName } from './parts.tsx'
+
+/** As `GET /v1/groups` describes it. */
+export interface Group {
+  readonly group: number
+  readonly state: 'serving' | 'forming' | 'electing' | 'lost'
+  readonly leader?: string
+  readonly members: readonly { readonly node: string; readonly state: string }[]
+}
+
+const STATES = { serving: 'serving', forming: 'forming', electing: 'electing', lost: 'no majority' } as const
+
+export function Groups({ groups }: { readonly groups: readonly Group[] }) {
+  const serving = groups.filter(({ state }) => state === 'serving').length
+  return (
+    <Card title="Groups of ordered objects" aside={<small>{`${serving} of ${groups.length} serving`}</small>}>
+      <div class="scroll">
+        <table>
+          <thead>
+            <tr>
+              <th scope="col">Group</th>
+              <th scope="col">State</th>
+              <th scope="col">Leader</th>
+              <th scope="col">Other members</th>
+            </tr>
+          </thead>
+          <tbody>
+            {groups.map(({ group, state, leader, members }) => (
+              <tr key={group}>
+                <th scope="row">{group}</th>
+                <td class={state === 'serving' ? '' : 'down'}>{STATES[state]}</td>
+                <td>{leader !== undefined && <NodeName id={leader} />}</td>
+                <td>
+                  {members
+                    .filter(({ node }) => node !== leader)
+                    .map(({ node, state }, at) => (
+                      <span key={node} class={state === 'current' ? '' : 'down'}>
+                        {at > 0 && ', '}
+                        <NodeName id={node} />
+                        {state !== 'current' && ` (${state})`}
+                      </span>
+                    ))}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </Card>
+  )
+}

@@ -1,0 +1,20 @@
+// The keys of both key spaces. Inside the page, as inside a node, an ordered key has a mark in front that no real key can have.
+const MARK = '\u0001'
+
+export function keyIn(isOrderedSpace: boolean, key: string): string {
+  return isOrderedSpace ? MARK + key : key
+}
+
+export function isOrdered(key: string): boolean {
+  return key.startsWith(MARK)
+}
+
+export function bareKey(key: string): string {
+  return isOrdered(key) ? key.slice(MARK.length) : key
+}
+
+/** The key that a form with the fields `key` and `ordered` names. */
+export function keyOfForm(form: HTMLFormElement): string {
+  const data = new FormData(form)
+  return keyIn(data.has('ordered'), String(data.get('key')))
+}
