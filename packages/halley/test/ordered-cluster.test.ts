@@ -130,6 +130,19 @@ test('a lost majority refuses until it is recovered; then revisions grow, and th
   await nodes.whole()
 })
 
+test('requests that wait for a majority leave room for always-writable objects', async () => {
+  await using nodes = new Nodes({ r: 1, w: 1, tuning: { requestsAtLeast: 4, requestsAtMost: 4 } })
+  await nodes.start('ab')
+  await nodes.found(2)
+  await nodes.stop('b')
+  const node = nodes.at('a')
+  const waiting = Array.from({ length: 5 }, () => node.ordered.get('tickets').catch(({ code }) => code))
+  assert.equal(await Promise.race(waiting), 'BUSY')
+  await node.put('plain', { value: 1 })
+  await nodes.start('b')
+  await Promise.all(waiting)
+})
+
 test('`leave` returns only when the node is replaced, so a member may fail at once', async () => {
   await using nodes = new Nodes({ placement: 'ring' })
   await nodes.start('abcd')

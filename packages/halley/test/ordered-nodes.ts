@@ -4,7 +4,7 @@ import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { LIMIT_MS, until } from '../../../test/support/wait.ts'
+import { eventually, LIMIT_MS, until } from '../../../test/support/wait.ts'
 import { type CreateNodeOptions, createNode, type GroupView, type HalleyNode } from '../src/index.ts'
 
 /** Each put draws the next number. */
@@ -72,6 +72,7 @@ export class Nodes {
         tuning: { ...TUNING, ...this.#options.tuning, ...options.tuning }
       })
       this.#running.set(name, node)
+      await until(() => this.all.every((one) => one.status().peers >= this.all.length - 1), `${name} to join`)
     }
   }
 
@@ -104,7 +105,7 @@ export class Nodes {
 
   /** Creates the object `tickets`, and waits for whole groups. */
   async found(members = 3): Promise<void> {
-    await (this.all[0] as HalleyNode).ordered.put('tickets', { code: TICKETS })
+    await eventually(() => (this.all[0] as HalleyNode).ordered.deploy('tickets', { code: TICKETS }))
     await this.whole(members)
   }
 

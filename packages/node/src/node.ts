@@ -28,6 +28,7 @@ import {
 } from '@halley/model'
 import { Objects, type ObjectsEffect, type SpendingState } from '@halley/objects'
 import type { OrderDisk } from '@halley/order'
+import { groupOf } from '@halley/order'
 import {
   type ComparisonState,
   type HintsState,
@@ -208,6 +209,7 @@ export class Node {
     this.#intake = new Intake({
       ...parts,
       origin: bothOrigins,
+      groupOf: (key) => (isOrdered(key) ? groupOf(key, ordered.order.groups ?? 1) : undefined),
       answer: (id, response) => this.#out({ type: 'client.respond', id, response })
     })
     this.#coordinator = new Coordinator({

@@ -10,6 +10,7 @@ import {
   type Coordinate,
   Counts,
   type Failure,
+  type Key,
   type Millis,
   sourceOf,
   TransitMap
@@ -25,6 +26,8 @@ export interface IntakeInit extends Omit<RepliesInit, 'counts'> {
   readonly options: AdmissionOptions & RepliesOptions
   readonly origin: Pick<Origin, 'start' | 'abandon'>
   readonly proofs: Proofs
+  /** The group of an ordered key, and undefined for any other. */
+  readonly groupOf: (key: Key) => number | undefined
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
   readonly now: () => Millis
@@ -36,13 +39,13 @@ export class Intake {
   readonly counts = new Counts({ busyClients: ADMISSION_COUNTS.busyClients, ...REPLY_COUNTS })
   readonly replies: Replies
   readonly #init: IntakeInit
-  readonly #admission: Admission
+  /** Each group has a limit of its own. Requests that wait for a lost majority would otherwise crowd out those for all other objects. */
+  readonly #admissions = new Map<number | undefined, Admission>()
   readonly #largeWrites: LargeWrites
-  readonly #unanswered = new TransitMap<number, true>()
+  readonly #unanswered = new TransitMap<number, Admission>()
 
   constructor(init: IntakeInit) {
     this.#init = init
-    this.#admission = new Admission(init.options, 1)
     this.#largeWrites = new LargeWrites((id, failure) => this.#answer(id, { ok: false, failure }))
     this.replies = new Replies({
       ...init,
@@ -53,7 +56,10 @@ export class Intake {
 
   /** @param waitMs how long the client would wait for a later reply */
   request(id: number, request: ClientRequest, claimed: Caller, waitMs: Millis | undefined): void {
-    this.#unanswered.set(id, true)
+    const group = this.#init.groupOf(request.key)
+    const admission = this.#admissions.get(group) ?? new Admission(this.#init.options, 1)
+    this.#admissions.set(group, admission)
+    this.#unanswered.set(id, admission)
     const caller = this.#init.proofs.prove(request, claimed)
     if ('code' in caller) this.#answer(id, { ok: false, failure: caller })
     else this.#largeWrites.enter(id, request, () => this.#admit(id, request, caller, waitMs))
@@ -62,7 +68,7 @@ export class Intake {
   #admit(id: number, request: ClientRequest, caller: Caller, waitMs: Millis | undefined): void {
     const now = this.#init.now()
     const failure =
-      this.#admission.begin(id, sourceOf(caller.address), now) ??
+      this.#unanswered.get(id)?.begin(id, sourceOf(caller.address), now) ??
       this.#expectReply(id, request, caller, waitMs)
     if (failure !== undefined) {
       this.counts.add('busyClients')
@@ -84,7 +90,7 @@ export class Intake {
 
   /** The request has its response. The client gets it now, or waits for a later reply. */
   answered(id: number, response: ClientResponse): void {
-    this.#admission.ended(id, this.#init.now(), isBusy(response))
+    this.#unanswered.get(id)?.ended(id, this.#init.now(), isBusy(response))
     const answer = this.replies.responded(id, response)
     if (answer !== undefined) this.#answer(id, answer)
     this.#largeWrites.ended(id)
