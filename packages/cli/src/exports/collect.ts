@@ -6,7 +6,7 @@
 //
 // In this file the keys of ordered objects are marked, because an always-writable object may have the same name.
 import { wallMs } from '@halley/clock'
-import { bareKey, hashBits, isOrdered, orderedKey } from '@halley/model'
+import { bareKey, FORMS, hashBits, isOrdered, orderedKey } from '@halley/model'
 import type { Status } from 'halley'
 import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
@@ -49,6 +49,9 @@ const CLOCKS_APART_MS = 60_000
 /** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
 const CHECKED_BEYOND_MS = 3_000
 
+const BLIND =
+  'this node is too old to see the ordered objects that newer nodes may have; ask one of those, or add --no-ordered'
+
 export class Collector {
   readonly #retries: Retries
   readonly #ordered: boolean | undefined
@@ -74,6 +77,9 @@ export class Collector {
   /** Writes the export. `doubts` lists the reasons why objects may be missing. */
   async collect(output: Output, from?: Checkpoint): Promise<Found & { readonly doubts: readonly string[] }> {
     const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
+    // The first release reports no programs.
+    const { programs }: Partial<Status> = status.body
+    const isOlder = (programs?.forms ?? 0) < FORMS.ordered
     let checkpoint: Checkpoint = from ?? {
       ordered: this.#ordered,
       at: status.sentAt ?? wallMs(),
@@ -86,7 +92,9 @@ export class Collector {
       return output.write(objects, checkpoint)
     }
     while (checkpoint.next !== undefined) {
-      const page = await this.#page({ next: checkpoint.next || undefined, ordered: checkpoint.ordered })
+      // An older node has only always-writable objects, and refuses the parameter.
+      const ordered = isOlder && !checkpoint.ordered ? undefined : checkpoint.ordered
+      const page = await this.#page({ next: checkpoint.next || undefined, ordered })
       const { objects, silent, next } = page
       const unread = page.ordered ? page.unread.map(orderedKey) : page.unread
       if (checkpoint.next === '')
@@ -114,7 +122,9 @@ export class Collector {
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
     const w = Math.min(this.#leastW, (status.body as unknown as Status).quorum.w)
+    const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
+      ...(isOlder && hasNewer && checkpoint.ordered !== false ? [BLIND] : []),
       ...(silent.length < w ? [] : [`no answer from ${silent.join(', ')}`]),
       ...(unread.length === 0 ? [] : [`no readable copy of ${unread.join(', ')}`]),
       ...(skipped === 0
