@@ -697,6 +697,50 @@ const LEASES: readonly Mutation[] = [
   }
 ]
 
+/** These are looked for in ordered worlds. */
+const ORDERED: readonly Mutation[] = [
+  {
+    what: 'keeps its vote in a group although it has lost its disk',
+    file: 'order/src/groups/seats.ts',
+    find: 'const seated = this.groupAt(index, era)',
+    replace: `if (note.type === 'raft' && note.message.type === 'vote' && !this.#places.has(index)) {
+      this.#storeSeat(index, era, note.to, 0, { index: 0, term: 0, members: NO_MEMBERS })
+      return this.#reload(index, era, () => this.receive(from, note))
+    }
+    const seated = this.groupAt(index, era)`
+  },
+  {
+    what: 'keeps its seats when it starts on a backup',
+    file: 'order/src/groups/seats.ts',
+    find: 'return seat === undefined ? [] : [[key, SEAT.encode({ era })]]',
+    replace: 'return []'
+  },
+  {
+    what: 'answers an ordered read without confirming that it still leads',
+    file: 'order/src/raft/leader.ts',
+    find: 'round: this.#round + 1, release',
+    replace: 'round: 0, release'
+  },
+  {
+    what: 'changes the members of a group in one step',
+    file: 'order/src/raft/leader.ts',
+    find: 'this.append([], { voters, outgoing, ',
+    replace: 'this.append([], { voters, '
+  },
+  {
+    what: 'leaves the receipt out of an entry',
+    file: 'order/src/objects/service.ts',
+    find: 'this.#store.append(receipt, draft)',
+    replace: 'this.#store.append([], draft)'
+  },
+  {
+    what: 'commits an entry of an earlier term by counting its copies',
+    file: 'order/src/raft/leader.ts',
+    find: 'index > this.#commit && index >= this.#first',
+    replace: 'index > this.#commit'
+  }
+]
+
 export const MUTATIONS: readonly Mutation[] = [
   ...ABSENCE,
   ...ANTI_ENTROPY,
@@ -709,5 +753,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...TIMERS,
   ...BUDGETS,
   ...CALLS,
-  ...LEASES
+  ...LEASES,
+  ...ORDERED
 ]
