@@ -32,6 +32,18 @@ const STEPS: readonly Step[] = [
     command: ['packages/simulator/src/main.ts', '--seeds', '1..1000', '--workers', `${SIMULATING}`],
     minutes: 25
   },
+  {
+    name: 'ordered',
+    command: [
+      'packages/simulator/src/main.ts',
+      '--ordered',
+      '--seeds',
+      '1..300',
+      '--workers',
+      `${SIMULATING}`
+    ],
+    minutes: 10
+  },
   { name: 'demo', command: ['packages/cli/bin/halley.js', 'demo', '--once'], minutes: 5 }
 ]
 

@@ -105,7 +105,7 @@ export const WAYS = Object.keys({
 /**
  * A search of at least this many runs fails if some way of a request was never taken, because the checks would say nothing about that way.
  */
-const COVERING_RUNS = 1_000
+const COVERING_RUNS = { plain: 1_000, ordered: 300 }
 
 /** Counts runs, and prints each one that failed as soon as it ends. */
 export class Tally {
@@ -147,8 +147,9 @@ export class Tally {
     console.log(
       `${this.#runs} ${this.#runs === 1 ? 'seed' : 'seeds'}, ${this.#requests} requests, ${this.#writes} writes acknowledged, ${failed.length} failed${which}`
     )
+    const enough = COVERING_RUNS[this.#expected === ORDERED_WAYS ? 'ordered' : 'plain']
     const missed = this.#expected.filter((way) => !this.#ways.has(way))
-    if (this.#runs < COVERING_RUNS || missed.length === 0) return failed.length === 0 ? 0 : 1
+    if (this.#runs < enough || missed.length === 0) return failed.length === 0 ? 0 : 1
     console.log(`no request took these ways: ${missed.join(', ')}`)
     return 1
   }

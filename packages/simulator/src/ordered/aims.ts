@@ -9,14 +9,19 @@ import type { Moment } from './eavesdropper.ts'
 /** How long one follower is cut off before another one loses its disk. Meanwhile entries are committed without it. */
 const LAGGING_MS = 1_200
 
+/** Has clients read every key at the node, after some time. */
+type Read = (node: NodeId, afterMs: number) => void
+
 export class Aims {
   readonly #world: World
   readonly #faults: Faults
   readonly #prng: Prng
+  readonly #read: Read
   /** How often each has yet to strike. */
   readonly #left: Map<Aim, number>
 
-  constructor({ seed, faults: steps }: Plan, world: World, faults: Faults) {
+  constructor({ seed, faults: steps }: Plan, world: World, faults: Faults, read: Read) {
+    this.#read = read
     this.#world = world
     this.#faults = faults
     this.#prng = createPrng(`${seed}/aims`)
@@ -39,7 +44,11 @@ export class Aims {
     const followers = voters.filter((node) => node !== leader)
     switch (blow) {
       case 'crash':
+        return faults.strike({ ...time, do: blow, node: leader })
       case 'stall':
+        // A leader that is also cut off finds reads when it resumes, and no news of its successor.
+        this.#read(leader, forMs - 1)
+        if (this.#prng.chance(0.7)) faults.strike({ ...time, do: 'partition', from: [leader] })
         return faults.strike({ ...time, do: blow, node: leader })
       case 'isolate':
         return faults.strike({ ...time, do: 'partition', from: [leader] })

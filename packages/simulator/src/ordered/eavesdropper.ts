@@ -24,6 +24,8 @@ interface Reign {
   /** The term of each entry that it has not declared committed. */
   readonly open: Map<number, number>
   lastIndex: number
+  /** The commit index that it began with. */
+  firstCommit?: number
 }
 
 /** One era of one group. */
@@ -84,6 +86,13 @@ export class Eavesdropper {
 
   #append(story: Story, reign: Reign, { term, previous, entries, commit }: Append): Moment['is'] {
     let is: Moment['is'] = 'heartbeat'
+    reign.firstCommit ??= commit
+    // Section 3.6.2. A later leader could overwrite such an entry, but only after a sequence of faults that is rarely drawn.
+    if (commit > reign.firstCommit && commit === previous.index && previous.term > 0 && previous.term < term)
+      this.#violated(
+        'own term',
+        `the leader of term ${term} committed entry ${commit} of term ${previous.term} by itself`
+      )
     // Term 0 stands for an entry that the leader has dropped.
     if (previous.term > 0) this.#shown(story, reign, term, previous.index, previous.term)
     for (const [at, { members, term: entryTerm }] of entries.entries()) {

@@ -25,7 +25,12 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   const { agenda, trace } = world
   const history: Call[] = []
   const faults = new Faults(plan, world)
-  const aims = new Aims(plan, world, faults)
+  const aims = new Aims(plan, world, faults, (node, thinkMs) => {
+    for (const [at, { key }] of plan.keys.entries()) {
+      const steps = [{ thinkMs, node, op: 'get', key, knowing: false } as const]
+      new OrderedClient({ name: `r${at}@${agenda.now}`, steps }, plan, world, history).begin()
+    }
+  })
   const eavesdropper = new Eavesdropper((moment) => aims.notice(moment))
   /** What each watcher saw last. */
   const shown = new Map<string, TraceEvent & { type: 'shown' }>()
