@@ -16,7 +16,13 @@ const QUICK: Readonly<Record<string, number>> = {
   'answers a context that covers what the client has not seen': 1,
   'uses a dot twice': 1,
   'forgets the answers that it keeps for retries': 1,
-  'shows values that have expired': 10
+  'shows values that have expired': 10,
+  'keeps its vote in a group although it has lost its disk': 19,
+  'keeps its seats when it starts on a backup': 19,
+  'answers an ordered read without confirming that it still leads': 302,
+  'changes the members of a group in one step': 8,
+  'leaves the receipt out of an entry': 1,
+  'commits an entry of an earlier term by counting its copies': 1
 }
 
 const SEEDS = 120
