@@ -383,8 +383,8 @@ const MEMBERSHIP: readonly Mutation[] = [
   {
     what: 'leaves the ring without handing over its copies',
     file: 'node/src/node.ts',
-    find: 'vacated(replication.vacate(this.#now) + this.#objects.size)',
-    replace: 'vacated(0)'
+    find: 'replication.vacate(this.#now) + this.#objects.size',
+    replace: '0'
   },
   {
     what: 'prefers itself when it assigns partitions',
