@@ -4,7 +4,7 @@ import { encodeValue, type Value } from '@halley/model'
 import type { Handlers, Properties } from '../world/programs.ts'
 
 /** The item of a timer event is this, and the time at which it was due. */
-export const TICK = '@'
+const TICK = '@'
 
 /** Timer events of a `ticking-list`. */
 export const TICKS = 5
