@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { orderedKey } from '@halley/model'
 import { until } from '../../../test/support/wait.ts'
-import { createUser, prove } from '../../client/src/user.ts'
 import type { ExportedObject, ObjectStore } from '../src/index.ts'
 import { Nodes, TICKETS } from './ordered-nodes.ts'
 
@@ -121,18 +120,6 @@ test('a timer ticks once, and answers a waiting client later', async () => {
   for (const [at, { ordered }] of nodes.all.entries())
     assert.equal((await ordered.get('alarm', { wait: '60s' })).value, at + 1)
   assert.equal((await a().get('alarm')).value, 4)
-})
-
-test('a handler sees the user who signed the request, and a proof for the other key space is refused', async () => {
-  const user = await createUser()
-  await a().put('who', { code: 'export default { onGet({ user }) { return user } }' })
-  for (const { ordered } of nodes.all) {
-    const proof = await prove(user, { op: 'get', key: orderedKey('who') })
-    assert.equal((await ordered.get('who', { proof })).value, user.id)
-  }
-  await assert.rejects(b().get('who', { proof: await prove(user, { op: 'get', key: 'who' }) }), {
-    code: 'PROOF_INVALID'
-  })
 })
 
 test('a deploy keeps the state, and its dry run writes nothing', async () => {

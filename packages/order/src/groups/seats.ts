@@ -100,6 +100,8 @@ export class Seats {
   /** Creates all groups, with this node as their only member. Nobody hears of the founding before it is durable. */
   found(): void {
     if (this.#founding !== undefined || this.#isFounding) return
+    // The record is damaged. New groups would overwrite the logs of the old ones, which `halley restore` can still read.
+    if (this.#init.disk.read(FOUNDING_KEY) !== undefined) return
     this.#isFounding = true
     const founding = { id: this.#nonce(), groups: this.#init.options.orderedGroups }
     for (let index = 0; index < founding.groups; index++) this.#storeFirstSeat(index, 0, 1, 1)

@@ -42,7 +42,7 @@ export class Aftermath {
     const stages: [string, () => string | undefined][] = [
       ['serving', () => this.#within(SERVING_MS, () => this.#unserved())],
       ['served', () => this.#unanswered()],
-      ['tidy', () => this.#within(TIDY_MS, () => this.#leftovers() ?? this.#misplaced())],
+      ['tidy', () => this.#within(TIDY_MS, () => this.#untidy())],
       ['timers', () => this.#within(SERVING_MS, () => this.#unticked())],
       ['watched', () => this.#within(SERVING_MS, isWatched)]
     ]
@@ -78,6 +78,12 @@ export class Aftermath {
     if (lost.length > 0 && lost.every((group) => isDestroyed(group, harmed))) this.#recover()
     const group = groups.find(({ state }) => state !== 'serving')
     return group && showGroup(group)
+  }
+
+  /** A group may have seemed to serve only because its leader had yet to notice that its majority was gone. */
+  #untidy(): string | undefined {
+    const untidy = this.#leftovers() ?? this.#misplaced()
+    return untidy && this.#faults.harms.length > 0 ? (this.#unserved() ?? untidy) : untidy
   }
 
   #recover(): void {
