@@ -4,8 +4,11 @@ import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import type { AbortOptions, Libp2p, PeerId } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
+import { until } from '../../../test/support/wait.ts'
 import { tuned } from '../src/options.ts'
 import { nearest, nearestTo, nodePosition } from '../src/overlay/nearest.ts'
 import { Overlay } from '../src/overlay/overlay.ts'
@@ -19,9 +22,11 @@ function amongOthers(others: number, frozen?: string) {
   const peer = (id: string): PeerId =>
     ({ toString: () => id, toMultihash: () => ({ bytes: Buffer.from(id) }) }) as unknown as PeerId
   const lookups: Uint8Array[] = []
+  const signals: WeakRef<AbortSignal>[] = []
   const dht = {
-    async *getClosestPeers(key: Uint8Array) {
+    async *getClosestPeers(key: Uint8Array, { signal }: { signal: AbortSignal }) {
       lookups.push(key)
+      signals.push(new WeakRef(signal))
       const found = nearestTo(hash('sha256', key, 'buffer'), ids, nodePosition, BUCKET_SIZE)
       const closer = found.map((id) => ({ id: peer(id) }))
       yield { name: 'PEER_RESPONSE', from: peer(found[0] as string), closer }
@@ -66,7 +71,7 @@ function amongOthers(others: number, frozen?: string) {
       for (let turns = 0; turns < 10; turns++) await nextTurn()
     }
   }
-  return { overlay, lookups, meet, later, questions: () => questions, all: () => [...ids, 'self'] }
+  return { overlay, lookups, signals, meet, later, questions: () => questions, all: () => [...ids, 'self'] }
 }
 
 for (const size of [BUCKET_SIZE + 5, 50, 300]) {
@@ -126,4 +131,17 @@ it('finds a new node when it renews a region', async () => {
   await later()
   for (let at = 0; at < 100; at++)
     assert.deepEqual(await overlay.closest(`key ${at}`, 10), nearest(all(), `key ${at}`, 10))
+})
+
+it('keeps nothing of a lookup whose time is over', async (t) => {
+  const { overlay, signals } = amongOthers(5, 'nobody')
+  t.after(() => overlay.stop())
+  await overlay.closest('k', BUCKET_SIZE)
+  assert.ok(signals.length > 0)
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc') as () => void
+  await until(() => {
+    collect()
+    return signals.every((signal) => signal.deref() === undefined)
+  }, 'the signals to be collected')
 })

@@ -185,8 +185,8 @@ export class Overlay {
       lookup = this.#awaitTurn()
         .then(async () => {
           if (!isNeeded()) return false
-          if (isFull || !(await this.#isUnchanged(key, position, this.#timeLimit())))
-            await this.#fullLookup(key, position, this.#timeLimit())
+          if (isFull || !(await this.#inTime((signal) => this.#isUnchanged(key, position, signal))))
+            await this.#inTime((signal) => this.#fullLookup(key, position, signal))
           return true
         })
         .catch((error: unknown) => {
@@ -199,8 +199,19 @@ export class Overlay {
     return lookup
   }
 
-  #timeLimit(): AbortSignal {
-    return AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(this.#tuning.lookupTimeoutMs)])
+  // Not `AbortSignal.any`: Node.js never frees such a signal if it has a timeout and is combined once more, as in `#fullLookup`.
+  async #inTime<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const limit = new AbortController()
+    const abort = (): void => limit.abort()
+    if (this.#stopping.signal.aborted) abort()
+    this.#stopping.signal.addEventListener('abort', abort)
+    // Queries may outlast the work, so the timer is not cleared.
+    setTimeout(abort, this.#tuning.lookupTimeoutMs).unref()
+    try {
+      return await work(limit.signal)
+    } finally {
+      this.#stopping.signal.removeEventListener('abort', abort)
+    }
   }
 
   // Whether the nodes nearest to the position (the witnesses) know of no node near it that this node does not know. Then the region is as
