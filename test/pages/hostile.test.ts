@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
 import { readObject } from '@halley/aso'
-import { type Client, createClient, createUser, type Value } from '@halley/client'
+import { createClient, createUser, type KeySpace, type Value } from '@halley/client'
 import { startGateway } from '@halley/gateway'
-import { createNode, createOperatorKey, signText } from 'halley'
+import { createNode, createOperatorKey, type ObjectStore, signText } from 'halley'
 import { pageOf, ROOT } from './blocks.ts'
 
 interface Target {
@@ -232,15 +232,16 @@ const TARGETS: Record<string, Target> = {
   }
 }
 
-// Attacks that run out of budget would test nothing.
-const tuning = { objectCpuMs: HOUR, ownerCpuMs: HOUR }
+// Attacks that run out of budget or time would test nothing.
+const PATIENCE_MS = 60_000
+const tuning = { objectCpuMs: HOUR, ownerCpuMs: HOUR, requestTimeoutMs: PATIENCE_MS }
 const node = await createNode({ n: 1, r: 1, w: 1, workers: 0, tuning, secrets: ['of the cluster'] })
 const folder = await mkdtemp(join(tmpdir(), 'halley-hostile-'))
 const tokens = join(folder, 'tokens')
 await writeFile(tokens, 'write ordinary')
 const gateway = await startGateway(node, { host: '127.0.0.1', port: 0, tokens })
 const MAKER = await createUser()
-const connection = { nodes: gateway.url, token: 'ordinary' }
+const connection = { nodes: gateway.url, token: 'ordinary', timeoutMs: PATIENCE_MS }
 const owner = createClient({ ...connection, user: MAKER })
 const attackers = [createClient({ ...connection, user: await createUser() }), createClient(connection)]
 
@@ -254,7 +255,7 @@ after(async () => {
 type Handle = ReturnType<typeof handle>
 
 /** A client's requests for one object. */
-function handle(client: Client, key: string) {
+function handle(client: KeySpace, key: string) {
   return {
     key,
     put: (value: Value) => client.put(key, { value }),
@@ -279,7 +280,7 @@ function variantsOf(requests: readonly Record<string, Value>[] = []): Value[] {
   return [...requests, ...ODD, ...spoilt]
 }
 
-function* attemptsOf(eve: Client, key: string, code: string, { puts, gets }: Target, context: string) {
+function* attemptsOf(eve: KeySpace, key: string, code: string, { puts, gets }: Target, context: string) {
   const [value = {}] = puts ?? []
   for (const payload of ODD) yield () => eve.delete(key, { payload })
   yield () => eve.delete(key)
@@ -298,8 +299,8 @@ function* attemptsOf(eve: Client, key: string, code: string, { puts, gets }: Tar
 }
 
 /** What no attacker may change of any object. */
-async function frameOf(key: string) {
-  const { versions, quorum } = await node.inspect(key)
+async function frameOf(store: ObjectStore, key: string) {
+  const { versions, quorum } = await store.inspect(key)
   return {
     quorum,
     versions: versions.map(({ kind, codeHash, expiresAt }) => ({ kind, codeHash, expiresAt }))
@@ -310,29 +311,42 @@ async function frameOf(key: string) {
 const NO_VERDICT = new Set([
   'BUDGET_EXCEEDED',
   'BUSY',
+  'NO_MAJORITY',
   'TIMEOUT',
   'PROOF_INVALID',
   'TOKEN_INVALID',
   undefined
 ])
 
-for (const [name, target] of Object.entries(TARGETS))
-  describe(name, () => {
+/** These are meant to be ordered objects. Their files still work as always-writable ones. */
+const ORDERED = ['job queue', 'lease', 'free lease', 'one-time value', 'seats']
+
+const RUNS = [
+  ...Object.keys(TARGETS).map((name) => [name, false] as const),
+  ...ORDERED.map((name) => [name, true] as const)
+]
+
+for (const [name, isOrdered] of RUNS)
+  describe(isOrdered ? `${name}, ordered` : name, () => {
+    const target = TARGETS[name]!
+    const store = isOrdered ? node.ordered : node
+    const inSpace = (client: typeof owner): KeySpace => (isOrdered ? client.ordered : client)
+    const [own, others] = [inSpace(owner), attackers.map(inSpace)]
     const { value = {}, begin, fill, check, watcher } = target
 
     it('cannot be taken over, read or broken', async () => {
-      const [code, maker] = [await codeOf(target), handle(owner, name)]
-      await owner.put(name, { code, value })
+      const [code, maker] = [await codeOf(target), handle(own, name)]
+      await own.put(name, { code, value })
       await begin?.(maker)
-      const frame = await frameOf(name)
-      for (const eve of attackers)
-        for (const attempt of attemptsOf(eve, name, code, target, (await node.inspect(name)).context)) {
+      const frame = await frameOf(store, name)
+      for (const eve of others)
+        for (const attempt of attemptsOf(eve, name, code, target, (await store.inspect(name)).context)) {
           const answer = await attempt().catch(({ code, message }) => {
             assert.ok(!NO_VERDICT.has(code), message)
             return { value: message }
           })
           assert.ok(!JSON.stringify(answer.value ?? null).includes(SECRET), `${attempt}`)
-          assert.deepEqual(await frameOf(name), frame, `${attempt}`)
+          assert.deepEqual(await frameOf(store, name), frame, `${attempt}`)
         }
       await check(maker)
     })
@@ -340,20 +354,20 @@ for (const [name, target] of Object.entries(TARGETS))
     if (fill !== undefined)
       it('works when it is full', async () => {
         const [key, [times, request]] = [`full ${name}`, fill]
-        await owner.put(key, { code: await codeOf(target), value })
-        for (let at = 0; at < times; at++) await request(handle(attackers[1]!, key), at)
-        await check(handle(owner, key))
+        await own.put(key, { code: await codeOf(target), value })
+        for (let at = 0; at < times; at++) await request(handle(others[1]!, key), at)
+        await check(handle(own, key))
       })
 
     if (watcher !== undefined)
       it('gives a watcher nothing for free', async () => {
         const key = `watched ${name}`
-        await using states = node.watch(
+        await using states = store.watch(
           key,
           watcher.payload === undefined ? {} : { payload: watcher.payload }
         )
         assert.equal((await states.next()).value?.found, false)
-        await owner.put(key, { code: await codeOf(target), value })
+        await own.put(key, { code: await codeOf(target), value })
         const { value: state } = await states.next()
         assert.deepEqual([state?.error, state?.value], [undefined, watcher.sees])
       })

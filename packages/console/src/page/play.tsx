@@ -119,7 +119,8 @@ export function Play() {
       <p class="lead">
         Five nodes run in this page, with the real code and a simulated network. Break it, and watch the
         copies of an object become alike again.
-        {isOrdered && ' An ordered object is served only where a majority of its copies is.'}
+        {isOrdered &&
+          ' An ordered object is served only where a majority of its copies is. A leader that is cut off may log a change, but cannot commit it.'}
       </p>
       <div class="row controls">
         <button
