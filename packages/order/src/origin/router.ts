@@ -320,7 +320,7 @@ export class Router {
         ? 'none of its members answers'
         : `its members are ${route.members.join(', ')}`
     const why =
-      route.formingAt >= since
+      now() - route.formingAt < 2 * SILENCE_MS
         ? 'is new, and has not found a second node that runs this version'
         : `has no leader with a majority that this node can reach; ${members}`
     const outcome =
