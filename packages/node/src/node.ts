@@ -341,6 +341,7 @@ export class Node {
         return this.#objects.finished(input.turn, input.outcome, now)
       case 'time.resumed':
         this.#coordinator.permissions.resumed()
+        this.#coordinator.repeats.resumed(now)
         return this.#objects.resumed(now)
       case 'time.reached':
         for (const core of this.#timed) core?.tick(now)

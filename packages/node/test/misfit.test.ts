@@ -29,10 +29,10 @@ it('a node that does not fit refuses its clients and its peers, until it fits ag
   }
   feed({ type: 'cluster.misfit', reason: 'its placement is another' })
   assert.equal(codeOf(putByClient(1)), 'CLUSTER_MISMATCH')
-  const handedOver = { type: 'request', id: 1, request, caller: { id: 'B' } } as const
+  const handedOver = { type: 'request', request, caller: { id: 'B' } } as const
   const ask = (forms: number): Effect[] => {
     feed({ type: 'peer.connected', peer: 'B', version: { version: '0', forms } })
-    return feed({ type: 'message.received', from: 'B', message: handedOver })
+    return feed({ type: 'message.received', from: 'B', message: { ...handedOver, id: forms } })
   }
   assert.equal(codeOf(ask(4)), 'CLUSTER_MISMATCH')
   assert.equal(codeOf(ask(3)), 'STORAGE_FAILED', 'which an earlier version knows')

@@ -55,7 +55,7 @@ export interface CoordinatorInit extends PermissionLink {
 /** The share of the room for peers' requests that one peer may use. */
 const SHARE_OF_ONE_PEER = 0.75
 
-/** Requests with conditions that are remembered, so that a duplicated message is noticed. */
+/** Writes that are remembered, so that a duplicated message is noticed. */
 const REQUESTS_REMEMBERED = 1_000
 
 export class Coordinator {
@@ -67,7 +67,7 @@ export class Coordinator {
   /** Checked gets that try this node's own copy first. */
   readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
   readonly #admission: Admission
-  readonly #conditional = new LruMap<string, true>(REQUESTS_REMEMBERED)
+  readonly #writes = new LruMap<string, true>(REQUESTS_REMEMBERED)
 
   constructor(init: CoordinatorInit) {
     const { self, options, objects, hints, wall } = init
@@ -107,7 +107,7 @@ export class Coordinator {
     const { proofs, declines, nextTurn, objects, took, now } = this.#init
     const caller = proofs.prove(request, message.caller)
     if ('code' in caller) return this.#reply(from, id, { ok: false, failure: caller })
-    if ('conditions' in request && this.#isDuplicate(from, id)) return
+    if (request.op !== 'get' && this.#isDuplicate(from, id)) return
     const turn = nextTurn()
     const failure = unproven(caller, from) ?? declines() ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#reply(from, id, { ok: false, failure })
@@ -131,11 +131,11 @@ export class Coordinator {
     }
   }
 
-  // If a message arrives twice, the second request would find its condition broken by the first.
+  // If a write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
   #isDuplicate(from: NodeId, id: MessageId): boolean {
     const name = `${from} ${id}`
-    const isDuplicate = this.#conditional.get(name) === true
-    this.#conditional.set(name, true)
+    const isDuplicate = this.#writes.get(name) === true
+    this.#writes.set(name, true)
     return isDuplicate
   }
 

@@ -8,8 +8,8 @@
 //   unknown, but in doubt         is carried out only if that cannot be a second effect; otherwise it fails with OUTCOME_UNKNOWN
 //
 // A retry is in doubt if an earlier attempt may have taken effect without this node remembering it. A retry says how long ago its first
-// attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, has lost a
-// peer or has dropped an answer, or another node has written the object.
+// attempt was sent. It is in doubt if this node is not the first of the key's nodes, or if since then this node has started, was paused,
+// has lost a peer or has dropped an answer, or another node has written the object.
 //
 // A get is remembered only if it changed something or called another object, so plain gets take no memory.
 import {
@@ -65,6 +65,8 @@ interface Open {
   effect?: 'write' | 'call'
   /** For a get in doubt: whether its handler has tried to do more than answer. */
   doubt?: 'reads' | 'acts'
+  /** For a write with conditions: whether it has read a recent write of another node, which may be this very request's. */
+  sawOtherWriter?: boolean
 }
 
 /** What a turn has read. The list is absent if it has only read its own copy again. */
@@ -75,6 +77,9 @@ const TRANSIT_MS = 10_000
 
 /** Clocks of nodes may differ by this much before the nodes notice it. */
 const SKEW_MS = 60_000
+
+/** After a pause, the node receives its whole backlog within this time. */
+const BACKLOG_MS = 5_000
 
 /** Names that this node has written under. It takes a new one whenever it drops a copy. */
 const OWN_ACTORS = 1_024
@@ -104,6 +109,11 @@ export class Repeats {
   /** Requests that were first sent before this time may have taken effect without this node knowing. */
   missedUntil(time: Millis): void {
     this.#completeSince = Math.max(this.#completeSince, time)
+  }
+
+  /** The process resumes after a pause. The retries that have waited for it are older than they say. */
+  resumed(now: Millis): void {
+    this.missedUntil(now + BACKLOG_MS)
   }
 
   /** A request reaches its coordinator. */
@@ -139,6 +149,8 @@ export class Repeats {
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
   read(turn: number, object: Read, now: Millis): Failure | undefined {
     const open = this.#byTurn.get(turn)
+    if (open !== undefined && 'conditions' in open.request)
+      open.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
     if (open?.firstSentAt === undefined || !this.#isInDoubt(open.firstSentAt, object, now)) return undefined
     if (open.request.op === 'get') open.doubt = 'reads'
     else if (!isIdempotent(open.request, object.record)) return this.#unknown()
@@ -147,7 +159,12 @@ export class Repeats {
 
   #isInDoubt(firstSentAt: Millis, { record, list }: Read, now: Millis): boolean {
     if (firstSentAt < this.#completeSince || (list !== undefined && list[0] !== this.#init.self)) return true
-    const since = this.#init.wall() - (now - firstSentAt) - SKEW_MS
+    return this.#hasOtherWriter(record, firstSentAt, now)
+  }
+
+  /** Whether another node may have written the object after `time`. */
+  #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis): boolean {
+    const since = this.#init.wall() - (now - time) - SKEW_MS
     return Object.entries(record.times ?? {}).some(
       ([actor, second]) => second * 1_000 >= since && this.#ownActors.peek(actor) === undefined
     )
@@ -212,12 +229,18 @@ function digestOf({ request, attempt }: Open): string {
 }
 
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
-function isFinal({ request, effect }: Open, response: ClientResponse): boolean {
+function isFinal({ request, effect, firstSentAt, sawOtherWriter }: Open, response: ClientResponse): boolean {
   if (effect === 'call') return true
-  if (!response.ok && UNSTORED.has(response.failure.code)) return false
+  const code = response.ok ? '' : response.failure.code
+  const isRetry = firstSentAt !== undefined
+  // The client takes this refusal as final, so the first attempt, which may still be on its way, must not succeed.
+  if (code === 'STORAGE_EXCEEDED' && isRetry) return true
+  // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
+  if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
+  if (UNSTORED.has(code)) return false
   if (effect === 'write') return true
   if (request.op === 'get') return false
-  return response.ok || FAILURES[response.failure.code as FailureCode]?.retry === false
+  return response.ok || FAILURES[code as FailureCode]?.retry === false
 }
 
 /**

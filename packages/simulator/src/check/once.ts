@@ -5,12 +5,13 @@
 // overtakes its own first attempt.
 import { decodeValue, type Millis, type NodeId, type ObjectRecord } from '@halley/model'
 import { LEDGER } from '../plan/draw/retries.ts'
+import type { Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
 import { type Checker, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf } from './tags.ts'
-import { nameOf } from './versions.ts'
+import { clocksApart, nameOf } from './versions.ts'
 
-export const once: Checker = (story) => [...ledgerRuns(story), ...blindDeletes(story)]
+export const once: Checker = (story, plan) => [...ledgerRuns(story, plan), ...blindDeletes(story)]
 
 /**
  * First attempts that were still in flight when their retry was sent, and whose coordinator may not remember the retry: it is another node,
@@ -34,7 +35,11 @@ export function overtaken({ byCall, starts }: Story): Operation[] {
   })
 }
 
-function ledgerRuns(story: Story): Violation[] {
+/** If clocks differ by more, a coordinator may take another one's write for older than the call. The manual names this exception too. */
+const SKEW_MS = 60_000
+
+function ledgerRuns(story: Story, plan: Plan): Violation[] {
+  const isSkewed = clocksApart(plan) > SKEW_MS
   const late = overtaken(story)
   const isOvertaken = (call: string, node: NodeId): boolean =>
     late.some((first) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node)
@@ -54,7 +59,7 @@ function ledgerRuns(story: Story): Violation[] {
       const before = made.get(`${node} ${call}`) ?? { record, at }
       made.set(`${node} ${call}`, { record, at })
       const isAgain = before.record !== record
-      if (violations.has(call) || (!isAgain && runsIn(ledger)[call] === 1)) continue
+      if (violations.has(call) || (!isAgain && (isSkewed || runsIn(ledger)[call] === 1))) continue
       const hasRestarted = story.starts.some(
         (start) => start.node === node && start.at > before.at && start.at <= at
       )

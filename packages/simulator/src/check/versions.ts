@@ -60,7 +60,7 @@ function computeBringsBack(plan: Plan): boolean {
 }
 
 /** The largest difference between any two clocks of the plan, without their drift. */
-function clocksApart({ nodes, clocks, faults }: Plan): Millis {
+export function clocksApart({ nodes, clocks, faults }: Plan): Millis {
   const offsets = nodes.flatMap((node, at) => {
     const steps = faults.flatMap((step) => (step.do === 'clock' && step.node === node ? [step.byMs] : []))
     let offset = clocks[at]?.offsetMs ?? 0
