@@ -1,7 +1,7 @@
 // Measures ordered objects against their targets. Three programs, `halley start`, are asked over HTTP. Proxies between them add the delay.
 import { setTimeout } from 'node:timers/promises'
 import { Cluster } from '../../../test/force/cluster.ts'
-import { until } from '../../../test/support/wait.ts'
+import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { usageOf, watch } from '../network/usage.ts'
 import { type HttpClient, httpClient } from '../systems/program.ts'
@@ -36,8 +36,8 @@ export async function bench(_input?: string, isShort = false): Promise<OrderedRe
       clusters.push(await Cluster.start({ names: NAMES, placement: 'xor', seed, flags: BUDGETS }))
     const [cluster, plain] = clusters as [Cluster, Cluster]
     // Neither has loaded its sandbox, and both have served a write.
-    await put(cluster, 'a', '/v1/ordered/first', { value: 0 })
-    await put(plain, 'a', '/v1/objects/first', { value: 0 })
+    await eventually(() => put(cluster, 'a', '/v1/ordered/first', { value: 0 }))
+    await eventually(() => put(plain, 'a', '/v1/objects/first', { value: 0 }))
     const idle = await watchIdle(cluster, plain, shorter)
     await clusters.pop()?.close()
 
