@@ -118,6 +118,19 @@ test('a founder whose record of the founding is damaged does not found again', (
   assert.equal(node.order.groups, undefined)
 })
 
+test('seats that lie beside a damaged founding do not serve under the founding that the node hears of', () => {
+  const stored = new Map<string, Uint8Array>()
+  const before = start(stored)
+  before.askToFound()
+  before.wait(2_000)
+  assert.equal(before.order.seats, ORDER_DEFAULTS.orderedGroups)
+  stored.set(FOUNDING_KEY, new Uint8Array(0))
+  const node = start(stored)
+  node.tell({ ...AT, type: 'find', founds: false })
+  assert.equal(node.order.groups, FOUNDING.groups)
+  assert.equal(node.order.seats, 0)
+})
+
 test('a dismissed seat is reported vacant only when its purge is durable', () => {
   const node = start()
   const seat = node.invite()

@@ -114,8 +114,15 @@ export class Seats {
   /** Another node has told of the founding. */
   adopt(founding: Founding): void {
     if (this.#founding !== undefined || this.#isFounding) return
-    this.journal.write([[FOUNDING_KEY, FOUNDING.encode(founding)]])
-    this.#open(founding)
+    const { disk } = this.#init
+    const record: Change = [FOUNDING_KEY, FOUNDING.encode(founding)]
+    if (disk.read(FOUNDING_KEY) === undefined) {
+      this.journal.write([record])
+      return this.#open(founding)
+    }
+    // The record is damaged, so the seats may belong to an earlier founding. They would lead groups of their own under the new one's name.
+    this.#isFounding = true
+    this.journal.after(this.journal.write([record, ...withoutSeats(disk)]), () => this.#open(founding))
   }
 
   /** Returns whether it was time for a heartbeat. */
