@@ -3,7 +3,7 @@
 // may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy if the homes that stayed
 // up know none of its versions. The rules are in replication/src/repair/long-absence.ts.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
-import type { Plan } from '../plan/plan.ts'
+import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
 import type { Story } from './story.ts'
 import { AHEAD } from './versions.ts'
@@ -25,7 +25,8 @@ export class Absences {
   readonly #away: ReadonlySet<NodeId>
   readonly #graceMs: Millis
 
-  constructor(story: Story, { faults, world }: Plan) {
+  constructor(story: Story, plan: Plan) {
+    const { faults, world } = plan
     const { graceMs } = world.node
     const sleeps = faults.filter((step) => step.do === 'sleep')
     const noticeMs = graceMs / NOTES_IN_GRACE + NOTICE_MS
@@ -38,7 +39,7 @@ export class Absences {
       else cutOff.delete(node)
     this.cutOff = cutOff
     this.#away = new Set([...sleeps.map(({ node }) => node), ...cutOff])
-    this.absentees = new Set([...this.#away, ...late])
+    this.absentees = new Set([...this.#away, ...late, ...seemingNewcomers(plan)])
     this.#graceMs = graceMs
   }
 
@@ -49,6 +50,16 @@ export class Absences {
       siblings.every(({ writtenAt }) => writtenAt + this.#graceMs <= readingOf(AHEAD, at))
     )
   }
+}
+
+/** Founders whose clocks are so far ahead of a sleeper's that they seem to have joined after it fell asleep. */
+function seemingNewcomers({ nodes, clocks, faults }: Plan): NodeId[] {
+  const readingAt = (node: NodeId, at: Millis): Millis =>
+    readingOf(clocks[nodes.indexOf(node)] ?? { offsetMs: 0, drift: 0 }, at)
+  const asleepAt = Math.min(
+    ...faults.flatMap((step) => (step.do === 'sleep' ? [readingAt(step.node, FOUNDING_MS + step.atMs)] : []))
+  )
+  return nodes.filter((node) => readingAt(node, 0) >= asleepAt)
 }
 
 /** Nodes that once received no message for longer than `ms`. */
