@@ -6,7 +6,7 @@ import type { CoordinatorInit } from './request/coordinator.ts'
 
 type BackgroundEventsInit = Pick<
   CoordinatorInit,
-  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'firstUp' | 'broken'
+  'self' | 'objects' | 'replication' | 'nextTurn' | 'declines' | 'firstUp' | 'broken' | 'now'
 >
 
 type MergeOrTimer = ReplicationEffect & { type: 'merge' | 'timer' }
@@ -38,7 +38,9 @@ export class BackgroundEvents {
       if (firstUp(list) !== self || declines() !== undefined) return
       const turn = nextTurn()
       this.#byTurn.set(turn, { type: 'select' })
-      objects.arrive(turn, { op: 'select', key, neighbors: list.slice(0, REPLICAS) }, { id: self }, now)
+      const request = { op: 'select' as const, key, neighbors: list.slice(0, REPLICAS) }
+      // The lookup may have taken seconds. Given the time before it, the CPU share would be refilled twice for that span.
+      objects.arrive(turn, request, { id: self }, this.#init.now())
     })
   }
 
