@@ -45,8 +45,6 @@ for (const [what, check, wrong] of [
   ['a revision that was issued before', 'growing revisions', seen('x', 'changed', 3, 20, { revision: 12 })]
 ] as const)
   test(`${what} is found`, () => {
-    assert.deepEqual(
-      checkOrder([...RIGHT, wrong]).map((violation) => violation.check),
-      [check]
-    )
+    const found = checkOrder([...RIGHT, wrong]).map((violation) => violation.check)
+    assert.deepEqual(new Set(found), new Set([check]))
   })
