@@ -107,6 +107,7 @@ test('an export has both key spaces, and each object returns to its own', async 
   assert.match(await exported(), /exported 3 objects/)
   assert.equal((await to.halley('import', file, 'twin', '--ordered')).out, 'imported 1 object')
   assert.deepEqual(await valuesOf(to.node, 'twin'), [undefined, 'ordered'])
+  assert.match((await to.halley('import', file, '--ordered')).err, /skipped 1 line without "ordered":true/)
   assert.equal((await to.halley('import', file)).out, 'imported 3 objects')
   assert.deepEqual(await valuesOf(to.node, 'twin'), ['always-writable', 'ordered'])
   assert.deepEqual(await valuesOf(to.node, 'counter'), [undefined, 7])

@@ -166,6 +166,14 @@ test('what cannot be ordered is refused with its alternative, and stores nothing
   assert.equal((await c().get('odd')).found, false)
 })
 
+test('the log says why a timer cannot use `local`', async () => {
+  const code = `export default { onPut() { comet.setTimer('t', { after: '1s' }) }, onTimer() { local.x = 1 } }`
+  await a().put('local-timer', { code })
+  const lines = () => nodes.all.flatMap(({ ordered }) => ordered.logs('local-timer').lines)
+  await until(() => lines().length > 0, 'the tick has failed')
+  assert.match(lines()[0]?.text ?? '', /^ORDERED_UNSUPPORTED: .*Keep the data in `this`/)
+})
+
 test('pages list the keys of all groups in the order of their bytes', async () => {
   const ends = [
     '',

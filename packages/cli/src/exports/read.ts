@@ -29,6 +29,7 @@ export async function* readExport(
   let last = 0
   /** Objects since the last line that began or ended an export. */
   let objects = 0
+  let skipped = 0
   let isInside = false
   const cutOff = (number: number, sign = '') =>
     invalid(file, number, `the export was cut off here${sign}. ${REMOVE}`)
@@ -44,7 +45,10 @@ export async function* readExport(
     const { key } = line
     if (typeof key === 'string') {
       objects++
-      if (ordered && line.ordered !== true) continue
+      if (ordered && line.ordered !== true) {
+        if (wanted.size === 0) skipped++
+        continue
+      }
       missing.delete(key)
       if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
     } else if (line.halley === 'export') {
@@ -66,6 +70,7 @@ export async function* readExport(
   }
   if (isInside) throw cutOff(last)
   if (last === 0) throw new CliError('FILE_INVALID', `${name} is empty`, { file })
+  if (skipped > 0) warn(`--ordered has skipped ${plural(skipped, 'line')} without "ordered":true`)
   const [absent] = missing
   if (absent !== undefined)
     throw new CliError('KEY_ABSENT', `${name} has no object ${absent}`, { key: absent })

@@ -15,7 +15,9 @@ import type { Network } from '@halley/network'
 import type { Effect, Input, Node } from '@halley/node'
 import {
   type Invocation,
+  LOCAL_WITHHELD,
   type MergedVersion,
+  NO_LOCAL,
   type Outcome,
   type Resumption,
   runsAgain,
@@ -172,6 +174,9 @@ function translateOutcome(
   }
   const translated = outcomeOf(outcome, invocation)
   if (runsAgain(invocation, translated)) return translated
+  // Only an ordered object gets here with `local` withheld. The log is all that the author of a timer sees of this.
+  if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
+    return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
   node.logs?.heard(key, event, outcome)
   if (!translated.ok) return outcome.ok ? logRefusal(invocation, node, translated) : translated
   const yielded = privileged ? { ...translated, privileged } : translated
