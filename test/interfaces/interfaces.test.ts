@@ -20,6 +20,9 @@ const CORRECTED: Readonly<Record<string, string>> = {
   'error WALL_CLOCK_EXCEEDED': 'the node stood still, and the client did not ask too much'
 }
 
+/** Classes with private fields. No program can supply a look-alike, so a new method demands nothing of one. */
+const SEALED = ['halley Client']
+
 const surveyed = survey()
 const made = surveyed.then(makeReport)
 
@@ -40,7 +43,8 @@ describe('interfaces', async () => {
       const lines = broken(readFileSync(path, 'utf8'), now)
       const isCorrected = (line: string) =>
         Object.keys(CORRECTED).some((name) => line.startsWith(`changed: ${name}: `))
-      const faults = lines.filter((line) => !isCorrected(line))
+      const isSealed = (line: string) => SEALED.some((name) => line.startsWith(`required now: ${name}.`))
+      const faults = lines.filter((line) => !isCorrected(line) && !isSealed(line))
       const advice = 'Programs rely on it: let it work as it did, beside what is new.'
       if (faults.length > 0) assert.fail(`\n${faults.join('\n')}\n${advice}\n`)
     })
