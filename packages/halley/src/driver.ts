@@ -190,8 +190,6 @@ export class Driver {
     if (rpc === undefined) return
     this.#asked.delete(id)
     this.#init.counters.timings.add('peer', rpc.type, steadyMs() - rpc.at)
-    // RPCs to nodes that are gone are never answered.
-    if (this.#asked.size > MAX_TRACKED_RPCS) this.#asked.clear()
   }
 
   #progressed(peer: NodeId): void {
@@ -343,6 +341,8 @@ export class Driver {
   }
 
   #send(to: NodeId, message: Message, network: Network, request: string | undefined): void {
+    // RPCs to nodes that are gone or hostile are never answered.
+    if (this.#asked.size >= MAX_TRACKED_RPCS) this.#asked.clear()
     if (isWaitedFor(message)) this.#asked.set(message.id, { type: message.type, at: steadyMs() })
     const { versions } = this.#init.node.peers
     const before = this.#followed.sent(to, message, request, () => versions.formsOf([to]))
