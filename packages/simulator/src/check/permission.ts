@@ -2,7 +2,7 @@
 // node does not execute an obsolete put (`late`), and one handler runs at a time (`serial`).
 import type { ClientRequest, Key, Millis, NodeId } from '@halley/model'
 import { WAITS } from '../world/sandbox.ts'
-import { type Checker, successOf, type Violation } from './story.ts'
+import { type Checker, type Operation, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 import { Makers, nameOf } from './versions.ts'
 
@@ -61,7 +61,7 @@ export const permission: Checker = ({ events, byCall }, plan) => {
  * A put that reaches a paused node is not executed when the node resumes, if the client has had its answer by then. Puts are recognised by
  * their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
  */
-export const late: Checker = ({ events, operations }, plan) => {
+export const late: Checker = ({ events, operations, byCall }, plan) => {
   const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const answeredAt = new Map<string, Millis>()
   for (const { request, answers } of operations) {
@@ -79,6 +79,13 @@ export const late: Checker = ({ events, operations }, plan) => {
     const answered = answeredAt.get(`${key} ${tag}`)
     const resumed = piledUp.get(`${node} ${key} ${tag}`)
     if (answered === undefined || resumed === undefined || answered >= resumed || askedAt < resumed) return
+    // The write may be that of a first attempt at this very node, whose client is still connected. Only its retry was answered.
+    const isAwaited = ({ node: origin, request, answers }: Operation): boolean =>
+      origin === node &&
+      request.key === key &&
+      tagOf(request) === tag &&
+      (answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
+    if (byCall.values().some(isAwaited)) return
     const message = `${node} stood still, and then makes ${tag} under ${key}, though its client had been answered`
     violations.push({ check: 'late', message, at: askedAt })
   }
