@@ -46,9 +46,10 @@ describe('the network fuzzer', { concurrency: true }, () => {
       launcher
     )
     assert.equal(code, 1, output)
+    // On a busy machine the stack arrives long before the exit.
     assert.match(
       output,
-      /tracker: .*Error: planted.*FAILED with seed 1 in round \d+: the node exited with 1/s
+      /tracker: .*Error: planted.*FAILED with seed 1 in round \d+: the node (exited with 1|logged an internal error)/s
     )
   })
 })
