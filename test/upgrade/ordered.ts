@@ -1,4 +1,5 @@
 // Ordered objects in a cluster that began with an earlier version: refused with a remedy at first, then set up while older nodes still run.
+import { setTimeout } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { eventually } from '../support/wait.ts'
 import type { Network } from './network.ts'
@@ -7,6 +8,9 @@ const TICKETS = 'export default { n: 0, onUpdate() { comet.answer(++this.n) } }'
 
 /** The groups are set up as soon as they can have all their members. */
 const MEMBERS = 3
+
+/** Time for several heartbeats of each group. */
+const HEARTBEATS_MS = 3_000
 
 interface Body {
   readonly value?: unknown
@@ -41,7 +45,12 @@ export class OrderedObjects {
     const [name] = this.#network.names
     await this.#network.replace(name as string, released, 'kill')
     await this.#draw(1)
-    await this.#checkUnderstood()
+    // Its groups write to it until they have learnt its version. After that they must not.
+    await setTimeout(HEARTBEATS_MS)
+    const unread = await this.#unread(0)
+    await this.#draw(1)
+    await setTimeout(HEARTBEATS_MS)
+    this.#expect(`the number of messages that ${name} could not read`, await this.#unread(0), unread)
     await this.#network.replace(name as string, current, 'stop')
     await this.#draw(0)
   }
@@ -52,10 +61,12 @@ export class OrderedObjects {
   }
 
   async #checkUnderstood(): Promise<void> {
-    for (const [at, name] of this.#network.names.entries()) {
-      const { counters } = await this.#ask(at, 'GET', 'status')
-      this.#expect(`the number of messages that ${name} could not read`, counters?.malformedMessages, 0)
-    }
+    for (const [at, name] of this.#network.names.entries())
+      this.#expect(`the number of messages that ${name} could not read`, await this.#unread(at), 0)
+  }
+
+  async #unread(at: number): Promise<number | undefined> {
+    return (await this.#ask(at, 'GET', 'status')).counters?.malformedMessages
   }
 
   #expect(what: string, found: unknown, expected: unknown): void {

@@ -257,6 +257,8 @@ export class Order {
 
   readonly #send = (to: NodeId, note: Note, mayWait = false): void => {
     if (to === this.#init.self) return void this.#ownNotes.push(note)
+    // A member that was downgraded could not read the note.
+    if (this.#init.placement.isOutdated(to)) return
     const notes = this.#outbox.get(to)
     if (notes === undefined) this.#outbox.set(to, [note])
     else notes.push(note)
