@@ -166,6 +166,14 @@ test('what cannot be ordered is refused with its alternative, and stores nothing
   assert.equal((await c().get('odd')).found, false)
 })
 
+test('a lost lock is not renewed with `ifMatch`, whereas a put with its context creates it again', async () => {
+  const { context } = await a().put('lock', { value: 'Ann' })
+  await b().delete('lock')
+  await assert.rejects(c().put('lock', { value: 'Ann', ifMatch: context }), { code: 'PRECONDITION_FAILED' })
+  await c().put('lock', { value: 'Ann', context })
+  assert.equal((await a().get('lock')).value, 'Ann')
+})
+
 test('the log says why a timer cannot use `local`', async () => {
   const code = `export default { onPut() { comet.setTimer('t', { after: '1s' }) }, onTimer() { local.x = 1 } }`
   await a().put('local-timer', { code })
