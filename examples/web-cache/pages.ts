@@ -1,6 +1,7 @@
 // The page store that all proxies of a Halley network share, with this proxy's in-memory cache in front of it.
+import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { HalleyNode } from 'halley-dht'
+import type { HalleyError, HalleyNode } from 'halley-dht'
 import { readObject } from 'halley-dht/object'
 import CachePolicy from 'http-cache-semantics'
 import { retried, update } from '../front-end.ts'
@@ -18,7 +19,7 @@ const OVERHEAD = 2_000
 /** A stale page may still be of use when its site cannot be reached. */
 const STALE_MS = 24 * 3_600_000
 /** The lease on fetching a page. When it expires, another proxy may try. */
-export const CLAIM_MS = 30_000
+export const LEASE_MS = 30_000
 
 const [pageCode, purgesCode] = await Promise.all(
   ['page', 'purges'].map((name) => readObject(new URL(`./${name}.aso.ts`, import.meta.url)))
@@ -26,8 +27,6 @@ const [pageCode, purgesCode] = await Promise.all(
 
 /** A page as this proxy has it. */
 export interface Copy {
-  /** The id of the fetch that produced it. */
-  readonly id: string
   readonly policy: CachePolicy
   readonly status: number
   readonly body: Buffer
@@ -37,14 +36,14 @@ export interface Copy {
 /** What the network knows of a page. */
 export interface Known {
   readonly copy?: Copy
-  /** The id of the stored page, even if it was purged. */
-  readonly seen: string | null
   /** Whether the page is uncacheable. */
   readonly isPrivate: boolean
 }
 
+type Store = Pick<HalleyNode, 'get' | 'put' | 'watch' | 'ordered'>
+
 export class Pages {
-  readonly #node: Pick<HalleyNode, 'get' | 'put' | 'watch'>
+  readonly #node: Store
   readonly #purges = new Map<string, Promise<Purges>>()
   readonly #finding = new Map<string, Promise<Known>>()
   /** In LRU order, most recently used last. */
@@ -52,7 +51,7 @@ export class Pages {
   #bytes = 0
   readonly #stopping: AbortSignal
 
-  constructor(node: Pick<HalleyNode, 'get' | 'put' | 'watch'>, stopping: AbortSignal) {
+  constructor(node: Store, stopping: AbortSignal) {
     this.#node = node
     this.#stopping = stopping
   }
@@ -71,14 +70,15 @@ export class Pages {
   find(site: string, path: string, key: string): Promise<Known> {
     const running = this.#finding.get(key)
     if (running !== undefined) return running
-    const finding = this.#find(site, path, key).finally(() => this.#finding.delete(key))
+    const finding = this.read(site, path, key).finally(() => this.#finding.delete(key))
     this.#finding.set(key, finding)
     return finding
   }
 
-  async #find(site: string, path: string, key: string): Promise<Known> {
+  /** The same without coalescing, so that it sees every page that was stored before the call. */
+  async read(site: string, path: string, key: string): Promise<Known> {
     const [value, purges] = await Promise.all([this.#get<State>(key), this.purges(site)])
-    const known = { seen: value?.page?.id ?? null, isPrivate: (value?.privateUntil ?? 0) > Date.now() }
+    const known = { isPrivate: (value?.privateUntil ?? 0) > Date.now() }
     const page = value?.page
     if (!page || isPurged(page, path, purges)) return known
     const pieces = await Promise.all(page.pieces.map((piece) => this.#get<Uint8Array>(piece)))
@@ -86,36 +86,33 @@ export class Pages {
     if (pieces.includes(undefined)) return known
     const body = Buffer.concat(pieces as Uint8Array[])
     const policy = CachePolicy.fromObject(JSON.parse(page.policy))
-    const copy = { id: page.id, policy, body, status: page.status, purges: page.purges }
+    const copy = { policy, body, status: page.status, purges: page.purges }
     this.#remember(key, copy)
     return { ...known, copy }
   }
 
   /**
-   * Requests the lease on fetching the page, and returns whether it was granted.
-   * @param by the id of this fetch
-   * @param seen the id of the page that this proxy knows
+   * Takes the lease on fetching a page, and returns the function that releases it. If another proxy holds the lease, this waits until it is
+   * released, and returns undefined. The lease is an ordered object, because an always-writable one could have two holders.
    */
-  async claim(key: string, by: string, seen: string | null): Promise<boolean> {
-    return (await this.#change(key, { claim: by, seen, ms: CLAIM_MS })) === true
-  }
-
-  /** Waits until nobody fetches the page any more. */
-  async settled(key: string): Promise<void> {
-    const enough = AbortSignal.any([this.#stopping, AbortSignal.timeout(CLAIM_MS)])
-    for await (const { value } of this.#node.watch<State>(key, { signal: enough }))
-      if (!value?.claim || value.claim.until < Date.now()) return
+  async lease(key: string): Promise<(() => Promise<unknown>) | undefined> {
+    const { ordered } = this.#node
+    try {
+      const { context } = await ordered.put(key, { value: true, ifAbsent: true, ttl: LEASE_MS })
+      return () => ordered.delete(key, { ifMatch: context })
+    } catch (error) {
+      if ((error as HalleyError).code !== 'PRECONDITION_FAILED') throw error
+    }
+    const signal = AbortSignal.any([this.#stopping, AbortSignal.timeout(LEASE_MS)])
+    for await (const { found } of ordered.watch(key, { signal })) if (!found) break
+    return undefined
   }
 
   /** Shares a page with all proxies, or marks it as uncacheable. */
-  async store(key: string, by: string, copy?: Copy): Promise<void> {
+  async store(key: string, copy?: Copy): Promise<void> {
     if (copy !== undefined) this.#remember(key, copy)
-    await this.#change(key, { by, page: copy === undefined ? null : await this.#write(copy) })
-  }
-
-  /** Lets another proxy try. */
-  async release(key: string, by: string): Promise<void> {
-    await this.#change(key, { by })
+    const page = copy === undefined ? null : await this.#write(copy)
+    await update<Change>(this.#node, key, pageCode!, { page })
   }
 
   /** Purges a path at all proxies. A trailing `*` makes it a prefix. */
@@ -146,7 +143,8 @@ export class Pages {
     }
   }
 
-  async #write({ id, policy, body, status, purges }: Copy): Promise<Page> {
+  async #write({ policy, body, status, purges }: Copy): Promise<Page> {
+    const id = randomBytes(8).toString('hex')
     const pieces = Array.from(
       { length: Math.ceil(body.length / PIECE) },
       (_, at) => `web-cache/piece/${id}/${at}`
@@ -158,15 +156,11 @@ export class Pages {
         return retried(() => this.#node.put(key, { value, ttl }))
       })
     )
-    return { id, policy: JSON.stringify(policy.toObject()), status, pieces, purges }
+    return { policy: JSON.stringify(policy.toObject()), status, pieces, purges }
   }
 
   async #get<T>(key: string): Promise<T | undefined> {
     return (await retried(() => this.#node.get<T>(key))).value
-  }
-
-  #change(key: string, change: Change): Promise<unknown> {
-    return update(this.#node, key, pageCode!, change)
   }
 
   #remember(key: string, copy: Copy): void {

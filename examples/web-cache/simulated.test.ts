@@ -5,14 +5,13 @@ import { createTestNetwork } from 'halley-dht/testing'
 import CachePolicy from 'http-cache-semantics'
 import { type Copy, Pages } from './pages.ts'
 
-const copyOf = (id: string, purges: number): Copy => ({
-  id,
+const copyOf = (text: string, purges: number): Copy => ({
   policy: new CachePolicy(
     { method: 'GET', url: '/', headers: { host: 'www' } },
     { status: 200, headers: { 'cache-control': 'max-age=3600' } }
   ),
   status: 200,
-  body: Buffer.alloc(200_000, id),
+  body: Buffer.alloc(200_000, text),
   purges
 })
 
@@ -22,10 +21,13 @@ test('one proxy fetches, the others get the page, and a purge on one side of a s
   const all = network.nodes.map((node) => new Pages(node, stopping.signal))
   const [here, there] = [all[0]!, all[5]!]
   await Promise.all(all.map((pages) => pages.purges('www')))
-  assert.equal(await here.claim('page', 'a', null), true)
-  assert.equal(await there.claim('page', 'b', null), false)
-  await here.store('page', 'a', copyOf('a', 0))
-  assert.equal(await there.claim('page', 'b', null), false, 'it has been fetched since')
+  const release = await here.lease('page')
+  assert.ok(release !== undefined)
+  const waiting = there.lease('page')
+  await network.advance('1s')
+  await here.store('page', copyOf('a', 0))
+  await release()
+  assert.equal(await waiting, undefined)
   assert.deepEqual((await there.find('www', '/', 'page')).copy?.body, copyOf('a', 0).body)
 
   network.partition(network.nodes.slice(0, 3))
@@ -40,4 +42,14 @@ test('one proxy fetches, the others get the page, and a purge on one side of a s
     assert.equal((await pages.find('www', '/', 'page')).copy, undefined)
   }
   stopping.abort()
+})
+
+test('only one side of a split gets the lease on fetching a page', async () => {
+  await using network = await createTestNetwork({ nodes: 3, r: 1, w: 1 })
+  const [alone, other] = network.nodes.map((node) => new Pages(node, new AbortController().signal))
+  await other!.lease('another page')
+  await network.advance('10s')
+  network.partition(network.nodes.slice(0, 1))
+  await assert.rejects(alone!.lease('page'), { code: 'NO_MAJORITY' })
+  assert.ok((await other!.lease('page')) !== undefined)
 })

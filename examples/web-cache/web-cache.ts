@@ -1,5 +1,5 @@
 // The front end: a caching reverse proxy in front of the web sites that its operator lists (RFC 9110 and 9111).
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import {
   request as askHttp,
@@ -11,11 +11,11 @@ import {
 import { request as askHttps } from 'node:https'
 import { pipeline } from 'node:stream/promises'
 import CachePolicy from 'http-cache-semantics'
-import { CLAIM_MS, type Copy, LARGEST, type Pages } from './pages.ts'
+import { type Copy, LARGEST, LEASE_MS, type Pages } from './pages.ts'
 
 /** Seconds for which a page may still be shown while a new one is fetched, and while its site does not answer. */
 const STALE = 'stale-while-revalidate=60, stale-if-error=86400'
-const ORIGIN_MS = CLAIM_MS - 5_000
+const ORIGIN_MS = LEASE_MS - 5_000
 const HOP_BY_HOP = /^(?:connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/
 
 /** The header in which a copy keeps the origin's unmodified `cache-control`. */
@@ -83,12 +83,11 @@ export class WebCache {
     const asked = { method: 'GET', url, headers: upstream(name, headers) }
     const key = keyOf(site, url, encodingOf(headers))
     let copy = await this.#pages.remembered(name, url, key)
-    let seen = copy?.id ?? null
     for (let attempt = 0; attempt < 3; attempt++) {
       const found = copy?.policy.evaluateRequest(asked)
       if (copy !== undefined && found?.response !== undefined) {
         if (found.revalidation !== undefined)
-          this.#fetch(site, key, asked, seen, copy).catch((error) =>
+          this.#fetch(site, key, asked, copy).catch((error) =>
             console.error(`${name}${url}: ${error.message}`)
           )
         return send(request, response, copy, found.revalidation === undefined ? 'hit' : 'hit; fwd=stale')
@@ -97,11 +96,10 @@ export class WebCache {
         const known = await this.#pages.find(name, url, key)
         if (known.isPrivate) return forward(site, request, response)
         copy = known.copy
-        seen = known.seen
         if (copy !== undefined) continue
       }
       const isFirst = !this.#fetching.has(key)
-      const fetched = await this.#fetch(site, key, asked, seen, copy)
+      const fetched = await this.#fetch(site, key, asked, copy)
       // An uncacheable response goes only to the client that caused the fetch. The others make their own requests.
       if (fetched === undefined || !(isFirst || fetched.isShared)) return forward(site, request, response)
       if (isFirst) return send(request, response, fetched.copy, 'fwd=miss')
@@ -125,57 +123,38 @@ export class WebCache {
 
   /**
    * Fetches a page for all proxies, unless another proxy is already doing so.
-   * @param seen the id of the page that this proxy knows
    * @param copy a stale copy to revalidate
    * @returns undefined if the page is too large to cache
    */
-  #fetch(
-    site: Site,
-    key: string,
-    asked: Asked,
-    seen: string | null,
-    copy?: Copy
-  ): Promise<Fetched | undefined> {
+  #fetch(site: Site, key: string, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
     const running = this.#fetching.get(key)
     if (running !== undefined) return running
-    const fetching = this.#fetchInTurn(site, key, asked, seen, copy).finally(() => this.#fetching.delete(key))
+    const fetching = this.#fetchInTurn(site, key, asked, copy).finally(() => this.#fetching.delete(key))
     this.#fetching.set(key, fetching)
     return fetching
   }
 
-  async #fetchInTurn(
-    site: Site,
-    key: string,
-    asked: Asked,
-    seen: string | null,
-    copy?: Copy
-  ): Promise<Fetched | undefined> {
-    const by = randomBytes(8).toString('hex')
+  async #fetchInTurn(site: Site, key: string, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
     // If the network fails, each proxy fetches from the origin itself.
-    const trouble = (error: Error) => console.error(`${site.name}${asked.url}: ${error.message}`)
-    const isOurs = await this.#pages.claim(key, by, seen).catch((error) => {
-      trouble(error)
-      return true
-    })
-    if (!isOurs) {
-      await this.#pages.settled(key)
-      const known = await this.#pages.find(site.name, asked.url, key)
-      const isNew = known.copy?.policy.evaluateRequest(asked).revalidation === undefined
-      if (known.copy !== undefined && isNew) return { copy: known.copy, isShared: true }
-      if (known.isPrivate) return undefined
-    }
+    const trouble = (error: Error) => void console.error(`${site.name}${asked.url}: ${error.message}`)
+    const release = await this.#pages.lease(key).catch(trouble)
+    let stored: Promise<unknown> = Promise.resolve()
     try {
-      const fetched = await this.#ask(site, asked, by, copy)
-      // The client does not wait until the page is stored for the others.
-      this.#pages.store(key, by, fetched?.isShared ? fetched.copy : undefined).catch(trouble)
+      // An earlier holder of the lease may have stored the page.
+      const known = await this.#pages.read(site.name, asked.url, key).catch(trouble)
+      if (known?.copy !== undefined && known.copy.policy.evaluateRequest(asked).revalidation === undefined)
+        return { copy: known.copy, isShared: true }
+      if (known?.isPrivate) return undefined
+      const fetched = await this.#ask(site, asked, copy)
+      stored = this.#pages.store(key, fetched?.isShared ? fetched.copy : undefined).catch(trouble)
       return fetched
-    } catch (error) {
-      this.#pages.release(key, by).catch(trouble)
-      throw error
+    } finally {
+      // The client does not wait until the page is stored for the others.
+      stored.then(release).catch(trouble)
     }
   }
 
-  async #ask({ name, origin }: Site, asked: Asked, id: string, copy?: Copy): Promise<Fetched | undefined> {
+  async #ask({ name, origin }: Site, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
     const { count } = await this.#pages.purges(name)
     const headers = copy?.policy.revalidationHeaders(asked) ?? asked.headers
     let answer: { status: number; headers: Headers; body: Buffer | undefined }
@@ -190,13 +169,12 @@ export class WebCache {
     const response = { ...answer, headers: fresh.maxAge() > 0 ? lenient(answer.headers) : answer.headers }
     const revalidated = copy?.policy.revalidatedPolicy(asked, response)
     if (copy !== undefined && revalidated?.matches)
-      return { copy: { ...copy, id, policy: revalidated.policy, purges: count }, isShared: true }
+      return { copy: { ...copy, policy: revalidated.policy, purges: count }, isShared: true }
     // Without explicit caching directives, a response to a request with cookies may be personal.
     const isPersonal =
       asked.headers.cookie !== undefined && !EXPLICIT.test(answer.headers['cache-control'] ?? '')
     return {
       copy: {
-        id,
         policy: new CachePolicy(asked, response),
         body: answer.body,
         status: answer.status,
