@@ -38,6 +38,18 @@ const LONGEST_PAUSE_MS = 4_000
 const TRANSIENT =
   /^(BUDGET_EXCEEDED|BUSY|CHAIN_LOST|CLOCK_OFF|NO_REPLICA|(READ|WRITE)_QUORUM_UNMET|STORAGE_FAILED|TIMEOUT|WALL_CLOCK_EXCEEDED)$/
 
+/** Thrown to answer a request with an HTTP error. */
+export class HttpError extends Error {
+  readonly status: number
+  readonly headers: Record<string, string>
+
+  constructor(status: number, message: string, headers: Record<string, string> = {}) {
+    super(message)
+    this.status = status
+    this.headers = headers
+  }
+}
+
 /**
  * Passes a value to an object's onUpdate, retrying transient errors. Creates the object first if it does not exist.
  * @returns the object's answer

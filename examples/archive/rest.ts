@@ -3,25 +3,15 @@
 //
 // A folder is owned by its creator, who is identified by the Authorization header, whatever that contains. A folder created without the
 // header belongs to everybody.
+
 import { createHash, scrypt } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
+import { HttpError } from '../front-end.ts'
 import { type Archive, each, sizeOf, type Written } from './archive.ts'
 import type { Folder } from './folder.aso.ts'
-
-/** An HTTP error response. */
-class Refusal extends Error {
-  readonly status: number
-  readonly headers: Record<string, string>
-
-  constructor(status: number, message: string, headers: Record<string, string> = {}) {
-    super(message)
-    this.status = status
-    this.headers = headers
-  }
-}
 
 const TYPES = ['data', 'index', 'keys', 'locks', 'snapshots']
 const HASH = '[0-9a-f]{64}'
@@ -64,12 +54,12 @@ export class Rest {
   ): Promise<void> {
     try {
       const notReady = await trouble
-      if (notReady.length > 0) throw new Refusal(503, notReady.join('; '), { 'retry-after': '5' })
+      if (notReady.length > 0) throw new HttpError(503, notReady.join('; '), { 'retry-after': '5' })
       await this.#answer(request, response)
     } catch (error) {
       // The client has gone, or will notice the truncation from the content length.
       if (response.headersSent || request.socket.destroyed) return void response.destroy()
-      const { status, message, headers } = refusalOf(error)
+      const { status, message, headers } = toHttpError(error)
       if (status >= 500) console.error(`${request.method} ${request.url}: ${message}`)
       response
         .writeHead(status, { 'content-type': 'text/plain; charset=utf-8', ...headers })
@@ -80,19 +70,19 @@ export class Rest {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { method = '', headers } = request
     const [path = '', query] = (request.url ?? '').split('?')
-    if (path.length > PATH_BYTES) throw new Refusal(414, 'the path is too long')
+    if (path.length > PATH_BYTES) throw new HttpError(414, 'the path is too long')
     // A part of a file would become a file of its own.
-    if (headers['content-range'] !== undefined) throw new Refusal(400, 'a file has to be sent as a whole')
+    if (headers['content-range'] !== undefined) throw new HttpError(400, 'a file has to be sent as a whole')
     if (headers.origin !== undefined && !headers.origin.endsWith(`://${headers.host}`))
-      throw new Refusal(403, 'a web page from elsewhere sent this request')
+      throw new HttpError(403, 'a web page from elsewhere sent this request')
     const asked = { request, response, secret: await this.#secretOf(headers.authorization) }
     if (method === 'PUT') return this.#store(asked, path)
     const [, hash] = FILE.exec(path) ?? []
     const [, repository, config, type = config, name = config] = REPOSITORY.exec(path) ?? []
     if (this.#isAppendOnly && method === 'DELETE' && type !== 'locks')
-      throw new Refusal(403, 'this machine deletes nothing but locks')
+      throw new HttpError(403, 'this machine deletes nothing but locks')
     if (hash !== undefined) return this.#file(asked, hash)
-    if (repository === undefined) throw new Refusal(404, 'there is nothing of this name')
+    if (repository === undefined) throw new HttpError(404, 'there is nothing of this name')
     if (type === undefined) return this.#repository(asked, repository, query)
     if (name === undefined) return this.#list(asked, repository, type)
     return this.#part(asked, repository, type, name)
@@ -144,7 +134,7 @@ export class Rest {
       })
       await this.#archive.removeFolder(root, secret)
     } else {
-      if (query !== 'create=true') throw new Refusal(400, 'a repository is made with ?create=true')
+      if (query !== 'create=true') throw new HttpError(400, 'a repository is made with ?create=true')
       checkOwner(asked, await this.#archive.makeFolder(root, ownerOf(secret)))
     }
     response.end()
@@ -172,7 +162,7 @@ export class Rest {
     let folder = await this.#archive.folder(key)
     if (folder !== undefined) checkOwner(asked, folder)
     if (request.method === 'POST') {
-      if (folder?.files[name] !== undefined) throw new Refusal(403, 'the file is there already')
+      if (folder?.files[name] !== undefined) throw new HttpError(403, 'the file is there already')
       if (folder === undefined) {
         checkOwner(asked, await this.#archive.folder(folderOf(repository, 'config', '')))
         folder = await this.#archive.makeFolder(key, ownerOf(secret))
@@ -181,7 +171,7 @@ export class Rest {
       const hash = type === 'config' ? undefined : name
       const { upload } = await this.#write(request, response, LARGEST_OF[type] ?? LARGEST, hash)
       if (!(await this.#archive.add(key, secret, name, upload)))
-        throw new Refusal(403, 'the file is there already')
+        throw new HttpError(403, 'the file is there already')
       response.end()
       return
     }
@@ -199,7 +189,7 @@ export class Rest {
     largest: number,
     hash?: string
   ): Promise<Written> {
-    const tooLarge = new Refusal(413, `the file is larger than ${largest} bytes`, { connection: 'close' })
+    const tooLarge = new HttpError(413, `the file is larger than ${largest} bytes`, { connection: 'close' })
     if (Number(request.headers['content-length'] ?? 0) > largest) throw tooLarge
     if (request.headers.expect !== undefined) response.writeContinue()
     let size = 0
@@ -214,7 +204,7 @@ export class Rest {
     const written = await this.#archive.write(body())
     if (hash === undefined || hash === written.hash) return written
     await this.#archive.discard(written.upload)
-    throw new Refusal(400, `the name is not the SHA-256 of the content, which is ${written.hash}`)
+    throw new HttpError(400, `the name is not the SHA-256 of the content, which is ${written.hash}`)
   }
 
   /** Sends the file, or the range of it that was asked for. @param tag the ETag */
@@ -254,15 +244,16 @@ export class Rest {
 /** HTTP statuses for Halley errors that are not transient. */
 const STATUSES: Record<string, number> = { HANDLER_THREW: 507, REFUSED: 401, STORAGE_EXCEEDED: 507 }
 
-function refusalOf(error: unknown): Refusal {
-  if (error instanceof Refusal) return error
+function toHttpError(error: unknown): HttpError {
+  if (error instanceof HttpError) return error
   const { code = '', message } = error as { code?: string; message: string }
   const status = STATUSES[code] ?? 503
-  return new Refusal(status, message, status === 503 ? { 'retry-after': '5' } : {})
+  return new HttpError(status, message, status === 503 ? { 'retry-after': '5' } : {})
 }
 
 function allow({ request: { method = '' } }: Asked, ...methods: readonly string[]): void {
-  if (!methods.includes(method)) throw new Refusal(405, `allowed: ${methods}`, { allow: methods.join(', ') })
+  if (!methods.includes(method))
+    throw new HttpError(405, `allowed: ${methods}`, { allow: methods.join(', ') })
 }
 
 function ownerOf(secret: string): string {
@@ -270,15 +261,15 @@ function ownerOf(secret: string): string {
 }
 
 function checkOwner({ secret }: Asked, folder: Folder | undefined): void {
-  if (folder === undefined) throw new Refusal(404, 'there is no such repository')
+  if (folder === undefined) throw new HttpError(404, 'there is no such repository')
   if (folder.owner !== ownerOf(secret))
-    throw new Refusal(401, 'this belongs to somebody else', { 'www-authenticate': 'Basic realm="archive"' })
+    throw new HttpError(401, 'this belongs to somebody else', { 'www-authenticate': 'Basic realm="archive"' })
 }
 
 /** @returns the upload that has the file */
 function fileOf(folder: Folder | undefined, name: string): string {
   const upload = folder?.files[name]
-  if (upload === undefined) throw new Refusal(404, 'there is no such file')
+  if (upload === undefined) throw new HttpError(404, 'there is no such file')
   return upload
 }
 
@@ -300,5 +291,5 @@ function rangeOf(range: string | undefined, size: number): readonly [number, num
   const start = first === '' ? Math.max(size - Number(last), 0) : Number(first)
   const end = first === '' || last === '' ? size : Math.min(Number(last) + 1, size)
   if (start < end) return [start, end]
-  throw new Refusal(416, `the file has ${size} bytes`, { 'content-range': `bytes */${size}` })
+  throw new HttpError(416, `the file has ${size} bytes`, { 'content-range': `bytes */${size}` })
 }

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { request as ask, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { HalleyError } from 'halley-dht'
-import { retried } from '../front-end.ts'
+import { HttpError, retried } from '../front-end.ts'
 import type { Address, Datagrams } from './datagrams.ts'
 import type { Packet } from './trigger.aso.ts'
 import type { Triggers } from './triggers.ts'
@@ -16,15 +16,6 @@ const TARGETS = 1_000
 const HOPS = 8
 const HOPS_HEADER = 'rendezvous-hops'
 const ANSWER_MS = 10_000
-
-class Refusal extends Error {
-  readonly status: number
-
-  constructor(status: number, message: string) {
-    super(message)
-    this.status = status
-  }
-}
 
 export class Rendezvous {
   readonly #triggers: Triggers
@@ -45,7 +36,7 @@ export class Rendezvous {
     } catch (error) {
       if (response.headersSent || request.socket.destroyed) return void response.destroy()
       const { code, message } = error as HalleyError
-      const status = error instanceof Refusal ? error.status : code === 'HANDLER_THREW' ? 403 : 503
+      const status = error instanceof HttpError ? error.status : code === 'HANDLER_THREW' ? 403 : 503
       if (status === 503) response.setHeader('retry-after', '5')
       response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${message}\n`)
     }
@@ -56,20 +47,20 @@ export class Rendezvous {
     const { pathname, searchParams } = new URL(`http://host${request.url}`)
     const [, name = ''] = NAME.exec(pathname) ?? []
     if (name === '' || name.length > NAME_AT_MOST)
-      throw new Refusal(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
+      throw new HttpError(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
     const [, credentials = ''] = /^Basic (\S+)$/i.exec(headers.authorization ?? '') ?? []
     const password = Buffer.from(credentials, 'base64')
       .toString()
       .replace(/^[^:]*:/, '')
     if (method === 'POST') return this.#send(name, request, response)
     if (method === 'GET') return this.#tell(name, password, response)
-    if (method !== 'PUT' && method !== 'DELETE') throw new Refusal(405, 'GET, POST, PUT or DELETE')
+    if (method !== 'PUT' && method !== 'DELETE') throw new HttpError(405, 'GET, POST, PUT or DELETE')
 
     const to = searchParams.get('to')
     const [, protocol, port = '', path = '/'] = /^(udp|http):(\d{1,5})(\/.*)?$/.exec(to ?? '') ?? []
-    if (to !== null && protocol === undefined) throw new Refusal(400, 'to=udp:PORT, or to=http:PORT/PATH')
+    if (to !== null && protocol === undefined) throw new HttpError(400, 'to=udp:PORT, or to=http:PORT/PATH')
     // Packets are forwarded only to the requester's own address, so that nobody can aim them at others.
-    if (socket.remoteAddress === undefined) throw new Refusal(400, 'the connection is gone')
+    if (socket.remoteAddress === undefined) throw new HttpError(400, 'the connection is gone')
     const target = { address: socket.remoteAddress, port: Number(port) }
     const key = `${name} ${target.address} ${to}`
     if (method === 'DELETE') {
@@ -82,7 +73,7 @@ export class Rendezvous {
       return void response.end(`${await this.#datagrams.open(name, own)}\n`)
     }
     if (this.#targets.size >= TARGETS && !this.#targets.has(key))
-      throw new Refusal(503, 'too many names lead through this machine')
+      throw new HttpError(503, 'too many names lead through this machine')
     const ended = new AbortController()
     const signal = AbortSignal.any([ended.signal, this.#stopping])
     const packets = await this.#triggers.listen(name, password, signal)
@@ -99,18 +90,18 @@ export class Rendezvous {
 
   async #send(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const hops = Number(request.headers[HOPS_HEADER] ?? 0) + 1
-    if (!(hops <= HOPS)) throw new Refusal(508, 'these names lead to each other')
+    if (!(hops <= HOPS)) throw new HttpError(508, 'these names lead to each other')
     const chunks: Buffer[] = []
     let size = 0
     for await (const chunk of request.iterator({ destroyOnReturn: false })) {
       chunks.push(chunk)
       size += chunk.length
-      if (size > LARGEST) throw new Refusal(413, `at most ${LARGEST} bytes`)
+      if (size > LARGEST) throw new HttpError(413, `at most ${LARGEST} bytes`)
     }
     const type = request.headers['content-type'] ?? 'application/octet-stream'
     const packet = { data: new Uint8Array(Buffer.concat(chunks)), type, hops }
     const reached = await retried(() => this.#triggers.send(name, packet))
-    if (reached === 0) throw new Refusal(404, 'nobody listens to this name')
+    if (reached === 0) throw new HttpError(404, 'nobody listens to this name')
     response.writeHead(202, { 'content-type': 'text/plain' }).end(`sent to ${reached}\n`)
   }
 

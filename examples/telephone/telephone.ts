@@ -17,7 +17,7 @@ const USUAL_LEASE = 3_600
 const ADDRESS_AT_MOST = 300
 
 /** An error response from the proxy itself. */
-class Refusal extends Error {
+class SipError extends Error {
   readonly status: number
   readonly headers: readonly (readonly [string, string])[]
 
@@ -68,11 +68,11 @@ export class Telephone {
     const { request } = asked
     const answer = (status: number, reason: string) => this.#transactions.answer(request, status, reason)
     try {
-      if (request.fault !== undefined) throw new Refusal(...request.fault)
+      if (request.fault !== undefined) throw new SipError(...request.fault)
       if (request.method === 'INVITE') asked.respond(answer(100, 'Trying'))
       await this.#handle(asked)
     } catch (error) {
-      const isKnown = error instanceof Refusal
+      const isKnown = error instanceof SipError
       const { message } = error as HalleyError
       if (!isKnown) console.error(`${request.method} ${request.uri}: ${message}`)
       const response = isKnown ? answer(error.status, message) : answer(500, 'Server Internal Error')
@@ -84,28 +84,28 @@ export class Telephone {
   async #handle(asked: Asked): Promise<void> {
     const { request } = asked
     const uri = readUri(request.uri)
-    if (uri === undefined) throw new Refusal(416, 'Unsupported URI Scheme')
+    if (uri === undefined) throw new SipError(416, 'Unsupported URI Scheme')
     const needed = request.all('Proxy-Require')
-    if (needed.length > 0) throw new Refusal(420, 'Bad Extension', ['Unsupported', needed.join(', ')])
+    if (needed.length > 0) throw new SipError(420, 'Bad Extension', ['Unsupported', needed.join(', ')])
     const hops = Number(request.get('Max-Forwards') || 70)
-    if (!(hops >= 0 && hops <= 255)) throw new Refusal(400, 'Bad Max-Forwards')
+    if (!(hops >= 0 && hops <= 255)) throw new SipError(400, 'Bad Max-Forwards')
     if (request.method === 'OPTIONS' && uri.user === '')
       return asked.respond(this.#transactions.answer(request, 200, 'OK'))
     if (request.method === 'REGISTER') return this.#register(asked)
-    if (hops === 0) throw new Refusal(483, 'Too Many Hops')
+    if (hops === 0) throw new SipError(483, 'Too Many Hops')
     // Contacts that lead back here would otherwise multiply a request (RFC 5393).
     const mark = markOf(request)
-    if (request.all('Via').some((via) => via.includes(`.${mark}.`))) throw new Refusal(482, 'Loop Detected')
+    if (request.all('Via').some((via) => via.includes(`.${mark}.`))) throw new SipError(482, 'Loop Detected')
     request.set('Max-Forwards', `${hops - 1}`)
     await this.#ring(asked, mark, await this.#targets(asked, uri))
   }
 
   async #register({ request, from, respond }: Asked): Promise<void> {
     const name = readUri(uriOf(request.get('To')))?.user
-    if (name === undefined || !NAME.test(name)) throw new Refusal(404, 'Not Found')
+    if (name === undefined || !NAME.test(name)) throw new SipError(404, 'Not Found')
     const user = await this.#users.read(name)
     if (user?.digest && !this.#users.isProven(request, 'Authorization', name, user))
-      throw new Refusal(401, 'Unauthorized', ['WWW-Authenticate', this.#users.challenge()])
+      throw new SipError(401, 'Unauthorized', ['WWW-Authenticate', this.#users.challenge()])
 
     const values = request.all('Contact')
     const lease = request.get('Expires')
@@ -123,7 +123,7 @@ export class Telephone {
           contacts[key] = { ...contact, ...by, until: 0 }
         break
       }
-      if (readUri(uri) === undefined || uri.length > ADDRESS_AT_MOST) throw new Refusal(400, 'Bad Contact')
+      if (readUri(uri) === undefined || uri.length > ADDRESS_AT_MOST) throw new SipError(400, 'Bad Contact')
       const seconds = /^\d+$/.exec(parameters.get('expires') ?? lease)?.[0] ?? USUAL_LEASE
       const instance = /^<urn:.{1,100}>$/.exec(parameters.get('+sip.instance') ?? '')?.[0]
       contacts[instance ?? uri] = {
@@ -162,7 +162,7 @@ export class Telephone {
     if (routes.length > 0 || (isInCall && !this.#isSelf(uri))) {
       // Do not act as an open relay.
       if (next === undefined || !(isFromHere || (await this.#isKnown(request, from, uri))))
-        throw new Refusal(403, 'Forbidden')
+        throw new SipError(403, 'Forbidden')
       return [[{ uri: request.uri, party: await partyAt(next) }]]
     }
 
@@ -170,10 +170,10 @@ export class Telephone {
     const [user] = await Promise.all([this.#users.read(uri.user), isNew && this.#checkCaller(request)])
     const all = Object.values(user?.contacts ?? {}).filter(({ until }) => until > Date.now())
     if (all.length === 0)
-      throw user?.digest ? new Refusal(480, 'Temporarily Unavailable') : new Refusal(404, 'Not Found')
+      throw user?.digest ? new SipError(480, 'Temporarily Unavailable') : new SipError(404, 'Not Found')
     if (this.#isRedirecting && request.method === 'INVITE') {
       const contacts = all.map(({ uri, preference }) => ['Contact', `<${uri}>;q=${preference}`] as const)
-      throw new Refusal(302, 'Moved Temporarily', ...contacts)
+      throw new SipError(302, 'Moved Temporarily', ...contacts)
     }
     const groups = Map.groupBy(all, ({ preference }) => preference)
     const inOrder = [...groups].sort(([a], [b]) => b - a)
@@ -185,7 +185,10 @@ export class Telephone {
     const name = readUri(uriOf(request.get('From')))?.user ?? ''
     const user = await this.#users.read(name)
     if (user?.digest && !this.#users.isProven(request, 'Proxy-Authorization', name, user))
-      throw new Refusal(407, 'Proxy Authentication Required', ['Proxy-Authenticate', this.#users.challenge()])
+      throw new SipError(407, 'Proxy Authentication Required', [
+        'Proxy-Authenticate',
+        this.#users.challenge()
+      ])
   }
 
   async #targetOf({ uri, flow, node }: Contact): Promise<Target> {
@@ -302,7 +305,7 @@ async function partyAt({ host, port = PORT, isTcp }: Uri): Promise<Party> {
   try {
     return { protocol: isTcp ? 'TCP' : 'UDP', address: (await lookup(host)).address, port }
   } catch {
-    throw new Refusal(480, 'Temporarily Unavailable')
+    throw new SipError(480, 'Temporarily Unavailable')
   }
 }
 

@@ -1,6 +1,8 @@
 // Parses requests to ntfy's API: their parameters, which may be in headers, the query or JSON, and the message that these describe.
+
 import type { IncomingMessage } from 'node:http'
 import { parseDuration } from 'halley-dht'
+import { HttpError } from '../front-end.ts'
 
 /** A message as subscribers get it. */
 export interface Message {
@@ -31,13 +33,11 @@ export interface Attachment {
 }
 
 /** An error response, with ntfy's error code. */
-export class Refusal extends Error {
-  readonly status: number
+export class NtfyError extends HttpError {
   readonly code: number
 
   constructor(status: number, code: number, message: string) {
-    super(message)
-    this.status = status
+    super(status, message)
     this.code = code
   }
 }
@@ -70,13 +70,13 @@ export class Parameters {
     try {
       this.path = decodeURIComponent(path)
     } catch {
-      throw new Refusal(400, 40000, 'invalid request')
+      throw new NtfyError(400, 40000, 'invalid request')
     }
   }
 
   /** Reads a message that was published as JSON: its topic, its parameters and its text. */
   static ofJson(body: string): [topic: string, parameters: Parameters, body: string] {
-    const invalid = (what: string) => new Refusal(400, 40024, `request body must be valid JSON: ${what}`)
+    const invalid = (what: string) => new NtfyError(400, 40024, `request body must be valid JSON: ${what}`)
     let fields: Record<string, unknown>
     try {
       fields = Object(JSON.parse(body))
@@ -84,7 +84,7 @@ export class Parameters {
       throw invalid((error as Error).message)
     }
     const { topic, message = '', ...others } = fields
-    if (typeof topic !== 'string' || !NAME.test(topic)) throw new Refusal(400, 40009, 'topic invalid')
+    if (typeof topic !== 'string' || !NAME.test(topic)) throw new NtfyError(400, 40009, 'topic invalid')
     if (typeof message !== 'string') throw invalid('the message is no text')
     const query = new URLSearchParams()
     for (const [name, value] of Object.entries(others))
@@ -136,12 +136,13 @@ export class Parameters {
 /** The message that a request publishes. @param body its text, or the file that was uploaded */
 export function messageOf(parameters: Parameters, body: string | Attachment): Message {
   for (const [names, code, why] of ABSENT)
-    if (parameters.get(...names) !== '') throw new Refusal(400, code, why)
+    if (parameters.get(...names) !== '') throw new NtfyError(400, code, why)
   const priority = parameters.get('x-priority', 'priority', 'prio', 'p')
   const attached = parameters.get(...ATTACH)
-  if (attached !== '' && !URL_START.test(attached)) throw new Refusal(400, 40013, 'attachment URL is invalid')
+  if (attached !== '' && !URL_START.test(attached))
+    throw new NtfyError(400, 40013, 'attachment URL is invalid')
   const icon = parameters.get('x-icon', 'icon')
-  if (icon !== '' && !URL_START.test(icon)) throw new Refusal(400, 40021, 'icon URL is invalid')
+  if (icon !== '' && !URL_START.test(icon)) throw new NtfyError(400, 40021, 'icon URL is invalid')
   const name =
     parameters.get(...FILENAME) || attached.split(/[?#]/)[0]?.split('/').slice(3).at(-1) || 'attachment'
   const file = typeof body === 'string' ? attached && { name, url: attached } : body
@@ -152,7 +153,7 @@ export function messageOf(parameters: Parameters, body: string | Attachment): Me
     parameters.isYes('x-markdown', 'markdown', 'md') ||
     parameters.get('content-type', 'content_type').toLowerCase() === 'text/markdown'
   const sequence = parameters.get('x-sequence-id', 'sequence-id', 'sequence_id', 'sid')
-  if (sequence !== '' && !NAME.test(sequence)) throw new Refusal(400, 40049, 'sequence ID invalid')
+  if (sequence !== '' && !NAME.test(sequence)) throw new NtfyError(400, 40049, 'sequence ID invalid')
   const fields = {
     sequence_id: sequence,
     cache: parameters.isNo('x-cache', 'cache') ? false : '',
@@ -182,12 +183,12 @@ export function timeFor(parameters: Parameters, now: number): number | undefined
   const text = parameters.get('x-delay', 'delay', 'x-at', 'at', 'x-in', 'in').toLowerCase()
   if (text === '') return undefined
   if (parameters.isNo('x-cache', 'cache'))
-    throw new Refusal(400, 40002, 'cannot disable cache for delayed message')
+    throw new NtfyError(400, 40002, 'cannot disable cache for delayed message')
   const at = /^\d+$/.test(text) ? Number(text) * 1_000 : (afterPause(text, now) ?? atClock(text, now))
   if (at === undefined || at < now)
-    throw new Refusal(400, 40004, 'invalid delay parameter: unable to parse delay')
-  if (at < now + SOONEST_MS) throw new Refusal(400, 40005, 'invalid delay parameter: too small')
-  if (at > now + LATEST_MS) throw new Refusal(400, 40006, 'invalid delay parameter: too large')
+    throw new NtfyError(400, 40004, 'invalid delay parameter: unable to parse delay')
+  if (at < now + SOONEST_MS) throw new NtfyError(400, 40005, 'invalid delay parameter: too small')
+  if (at > now + LATEST_MS) throw new NtfyError(400, 40006, 'invalid delay parameter: too large')
   return at
 }
 
@@ -220,13 +221,13 @@ function atClock(text: string, now: number): number | undefined {
 
 function priorityOf(text: string): number {
   const priority = /^[1-5]$/.test(text) ? Number(text) : PRIORITIES[text.toLowerCase()]
-  if (priority === undefined) throw new Refusal(400, 40007, 'invalid priority parameter')
+  if (priority === undefined) throw new NtfyError(400, 40007, 'invalid priority parameter')
   return priority
 }
 
 /** Buttons, as JSON or as `view, Open portal, https://…, clear=true; http, …`. */
 function actionsOf(text: string): object[] {
-  const invalid = (what: string) => new Refusal(400, 40018, `actions invalid: ${what}`)
+  const invalid = (what: string) => new NtfyError(400, 40018, `actions invalid: ${what}`)
   let actions: { action?: unknown; label?: unknown; url?: unknown }[]
   try {
     actions = text.startsWith('[') ? JSON.parse(text) : text.split(';').filter(Boolean).map(actionOf)

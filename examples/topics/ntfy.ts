@@ -14,8 +14,8 @@ import {
   FILENAME,
   type Message,
   messageOf,
+  NtfyError,
   Parameters,
-  Refusal,
   timeFor
 } from './messages.ts'
 import type { Entry } from './topic.aso.ts'
@@ -84,12 +84,12 @@ export class Ntfy {
       const notReady = await trouble
       // The socket has already closed, so no close event would end the request.
       if (request.socket.destroyed) return
-      if (notReady.length > 0) throw new Refusal(503, 50301, notReady.join('; '))
+      if (notReady.length > 0) throw new NtfyError(503, 50301, notReady.join('; '))
       await this.#answer(request, response, head)
     } catch (error) {
       // The client has gone, or notices that the stream ends.
       if (response.headersSent || request.socket.destroyed) return void request.socket.destroy()
-      const { status, code, message } = refusalOf(error)
+      const { status, code, message } = toNtfyError(error)
       if (status >= 500) console.error(`${request.method} ${request.url}: ${message}`)
       if (status === 429 || status === 503) response.setHeader('retry-after', '5')
       response.writeHead(status, { 'content-type': 'application/json' })
@@ -131,7 +131,7 @@ export class Ntfy {
     const [, names = '', action, read] = PATH.exec(path) ?? []
     const topics = [...new Set(names.split(','))]
     const isOne = topics.length === 1
-    if (path !== '/' && names === '') throw new Refusal(404, 40401, 'page not found')
+    if (path !== '/' && names === '') throw new NtfyError(404, 40401, 'page not found')
     if (isOne && action !== undefined && method === (read === undefined ? 'DELETE' : 'PUT')) {
       const event = read === undefined ? 'message_delete' : 'message_clear'
       return this.#tellAll(response, names, { event, sequence_id: action })
@@ -140,7 +140,7 @@ export class Ntfy {
       const body = await this.#receive(request, parameters)
       return this.#publish(response, names, parameters, body, action)
     }
-    if (method !== 'GET' || read !== undefined) throw new Refusal(404, 40401, 'page not found')
+    if (method !== 'GET' || read !== undefined) throw new NtfyError(404, 40401, 'page not found')
     if (action === undefined) {
       response.setHeader('content-type', 'text/html; charset=utf-8')
       return void response.end(await readFile(new URL('./index.html', import.meta.url)))
@@ -149,10 +149,10 @@ export class Ntfy {
       return this.#publish(response, names, parameters, '')
     if (action === 'auth') return send(response, { success: true })
     if (topics.length > TOPICS_AT_ONCE)
-      throw new Refusal(400, 40009, `at most ${TOPICS_AT_ONCE} topics at once`)
+      throw new NtfyError(400, 40009, `at most ${TOPICS_AT_ONCE} topics at once`)
     if (action === 'ws') return this.#socket(request, response, topics, parameters, head)
     const [type, write] = FORMATS[action] ?? []
-    if (write === undefined) throw new Refusal(404, 40401, 'page not found')
+    if (write === undefined) throw new NtfyError(404, 40401, 'page not found')
     response.setHeader('content-type', `${type}; charset=utf-8`)
     response.setHeader('cache-control', 'no-cache')
     const gone = new AbortController()
@@ -203,7 +203,7 @@ export class Ntfy {
     }
     const first = Buffer.concat(start)
     if (name === '' && size <= LARGEST && isUtf8(first)) return first.toString()
-    if (hasUrl) throw new Refusal(400, 40011, 'message must be UTF-8 encoded')
+    if (hasUrl) throw new NtfyError(400, 40011, 'message must be UTF-8 encoded')
     const all = async function* () {
       yield first
       yield* chunks
@@ -216,7 +216,7 @@ export class Ntfy {
   }
 
   async #sendFile(response: ServerResponse, upload: string): Promise<void> {
-    if (!(await this.#files.isThere(upload))) throw new Refusal(404, 40401, 'page not found')
+    if (!(await this.#files.isThere(upload))) throw new NtfyError(404, 40401, 'page not found')
     const body = await this.#files.stream(upload, 0, sizeOf(upload))
     response.writeHead(200, { 'content-type': 'application/octet-stream', 'content-length': sizeOf(upload) })
     await pipeline(body, response)
@@ -229,7 +229,7 @@ export class Ntfy {
     parameters: Parameters,
     head: Buffer | undefined
   ): Promise<void> {
-    if (head === undefined) throw new Refusal(400, 40016, 'client not using the websocket protocol')
+    if (head === undefined) throw new NtfyError(400, 40016, 'client not using the websocket protocol')
     sinceOf(parameters)
     const { socket: connection } = request
     response.detachSocket(connection)
@@ -245,7 +245,7 @@ export class Ntfy {
       })
       socket.close(1000)
     } catch (error) {
-      socket.close(1011, refusalOf(error).message.slice(0, 100))
+      socket.close(1011, toNtfyError(error).message.slice(0, 100))
     }
   }
 
@@ -342,7 +342,7 @@ function sinceOf(parameters: Parameters): Since {
     return Date.now() - parseDuration(since)
   } catch {
     if (FOREIGN_ID.test(since)) return 'all'
-    throw new Refusal(400, 40008, 'invalid since parameter')
+    throw new NtfyError(400, 40008, 'invalid since parameter')
   }
 }
 
@@ -352,7 +352,7 @@ async function* bodyOf(
   largest: number,
   code: number
 ): AsyncGenerator<Buffer, undefined, void> {
-  const tooLarge = new Refusal(413, code, `there are more than ${largest} bytes`)
+  const tooLarge = new NtfyError(413, code, `there are more than ${largest} bytes`)
   if (Number(request.headers['content-length'] ?? 0) > largest) throw tooLarge
   const timer = setTimeout(() => request.destroy(), REQUEST_MS)
   let size = 0
@@ -370,13 +370,13 @@ async function* bodyOf(
 
 function textOf(message: Partial<Message>): string {
   const text = JSON.stringify(message)
-  if (text.length > LARGEST * 2) throw new Refusal(413, 41301, 'the message is too large')
+  if (text.length > LARGEST * 2) throw new NtfyError(413, 41301, 'the message is too large')
   return text
 }
 
-function refusalOf(error: unknown): Refusal {
-  if (error instanceof Refusal) return error
+function toNtfyError(error: unknown): NtfyError {
+  if (error instanceof NtfyError) return error
   const { code = '', message } = error as { code?: string; message: string }
-  if (code === 'BUDGET_EXCEEDED') return new Refusal(429, 42901, 'limit reached: too many requests')
-  return new Refusal(503, 50301, message)
+  if (code === 'BUDGET_EXCEEDED') return new NtfyError(429, 42901, 'limit reached: too many requests')
+  return new NtfyError(503, 50301, message)
 }

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { stripTypeScriptTypes } from 'node:module'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { decodeText } from '@halley/model'
+import { CodedError, decodeText } from '@halley/model'
 
 /** docs/errors.md is generated from this table. */
 export const SOURCE_ERRORS = {
@@ -24,16 +24,14 @@ export const SOURCE_ERRORS = {
 
 export type SourceErrorCode = keyof typeof SOURCE_ERRORS
 
-export class SourceError extends Error {
-  readonly code: SourceErrorCode
+export class SourceError extends CodedError<SourceErrorCode> {
+  override name = 'SourceError'
   /** The line and the column begin at 1. */
   readonly line: number | undefined
   readonly column: number | undefined
 
   constructor(code: SourceErrorCode, message: string, place?: Place, cause?: unknown) {
-    super(message, { cause })
-    this.name = 'SourceError'
-    this.code = code
+    super(code, message, { ...place }, cause)
     this.line = place?.line
     this.column = place?.column
   }

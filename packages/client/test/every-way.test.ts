@@ -2,9 +2,9 @@
 // at a node without a copy, in both placements.
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { setTimeout } from 'node:timers/promises'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode, type Value } from 'halley'
+import { until } from '../../../test/support/wait.ts'
 import { createClient, createUser, type User } from '../src/index.ts'
 import { prove } from '../src/user.ts'
 
@@ -127,7 +127,7 @@ async function fourNodes(t: TestContext, placement: 'xor' | 'ring'): Promise<Hal
     const bootstrap = nodes.flatMap((node) => node.addresses())
     nodes.push(await createNode({ placement, bootstrap, workers: 1, tuning: TUNING }))
   }
-  for (const node of nodes) while ((await node.lookup('any')).length < 4) await setTimeout(20)
+  for (const node of nodes) await until(async () => (await node.lookup('any')).length >= 4)
   return nodes
 }
 
