@@ -1,7 +1,7 @@
 // The client that keeps contexts, with a store in memory whose context is the list of versions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { careful } from '../src/systems/careful.ts'
+import { withReadBeforeWrite } from '../src/systems/careful.ts'
 
 const ALLOWED = 4
 
@@ -9,7 +9,7 @@ const ALLOWED = 4
 function store() {
   const versions = new Map<string, number[]>()
   let [next, gets, most] = [1, 0, 0]
-  const client = careful<string, string>({
+  const client = withReadBeforeWrite<string, string>({
     put: async (key, _, context) => {
       await null
       const before = versions.get(key) ?? []
@@ -67,7 +67,7 @@ test('a get during a put does not make the client forget the context of the put'
 
 test('a put is tried again after the first one failed and left nothing', async () => {
   let tries = 0
-  const client = careful<string, string>({
+  const client = withReadBeforeWrite<string, string>({
     put: async () => {
       if (++tries === 1) throw Object.assign(new Error('too late'), { code: 'TIMEOUT' })
       return 'context'

@@ -8,7 +8,7 @@ import type { Packet } from './trigger.aso.ts'
 import type { Triggers } from './triggers.ts'
 
 const NAME = /^\/((?:[-\w.~]+\/)*[-\w.~]+)$/
-const NAME_AT_MOST = 200
+const MAX_NAME = 200
 /** Bytes of a body. */
 const LARGEST = 16_000
 const TARGETS = 1_000
@@ -46,7 +46,7 @@ export class Rendezvous {
     const { method, headers, socket } = request
     const { pathname, searchParams } = new URL(`http://host${request.url}`)
     const [, name = ''] = NAME.exec(pathname) ?? []
-    if (name === '' || name.length > NAME_AT_MOST)
+    if (name === '' || name.length > MAX_NAME)
       throw new HttpError(404, 'a name has letters, digits, -_.~ and /, and at most 200 of them')
     const [, credentials = ''] = /^Basic (\S+)$/i.exec(headers.authorization ?? '') ?? []
     const password = Buffer.from(credentials, 'base64')

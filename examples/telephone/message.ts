@@ -2,7 +2,7 @@
 
 /** The largest message in bytes. Those of real phones have about 2,000. */
 export const LARGEST = 65_535
-const HEADERS_AT_MOST = 200
+const MAX_HEADERS = 200
 
 const SHORT: Record<string, string> = {
   c: 'content-type',
@@ -139,7 +139,7 @@ export function readMessage(
   const [, code, reason = ''] = RESPONSE.exec(start) ?? []
   const [, method = '', uri = '', version] = REQUEST.exec(start) ?? []
   if (end === null || (code === undefined && method === '')) throw new Error('this is no message of SIP')
-  if (lines.length > HEADERS_AT_MOST) throw new Error('there are too many headers')
+  if (lines.length > MAX_HEADERS) throw new Error('there are too many headers')
 
   const faults: [number, string][] = []
   if (code === undefined && version !== 'SIP/2.0') faults.push([505, 'Version Not Supported'])

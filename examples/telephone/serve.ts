@@ -9,7 +9,7 @@ import { digestOf, NAME, Users } from './users.ts'
 /** Milliseconds of CPU per minute for all registrations through this node. */
 const CPU_MS = 60_000
 
-const PASSWORD_AT_MOST = 1_000
+const MAX_PASSWORD = 1_000
 
 await serve(
   'telephone',
@@ -41,7 +41,7 @@ async function answer(users: Users, request: IncomingMessage, response: ServerRe
   let next = ''
   for await (const chunk of request.setEncoding('utf8')) {
     next += chunk
-    if (next.length > PASSWORD_AT_MOST) return void end(413, 'the password is too long')
+    if (next.length > MAX_PASSWORD) return void end(413, 'the password is too long')
   }
   const digest = next === '' ? former : digestOf(name, next)
   if ((await users.change(name, { digest, former })) !== undefined)

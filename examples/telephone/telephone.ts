@@ -14,7 +14,7 @@ const PORT = 5060
 /** The maximum and the default lifetime of a registration, in seconds. */
 const LONGEST_LEASE = 86_400
 const USUAL_LEASE = 3_600
-const ADDRESS_AT_MOST = 300
+const MAX_ADDRESS = 300
 
 /** An error response from the proxy itself. */
 class SipError extends Error {
@@ -123,7 +123,7 @@ export class Telephone {
           contacts[key] = { ...contact, ...by, until: 0 }
         break
       }
-      if (readUri(uri) === undefined || uri.length > ADDRESS_AT_MOST) throw new SipError(400, 'Bad Contact')
+      if (readUri(uri) === undefined || uri.length > MAX_ADDRESS) throw new SipError(400, 'Bad Contact')
       const seconds = /^\d+$/.exec(parameters.get('expires') ?? lease)?.[0] ?? USUAL_LEASE
       const instance = /^<urn:.{1,100}>$/.exec(parameters.get('+sip.instance') ?? '')?.[0]
       contacts[instance ?? uri] = {

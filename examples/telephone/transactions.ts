@@ -6,7 +6,7 @@ import { type Message, parametersOf } from './message.ts'
 import { type Party, Sockets } from './sockets.ts'
 
 const RESEND_MS = 500
-const RESEND_AT_MOST_MS = 4_000
+const MAX_RESEND_MS = 4_000
 /** The transaction timeout. A finished transaction is also forgotten after this time. */
 const TIMEOUT_MS = 32_000
 /** How long a phone may ring. */
@@ -164,7 +164,7 @@ function repeat(act: () => void, isOver: () => boolean, interval = RESEND_MS, wa
   const next = setTimeout(() => {
     if (isOver() || waited + interval >= TIMEOUT_MS) return
     act()
-    repeat(act, isOver, Math.min(interval * 2, RESEND_AT_MOST_MS), waited + interval)
+    repeat(act, isOver, Math.min(interval * 2, MAX_RESEND_MS), waited + interval)
   }, interval)
   next.unref()
 }

@@ -50,7 +50,7 @@ export const ATTACH = ['x-attach', 'attach', 'a']
 export const FILENAME = ['x-filename', 'filename', 'file', 'f']
 const URL_START = /^https?:\/\//
 const ACTIONS = ['view', 'http', 'broadcast', 'copy']
-const ACTIONS_AT_MOST = 3
+const MAX_ACTIONS = 3
 /** Unsupported features. ntfy gives the same errors where they are not configured. */
 const ABSENT = [
   [['x-email', 'x-e-mail', 'email', 'e-mail', 'mail', 'e'], 40001, 'e-mail notifications are not enabled'],
@@ -234,7 +234,7 @@ function actionsOf(text: string): object[] {
   } catch (error) {
     throw invalid((error as Error).message)
   }
-  if (actions.length > ACTIONS_AT_MOST) throw invalid(`only ${ACTIONS_AT_MOST} actions allowed`)
+  if (actions.length > MAX_ACTIONS) throw invalid(`only ${MAX_ACTIONS} actions allowed`)
   return actions.map((given, at) => {
     const { action, label, url } = Object(given)
     if (!ACTIONS.includes(action)) throw invalid(`there is no action ${action}`)

@@ -14,7 +14,7 @@ import { createWorld, PLACES } from './world.ts'
 const SEED = 'trackerless'
 const PER_PLACE = 40
 /** Limit for the search of all peers at other gateways. */
-const QUESTIONS_MOST = 1_000
+const MAX_QUESTIONS = 1_000
 
 /** Returns the picture. */
 export async function tell(say: Say): Promise<string> {
@@ -26,7 +26,7 @@ export async function tell(say: Say): Promise<string> {
     await swarm.announce()
     say('each has announced itself at the gateway nearest to it')
     const offers = await swarm.offers()
-    const { questions, missing } = await swarm.findAll(QUESTIONS_MOST)
+    const { questions, missing } = await swarm.findAll(MAX_QUESTIONS)
     say(`found at a gateway other than their own: ${peers.length - missing.length}`)
     say(`questions until then: ${questions}`)
     const panels = [

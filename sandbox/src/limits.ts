@@ -75,10 +75,10 @@ export function resolveLimits(base: Limits, overrides: Partial<Limits> | undefin
   const limits: Record<string, number> = { ...base }
   for (const [name, value] of Object.entries(overrides)) {
     if (value === undefined) continue
-    const most = MAXIMAL_LIMITS[name as keyof Limits]
-    if (most === undefined) throw new RangeError(`there is no limit named ${name}`)
-    if (!Number.isInteger(value) || value < 1 || value > most) {
-      throw new RangeError(`the limit ${name} must be an integer from 1 to ${most}, not ${value}`)
+    const max = MAXIMAL_LIMITS[name as keyof Limits]
+    if (max === undefined) throw new RangeError(`there is no limit named ${name}`)
+    if (!Number.isInteger(value) || value < 1 || value > max) {
+      throw new RangeError(`the limit ${name} must be an integer from 1 to ${max}, not ${value}`)
     }
     limits[name] = value
   }
@@ -156,7 +156,7 @@ export const ATTEMPT = {
   stepsPerMs: 12_500,
   /** Backoff in milliseconds for code whose attempt exceeded the limits. It doubles after each such attempt. */
   restMs: 1_000,
-  mostRestMs: 64_000,
+  maxRestMs: 64_000,
   /** The most codes whose backoff is tracked. */
   resting: 1_024,
   /** The most microseconds that an attempt is charged. Any more on the clock is assumed to be another process's time. */

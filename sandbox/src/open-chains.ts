@@ -12,16 +12,16 @@ interface Open<T> {
 export class OpenChains<T> {
   // The oldest first.
   readonly #chains = new Map<string, Open<T>>()
-  readonly #most: number
+  readonly #max: number
   readonly #expired: (begun: T) => void
   #timer: NodeJS.Timeout | undefined
 
   /**
-   * @param most milliseconds until a chain expires
+   * @param max milliseconds until a chain expires
    * @param expired called for each expired chain
    */
-  constructor(most: number, expired: (begun: T) => void) {
-    this.#most = most
+  constructor(max: number, expired: (begun: T) => void) {
+    this.#max = max
     this.#expired = expired
   }
 
@@ -62,15 +62,15 @@ export class OpenChains<T> {
   #watch(): void {
     const [oldest] = this.#chains.values()
     if (oldest === undefined || this.#timer !== undefined) return
-    const due = Math.max(1, oldest.since + this.#most - steadyMs())
-    this.#timer = setTimeout(() => this.#look(), due).unref()
+    const due = Math.max(1, oldest.since + this.#max - steadyMs())
+    this.#timer = setTimeout(() => this.#expire(), due).unref()
   }
 
-  #look(): void {
+  #expire(): void {
     this.#timer = undefined
     const now = steadyMs()
     for (const [name, { begun, since }] of this.#chains) {
-      if (since + this.#most > now) break
+      if (since + this.#max > now) break
       this.#chains.delete(name)
       this.#expired(begun)
     }

@@ -58,7 +58,9 @@ export function finished(
   const reader = new ValueReader(openMessage(second))
   const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
   const answer = within(reader, 'the reply', stateBytes, () => replySize(invocation))
-  const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as Asked[]).flatMap(apart)
+  const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[]).flatMap(
+    splitAction
+  )
   // A timer or a refused event has no reply.
   const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
   return {
@@ -110,9 +112,9 @@ function replySize({ event, state = null }: Invocation): number {
 }
 
 /** An action as it leaves the heap: comet.replyAll() names several capabilities. */
-type Asked = Action | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: readonly string[] })
+type RawAction = Action | (Omit<Action & { type: 'reply' }, 'capability'> & { capability: readonly string[] })
 
-function apart(action: Asked): Action | Action[] {
+function splitAction(action: RawAction): Action | Action[] {
   if (action.type !== 'reply' || typeof action.capability === 'string') return action as Action
   return action.capability.map((capability) => ({ ...action, capability }))
 }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { ATTEMPT, type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { joinMessages } from './machine/frame.ts'
-import { MAKING } from './machine/handlers.ts'
+import { CREATING_EVENTS } from './machine/handlers.ts'
 import type { MachineRequest } from './machine/outcome.ts'
 import { LruCache } from './pool/lru.ts'
 import { encodeMessages, encodeParts, type Part } from './values/encode.ts'
@@ -80,7 +80,7 @@ export function encodeInvocation(
   if (!isPlainObject(local)) throw new ValueError('local', 'is not a plain object')
   // The time travels outside the frame, so that the frame does not vary with it.
   if (!Number.isFinite(event.time)) throw new ValueError('the time', `is ${event.time}`)
-  const overlaid = MAKING.has(event.type)
+  const overlaid = CREATING_EVENTS.has(event.type)
   const [first, second] = argumentsOf(event)
   const passesCaller = first.name === CALLER || second.name === CALLER
   const object = [
@@ -124,14 +124,14 @@ function hasStandardShape(place: Coordinates | undefined): boolean {
   const { vector, height, error } = place
   return (
     Array.isArray(vector) &&
-    vector.length <= MOST_AXES &&
+    vector.length <= MAX_AXES &&
     Number.isFinite(height) &&
     Number.isFinite(error) &&
     vector.every(Number.isFinite)
   )
 }
 
-const MOST_AXES = 16
+const MAX_AXES = 16
 
 type Argument = Omit<Part, 'maxBytes'>
 

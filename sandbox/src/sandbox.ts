@@ -6,7 +6,7 @@ import type { Running } from './machine/chains.ts'
 import type { Decision, MachineReply, MachineRequest } from './machine/outcome.ts'
 import { OpenChains } from './open-chains.ts'
 import { Attempts } from './pool/attempts.ts'
-import type { WorkerId, Workplace } from './pool/job.ts'
+import type { Executor, WorkerId } from './pool/job.ts'
 import { EVENT_TYPES } from './pool/jobs.ts'
 import { OwnThread } from './pool/own-thread.ts'
 import { Pool } from './pool/pool.ts'
@@ -70,7 +70,7 @@ export async function createSandbox(options: SandboxOptions = {}): Promise<Sandb
 type EventRequest = Running['request']
 
 /** What the caller's thread keeps of a suspended handler. */
-interface Begun {
+interface SuspendedHandler {
   readonly invocation: Invocation
   readonly request: MachineRequest
   readonly fairness: string
@@ -78,14 +78,14 @@ interface Begun {
 }
 
 class MeteredSandbox implements Sandbox {
-  readonly #workplace: Workplace
+  readonly #workplace: Executor
   readonly #limits: Limits
   readonly #hashes = new Hashes()
-  readonly #chains = new OpenChains<Begun>(SANDBOX_LIMITS.chainMs, (begun) => this.#giveUp(begun))
+  readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (begun) => this.#giveUp(begun))
   #attempts: Attempts | undefined
   #next = 1
 
-  constructor(workplace: Workplace, limits: Limits, attempts?: Attempts) {
+  constructor(workplace: Executor, limits: Limits, attempts?: Attempts) {
     this.#workplace = workplace
     this.#limits = limits
     this.#attempts = attempts
@@ -176,12 +176,12 @@ class MeteredSandbox implements Sandbox {
     }
   }
 
-  #giveUp({ request, fairness, workerId }: Begun): void {
+  #giveUp({ request, fairness, workerId }: SuspendedHandler): void {
     this.#workplace.run({ ...request, type: 'drop', frame: NO_BYTES }, fairness, () => undefined, workerId)
   }
 
   // Converts a reply into an outcome. Most handlers finish without being suspended, and are never registered as open chains.
-  #outcome(reply: MachineReply, begun: Begun): Outcome {
+  #outcome(reply: MachineReply, begun: SuspendedHandler): Outcome {
     const { invocation, request } = begun
     const { limits } = request
     const name = String(request.chain)

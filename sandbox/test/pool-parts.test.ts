@@ -9,7 +9,7 @@ import { JobReceiver, JobSender } from '../src/pool/jobs.ts'
 import { LruCache } from '../src/pool/lru.ts'
 import { ReplyReceiver, ReplySender } from '../src/pool/replies.ts'
 import { RingWriter, ringMemory } from '../src/pool/ring.ts'
-import { Watch } from '../src/pool/watch.ts'
+import { Watchdog } from '../src/pool/watchdog.ts'
 
 function take<T>(queue: FairQueue<T>, count: number): (T | undefined)[] {
   return Array.from({ length: count }, () => queue.shift())
@@ -228,7 +228,7 @@ test('the watch finds a job stuck that made no progress in its time', (context) 
   context.mock.timers.enable({ apis: ['setTimeout'] })
   const seen = { progress: 0, timeoutMs: 1000 as number | undefined }
   let stuck = 0
-  const watch = new Watch(
+  const watch = new Watchdog(
     () => ({ ...seen }),
     () => stuck++
   )
@@ -245,7 +245,7 @@ test('the watch finds a job stuck that made no progress in its time', (context) 
 test('a watch that is begun again while it looks still looks once at a time', (context) => {
   context.mock.timers.enable({ apis: ['setTimeout'] })
   let looks = 0
-  const watch = new Watch(
+  const watch = new Watchdog(
     () => {
       looks++
       watch.begin(1000)
@@ -262,7 +262,7 @@ test('a watch that finds nothing running rests until it is begun again', (contex
   context.mock.timers.enable({ apis: ['setTimeout'] })
   let looks = 0
   let timeoutMs: number | undefined
-  const watch = new Watch(
+  const watch = new Watchdog(
     () => {
       looks++
       return { progress: 0, timeoutMs }

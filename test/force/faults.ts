@@ -16,8 +16,8 @@ export interface Struck {
 export interface Fault {
   readonly name: string
   /** The shortest and the longest time that it lasts, in milliseconds. */
-  readonly least: number
-  readonly most: number
+  readonly min: number
+  readonly max: number
   strike(cluster: Cluster, prng: Prng): Promise<Struck>
 }
 
@@ -38,8 +38,8 @@ function minority(names: readonly string[]): number {
 function killOf(name: string, count: (names: readonly string[]) => number): Fault {
   return {
     name,
-    least: 2_000,
-    most: 4_000,
+    min: 2_000,
+    max: 4_000,
     async strike(cluster, prng) {
       const out = some(count(cluster.names), cluster.names, prng)
       await cluster.kill(...out)
@@ -52,8 +52,8 @@ const kill = killOf('kill', minority)
 
 const blackout: Fault = {
   name: 'blackout',
-  least: 100,
-  most: 500,
+  min: 100,
+  max: 500,
   async strike(cluster) {
     await cluster.kill(...cluster.names)
     return { what: 'kill -9 of all', out: cluster.names, heal: () => cluster.up(...cluster.names) }
@@ -62,8 +62,8 @@ const blackout: Fault = {
 
 const pause: Fault = {
   name: 'pause',
-  least: 1_500,
-  most: 5_000,
+  min: 1_500,
+  max: 5_000,
   async strike(cluster, prng) {
     const out = some(1 + prng.below(minority(cluster.names)), cluster.names, prng)
     for (const name of out) cluster.pause(name)
@@ -76,8 +76,8 @@ const pause: Fault = {
 
 const partition: Fault = {
   name: 'partition',
-  least: 2_000,
-  most: 5_000,
+  min: 2_000,
+  max: 5_000,
   async strike(cluster, prng) {
     const few = some(minority(cluster.names), cluster.names, prng)
     const many = others(cluster.names, few)
@@ -89,8 +89,8 @@ const partition: Fault = {
 
 const partial: Fault = {
   name: 'partial',
-  least: 2_000,
-  most: 5_000,
+  min: 2_000,
+  max: 5_000,
   async strike({ proxies, names }, prng) {
     // At least one node still reaches all others.
     const apart = some(2 + prng.below(names.length - 2), names, prng)
@@ -104,8 +104,8 @@ const partial: Fault = {
 
 const clock: Fault = {
   name: 'clock',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike(cluster, prng) {
     const wrong = some(minority(cluster.names), cluster.names, prng).map(
       (name) => [name, prng.pick([-1, 1]) * prng.pick([20, 900, 86_400, 40_000_000])] as const
@@ -120,8 +120,8 @@ const clock: Fault = {
 
 const oneWay: Fault = {
   name: 'one-way',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike(cluster, prng) {
     const from = some(1, cluster.names, prng)
     const to = others(cluster.names, from)
@@ -139,8 +139,8 @@ const oneWay: Fault = {
 
 const flap: Fault = {
   name: 'flap',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike(cluster, prng) {
     const few = some(1, cluster.names, prng)
     const many = others(cluster.names, few)
@@ -160,8 +160,8 @@ const flap: Fault = {
 
 const reset: Fault = {
   name: 'reset',
-  least: 1_000,
-  most: 2_000,
+  min: 1_000,
+  max: 2_000,
   async strike(cluster, prng) {
     const few = some(1, cluster.names, prng)
     const resetting = setInterval(() => void cluster.proxies.break(few, others(cluster.names, few)), 250)
@@ -172,8 +172,8 @@ const reset: Fault = {
 
 const slow: Fault = {
   name: 'slow',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike({ proxies, names }, prng) {
     const delayMs = 10 + prng.below(70)
     await proxies.weather(names, names, { delayMs, jitterMs: delayMs })
@@ -184,8 +184,8 @@ const slow: Fault = {
 
 const loss: Fault = {
   name: 'loss',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike({ proxies, names }, prng) {
     const percent = 1 + prng.below(10)
     await proxies.weather(names, names, { loss: percent / 100, delayMs: 1 })
@@ -196,8 +196,8 @@ const loss: Fault = {
 
 const fullDisk: Fault = {
   name: 'full-disk',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike(cluster, prng) {
     const [name] = some(1, cluster.names, prng) as [string]
     const pid = cluster.pid(name)
@@ -228,8 +228,8 @@ async function fillDataFile(cluster: Cluster, name: string): Promise<void> {
 
 const damage: Fault = {
   name: 'damage',
-  least: 100,
-  most: 500,
+  min: 100,
+  max: 500,
   async strike(cluster, prng) {
     const out = some(1, cluster.names, prng)
     const [name] = out as [string]
@@ -243,8 +243,8 @@ const damage: Fault = {
 
 const readOnly: Fault = {
   name: 'read-only',
-  least: 2_000,
-  most: 4_000,
+  min: 2_000,
+  max: 4_000,
   async strike(cluster, prng) {
     const [name] = some(1, cluster.names, prng) as [string]
     const pid = cluster.pid(name)
@@ -258,8 +258,8 @@ const readOnly: Fault = {
 
 const wipe: Fault = {
   name: 'wipe',
-  least: 100,
-  most: 500,
+  min: 100,
+  max: 500,
   async strike(cluster, prng) {
     const name = prng.pick(cluster.names)
     await cluster.kill(name)
@@ -276,8 +276,8 @@ const wipe: Fault = {
 export function replacementOf(chosen?: string): Fault {
   return {
     name: 'replace',
-    least: 2_000,
-    most: 4_000,
+    min: 2_000,
+    max: 4_000,
     async strike(cluster, prng) {
       const name = chosen ?? prng.pick(cluster.names)
       const id = await cluster.lose(name)
@@ -294,8 +294,8 @@ export function replacementOf(chosen?: string): Fault {
 function restartOf(name: string): Fault {
   return {
     name: 'restart',
-    least: 0,
-    most: 0,
+    min: 0,
+    max: 0,
     async strike(cluster) {
       await cluster.stop(name)
       return { what: `SIGTERM ${name}`, out: [name], heal: () => cluster.up(name) }

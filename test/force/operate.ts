@@ -80,11 +80,11 @@ function nameOf({ check, key, message }: Violation): string {
 
 /** Wraps a fault so that it ends only when all copies are restored. A fault with a duration lasts `lastingMs`. */
 function untilHealthy(fault: Fault, lastingMs: number): Fault {
-  const ms = fault.most === 0 ? 0 : lastingMs
+  const ms = fault.max === 0 ? 0 : lastingMs
   return {
     name: fault.name,
-    least: ms,
-    most: ms,
+    min: ms,
+    max: ms,
     async strike(cluster, prng) {
       const struck = await fault.strike(cluster, prng)
       const heal = async (): Promise<unknown> => {

@@ -109,7 +109,7 @@ export async function checkAgain(cluster: Cluster, { history }: Round): Promise<
 export async function strike(fault: Fault, cluster: Cluster, prng: Prng): Promise<Episode> {
   const from = performance.now()
   const { what, out, heal } = await fault.strike(cluster, prng)
-  await setTimeout(fault.least + prng.below(fault.most - fault.least))
+  await setTimeout(fault.min + prng.below(fault.max - fault.min))
   const endedAt = performance.now()
   const how = await heal()
   return {

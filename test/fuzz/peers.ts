@@ -9,7 +9,7 @@ import { ping } from '@libp2p/ping'
 import { tcp } from '@libp2p/tcp'
 import { yamux } from '@libp2p/yamux'
 import { createLibp2p } from 'libp2p'
-import { HALLEY_PROTOCOL, LARGE_PROTOCOL, MEETING_PROTOCOL } from '../../packages/network/src/protocol.ts'
+import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, LARGE_PROTOCOL } from '../../packages/network/src/protocol.ts'
 import { bytes } from './odd.ts'
 import { meet } from './protocols/greeting.ts'
 import type { Session, Turn } from './session.ts'
@@ -43,7 +43,7 @@ export class Peers {
       peers.members.push(await peers.#host(key, session.place.hostOf(number), true))
     }
     peers.#free.push(...peers.members.slice(STEADY))
-    await peers.answer('greeting', MEETING_PROTOCOL, (turn, wire, host, connection) =>
+    await peers.answer('greeting', HANDSHAKE_PROTOCOL, (turn, wire, host, connection) =>
       meet(turn, wire, { host, connection, side: 1, isOdd: turn.round > 0 && turn.random.chance(0.2) })
     )
 
@@ -111,7 +111,7 @@ export class Peers {
   /** Meets the node by the rules. */
   async greet(host: Host, connection: Connection): Promise<Connection> {
     await this.#session.turn('greeting', 'by the rules', async (turn) => {
-      const wire = Wire.over(turn, await streamOn(turn, connection, MEETING_PROTOCOL))
+      const wire = Wire.over(turn, await streamOn(turn, connection, HANDSHAKE_PROTOCOL))
       await meet(turn, wire, { host, connection, side: 0, isOdd: false })
     })
     return connection

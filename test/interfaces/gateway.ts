@@ -2,7 +2,7 @@
 // metrics.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { FastifyInstance } from 'fastify'
-import { BittorrentCounts, figuresOf } from '../../packages/bittorrent/src/counts.ts'
+import { BittorrentCounts, metricsOf } from '../../packages/bittorrent/src/counts.ts'
 import type { RouteDescription } from '../../packages/gateway/src/routes/description.ts'
 import { startGateway } from '../../packages/gateway/src/start.ts'
 import { FakeNode, GOT } from '../../packages/gateway/test/fake-node.ts'
@@ -99,7 +99,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
         ).map((one) => `${name} body ${one}: JSON`)
       )
     }
-    gateway.show(figuresOf(new BittorrentCounts(), { swarms: () => 0, peers: () => 0, nodes: () => 0 }))
+    gateway.show(metricsOf(new BittorrentCounts(), { swarms: () => 0, peers: () => 0, nodes: () => 0 }))
     const metrics = metricsIn((await ask(gateway.url, 'GET', '/metrics')).text)
     return { lines: [...lines, ...metrics.flatMap(metricLines)], routes, metrics }
   } finally {

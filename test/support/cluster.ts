@@ -14,7 +14,7 @@ import {
   decodeValue,
   encodeRecord,
   encodeValue,
-  isNothing,
+  isEmptyRecord,
   type Key,
   type Message,
   NO_USAGE,
@@ -23,7 +23,7 @@ import {
   type PutRequest,
   type Value
 } from '@halley/model'
-import { type Input, Node, type NodeInit, type NodeOptions, type Seen } from '@halley/node'
+import { type Input, Node, type NodeInit, type NodeOptions, type WatchCursor } from '@halley/node'
 import type { Invocation, Outcome } from '@halley/objects'
 import { actor } from '../../packages/model/test/words.ts'
 import type { NodeLike } from '../../packages/simulator/src/world/host.ts'
@@ -55,7 +55,7 @@ export class Cluster {
   readonly traffic: string[] = []
   /** The values that watchers were shown. */
   readonly seen: Value[] = []
-  #lastSeen: Seen | undefined
+  #lastSeen: WatchCursor | undefined
   readonly #world: PerfectWorld
   readonly #responses = new Map<number, ClientResponse>()
   #nextRequest = 1
@@ -197,7 +197,7 @@ export class Cluster {
   /** Record and local state on the node's disk, in hex. */
   bytes(name: NodeId, key: Key): string {
     const { record, local } = this.#world.host(name).disk.copy(key)
-    const parts = [isNothing(record) ? null : encodeRecord(record), local]
+    const parts = [isEmptyRecord(record) ? null : encodeRecord(record), local]
     return parts.map((part) => Buffer.from(part ?? []).toString('hex')).join('/')
   }
 

@@ -148,7 +148,7 @@ const AT_REST = 0.03
 /** A new node looks itself up again after 1 and 4 seconds, so one quiet sample is not enough. */
 const QUIET_LOOKS = 3
 /** After this many samples, or LOOKS_A_NODE per node in a large network, measuring starts even if the nodes are not idle. */
-const LEAST_LOOKS = 30
+const MIN_LOOKS = 30
 const LOOKS_A_NODE = 2
 
 /**
@@ -156,7 +156,7 @@ const LOOKS_A_NODE = 2
  * count as the cost of requests.
  */
 export async function settle({ pids, size }: Network, quietLooks = QUIET_LOOKS): Promise<void> {
-  const most = Math.max(LEAST_LOOKS, LOOKS_A_NODE * size)
+  const most = Math.max(MIN_LOOKS, LOOKS_A_NODE * size)
   for (let looks = 0, quiet = 0; looks < most && quiet < quietLooks; looks++) {
     const { cpuSeconds, seconds } = await watch(pids, () => setTimeout(LOOK_MS))
     // On platforms without these figures, this is NaN, and counts as quiet.

@@ -87,7 +87,7 @@ const OBJECTS = { count: 50, valueBytes: 128 }
 const IN_FLIGHT = [1, 32] as const
 
 /** A slow machine takes fewer rounds, so that the suite ends in time. The second size needs five minutes of it. */
-const MOST_MS = 14 * 60_000
+const MAX_MS = 14 * 60_000
 const NEXT_SIZE_MS = 5 * 60_000
 
 interface Plan {
@@ -126,7 +126,7 @@ export async function bench(input = '', isShort = false): Promise<PeersResult> {
   let rounds = plan.rounds
   const begun = performance.now()
   for (const [at, nodes] of sizes.entries()) {
-    const endMs = begun + MOST_MS - NEXT_SIZE_MS * (sizes.length - 1 - at)
+    const endMs = begun + MAX_MS - NEXT_SIZE_MS * (sizes.length - 1 - at)
     await using opened = new AsyncDisposableStack()
     const measured = []
     for (const peer of there) {

@@ -20,7 +20,7 @@ const TURN_SECONDS = 8
 
 /** The run is measured in slices of a minute, or in six if it is short. */
 const SLICE_SECONDS = 60
-const LEAST_SLICES = 6
+const MIN_SLICES = 6
 
 const PASSIVE: Objects = { prefix: 'passive', count: 1_000, valueBytes: 1_000 }
 const ACTIVE: Objects = { ...PASSIVE, prefix: 'active', code: HANDLERS.greeting }
@@ -66,7 +66,7 @@ export async function bench(input = '30', isShort = false): Promise<SoakResult> 
   const passive = figure(SHARE * (await highest(0, PASSIVE)))
   const active = figure(SHARE * (await highest(1, ACTIVE)))
   const perSecond = { passive, active }
-  const seconds = Math.min(SLICE_SECONDS, (60 * minutes) / LEAST_SLICES)
+  const seconds = Math.min(SLICE_SECONDS, (60 * minutes) / MIN_SLICES)
   const slices: Slice[] = []
   for (let at = 0; at < Math.round((60 * minutes) / seconds); at++) {
     const { latencies, failures } = await ask(network, perSecond, seconds, `slice ${at}`)

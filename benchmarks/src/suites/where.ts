@@ -74,13 +74,13 @@ function rowOf(
 }
 
 /** Parts that take less than this share of every request are added up. */
-const LEAST_SHARE = 0.05
+const MIN_SHARE = 0.05
 
 export function show(rows: readonly WhereRow[]): string {
   const microsOf = ({ parts }: WhereRow, name: string): number =>
     parts.find(({ part }) => part === name)?.micros ?? 0
   const names = [...new Set(rows.flatMap(({ parts }) => parts.map(({ part }) => part)))]
-  const large = names.filter((name) => rows.some((row) => microsOf(row, name) >= LEAST_SHARE * row.cpuMicros))
+  const large = names.filter((name) => rows.some((row) => microsOf(row, name) >= MIN_SHARE * row.cpuMicros))
   const small = (row: WhereRow): number =>
     sum(row.parts.filter(({ part }) => !large.includes(part)).map(({ micros }) => micros))
   return [

@@ -26,7 +26,7 @@ interface Known {
   begun: number
 }
 
-export function careful<What, Found>(store: Store<What, Found>): Client<What, Found> {
+export function withReadBeforeWrite<What, Found>(store: Store<What, Found>): Client<What, Found> {
   const keys = new Map<string, Known>()
 
   const put = async (key: string, what: What): Promise<void> => {

@@ -1,7 +1,7 @@
 // Benchmark adapter for Halley as a server: `halley start`, with a client in another process that uses the HTTP gateway. Values are
 // strings, because the gateway takes JSON.
 import { LAUNCHER, Program } from '../../../test/support/program.ts'
-import { careful } from './careful.ts'
+import { withReadBeforeWrite } from './careful.ts'
 import { httpClient } from './program.ts'
 import { absent, type Start } from './system.ts'
 
@@ -30,7 +30,7 @@ export async function startHalley(
 export const start: Start = async ({ bootstrap, data }) => {
   const node = await startHalley(data, bootstrap)
   const http = httpClient(node.http)
-  const client = careful<string, unknown>({
+  const client = withReadBeforeWrite<string, unknown>({
     put: async (key, body, context) => {
       const type = { 'content-type': 'application/json' }
       const headers = context === undefined ? type : { ...type, 'halley-context': context }

@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Value } from 'halley'
 import { importPackage } from '../checkout.ts'
-import { careful } from './careful.ts'
+import { withReadBeforeWrite } from './careful.ts'
 import { absent, type Start } from './system.ts'
 
 type Gateway = typeof import('../../../packages/gateway/src/index.ts')
@@ -13,7 +13,7 @@ type Gateway = typeof import('../../../packages/gateway/src/index.ts')
 export const start: Start = async ({ bootstrap, data, quorum, checkout }) => {
   const { createNode } = await importPackage<typeof import('halley')>('halley', checkout)
   const node = await createNode({ data, bootstrap, ...quorum })
-  const client = careful<{ value: Uint8Array } | { code: string }, Value | undefined>({
+  const client = withReadBeforeWrite<{ value: Uint8Array } | { code: string }, Value | undefined>({
     put: async (key, what, context) =>
       (await node.put(key, context === undefined ? what : { ...what, context })).context,
     get: async (key) => {

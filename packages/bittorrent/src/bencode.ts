@@ -19,7 +19,7 @@ export const BENCODE_DEPTH = 32
 /** Allowed digits in the length of a string. No packet or request is that long. */
 const LENGTH_DIGITS = 7
 /** The largest sequence number of BEP 44. No other integer is larger. */
-const INTEGER_MOST = 2n ** 63n - 1n
+const MAX_INTEGER = 2n ** 63n - 1n
 const INTEGER_CHARACTERS = 20
 
 const MINUS = 0x2d
@@ -169,7 +169,7 @@ class Decoder {
     this.#at++
     if (text === undefined) return negative ? -value : value
     const large = BigInt(text)
-    if (large > INTEGER_MOST || large < -INTEGER_MOST - 1n)
+    if (large > MAX_INTEGER || large < -MAX_INTEGER - 1n)
       throw this.#invalid('an integer of more than 64 bits')
     return large
   }

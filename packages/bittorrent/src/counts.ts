@@ -70,7 +70,7 @@ export class BittorrentCounts extends Counts<BittorrentCount> {
 }
 
 /** A counter or a gauge for metrics. */
-export interface Figure {
+export interface Metric {
   readonly name: string
   readonly help: string
   /** A counter starts at 0 and only grows. */
@@ -79,19 +79,19 @@ export interface Figure {
 }
 
 /** @param held the values of the gauges */
-export function figuresOf(
+export function metricsOf(
   counts: BittorrentCounts,
   held: { readonly swarms: () => number; readonly peers: () => number; readonly nodes: () => number }
-): Figure[] {
+): Metric[] {
   const counters = Object.entries(BITTORRENT_COUNTS).map(
-    ([name, help]): Figure => ({
+    ([name, help]): Metric => ({
       name: `bittorrent_${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}`,
       help,
       kind: 'counter',
       read: () => counts.all()[name as BittorrentCount]
     })
   )
-  const gauge = (name: string, help: string, read: () => number): Figure => ({
+  const gauge = (name: string, help: string, read: () => number): Metric => ({
     name: `bittorrent_${name}`,
     help,
     kind: 'gauge',

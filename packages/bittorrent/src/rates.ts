@@ -4,7 +4,7 @@
 // bucket is more than half full, which leaves the other half to the others.
 import { LruMap, type Rate, TokenBucket } from '@halley/model'
 import { holderOf, isLocal } from './addresses.ts'
-import { ADDRESSES_MOST } from './mainline/limits.ts'
+import { MAX_ADDRESSES } from './mainline/limits.ts'
 
 export interface Rates {
   /** Requests per second from one address. */
@@ -23,7 +23,7 @@ export class RateLimit {
   readonly #all: TokenBucket
   /** Tokens of the common bucket that local addresses cannot borrow. */
   readonly #reserve: number
-  readonly #addresses = new LruMap<string, TokenBucket>(ADDRESSES_MOST)
+  readonly #addresses = new LruMap<string, TokenBucket>(MAX_ADDRESSES)
 
   constructor({ address, all, burst }: Rates, now: number) {
     this.#address = { size: address * burst, gain: address, everyMs: 1_000 }

@@ -2,7 +2,7 @@
 // `halley start --bittorrent … --tracker …` starts it after the node, and stops it before.
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode } from 'halley'
-import { BittorrentCounts, type Figure, figuresOf } from './counts.ts'
+import { BittorrentCounts, type Metric, metricsOf } from './counts.ts'
 import { HalleyItems } from './items/halley-items.ts'
 import { type Mainline, startMainline } from './mainline/start.ts'
 import type { RateOptions } from './rates.ts'
@@ -36,7 +36,7 @@ export interface Bittorrent {
   /** HOST:PORT of all trackers. */
   readonly trackers: readonly string[]
   /** Counters and gauges for metrics. */
-  readonly figures: readonly Figure[]
+  readonly figures: readonly Metric[]
   /** Takes no more requests. Resolves when all pending announcements are durable. Idempotent. */
   stop(): Promise<void>
 }
@@ -74,7 +74,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   let stopped: Promise<void> | undefined
   return {
     mainline: mainline?.addresses ?? [],
-    figures: figuresOf(counts, {
+    figures: metricsOf(counts, {
       swarms: () => swarms.remembered.swarms,
       peers: () => swarms.remembered.peers,
       nodes: () => mainline?.nodes() ?? 0

@@ -24,9 +24,9 @@ export interface Announcement {
   readonly rttMs?: number
 }
 
-export interface Wanted {
+export interface PeerQuery {
   /** Largest number of peers. */
-  readonly most: number
+  readonly max: number
   readonly family: 4 | 6
   /** Whether seeds come first, as downloading peers need them. Absent if it is unknown what the client needs: then both are mixed. */
   readonly seedsFirst?: boolean
@@ -43,21 +43,21 @@ export interface Swarms {
   /** Resolves when the announcement is durable (docs/bittorrent.md). */
   announce(infoHash: Uint8Array, peer: PeerAddress, what: Announcement): Promise<void>
   /**
-   * Peers for the client at `asker`: most of them near the client, and some at random. The answer comes without a promise if it is cached.
+   * Peers for the client at `requester`: most of them near the client, and some at random. The answer comes without a promise if it is cached.
    * An unknown swarm has no peers.
    */
   peers(
     infoHash: Uint8Array,
-    asker: PeerAddress,
-    want: Wanted
+    requester: PeerAddress,
+    want: PeerQuery
   ): readonly SwarmPeer[] | Promise<readonly SwarmPeer[]>
   /**
    * All peers of the swarm, to count them. If this method is missing, callers count the result of `peers`.
-   * @param most about how many are needed; the result may have more
+   * @param max about how many are needed; the result may have more
    */
-  everybody?(infoHash: Uint8Array, family: 4 | 6, most: number): Promise<readonly SwarmPeer[]>
+  allPeers?(infoHash: Uint8Array, family: 4 | 6, max: number): Promise<readonly SwarmPeer[]>
   /** @param ip the address of the client that asks */
   scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
-  /** At most `most` info-hashes of swarms of which this gateway knows peers (BEP 51). */
-  sample(most: number): readonly Uint8Array[]
+  /** At most `max` info-hashes of swarms of which this gateway knows peers (BEP 51). */
+  sample(max: number): readonly Uint8Array[]
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect } from 'node:net'
 import { test } from 'node:test'
 import { encode } from '../src/bencode.ts'
-import { BittorrentCounts, figuresOf } from '../src/counts.ts'
+import { BittorrentCounts, metricsOf } from '../src/counts.ts'
 import { ANNOUNCEMENTS, PROOF_MS } from '../src/mainline/limits.ts'
 import { TrackerCore } from '../src/tracker/core.ts'
 import { httpTracker } from '../src/tracker/http-tracker.ts'
@@ -30,11 +30,11 @@ test('counts: packets, queries and answers of the Mainline node are counted', as
 
 test('counts: refused announcements and shortened answers are counted', async () => {
   const wired = new Wired()
-  const most = ANNOUNCEMENTS.address * ANNOUNCEMENTS.burst
-  for (let time = 0; time < most + 3; time++)
+  const max = ANNOUNCEMENTS.address * ANNOUNCEMENTS.burst
+  for (let time = 0; time < max + 3; time++)
     await wired.ask('announce_peer', { info_hash: HASH, port: 1, token: 'wrong' }, '8.8.4.4')
   const { refusedOften, refusedWrong } = wired.counts.all()
-  assert.deepEqual([refusedOften, refusedWrong], [3, most])
+  assert.deepEqual([refusedOften, refusedWrong], [3, max])
   await wired.swarms.announce(HASH, { ip: '8.8.4.4', port: 1 }, {})
   for (let port = 1; port < 50; port++) await wired.swarms.announce(HASH, { ip: '8.8.8.8', port }, {})
   await wired.ask('get_peers', { info_hash: HASH }, '1.1.1.1')
@@ -71,7 +71,7 @@ test('counts: connections beyond the limit of the tracker are counted', async (t
 test('counts: each count is a figure for metrics', async () => {
   const counts = new BittorrentCounts()
   counts.add('getPeers', 5)
-  const figures = figuresOf(counts, { swarms: () => 1, peers: () => 2, nodes: () => 3 })
+  const figures = metricsOf(counts, { swarms: () => 1, peers: () => 2, nodes: () => 3 })
   const read = Object.fromEntries(figures.map(({ name, read }) => [name, read()]))
   assert.equal(read.bittorrent_get_peers, 5)
   assert.deepEqual([read.bittorrent_swarms, read.bittorrent_peers, read.bittorrent_mainline_nodes], [1, 2, 3])

@@ -10,10 +10,10 @@ import { CHALLENGES, ITEMS_IN_FLIGHT } from '../src/mainline/limits.ts'
 import { startMainline } from '../src/mainline/start.ts'
 import { RateLimit } from '../src/rates.ts'
 import { SwarmKeeper } from '../src/swarm/keeper.ts'
-import { READS_MOST } from '../src/swarm/limits.ts'
+import { MAX_READS } from '../src/swarm/limits.ts'
 import { TrackerCore } from '../src/tracker/core.ts'
 import { httpTracker } from '../src/tracker/http-tracker.ts'
-import { IN_FLIGHT_MOST } from '../src/tracker/limits.ts'
+import { MAX_IN_FLIGHT } from '../src/tracker/limits.ts'
 import { Proxies } from '../src/tracker/proxies.ts'
 import { startTracker } from '../src/tracker/start.ts'
 import { listenUdp } from '../src/udp.ts'
@@ -62,7 +62,7 @@ test('one address cannot take all connections of the HTTP tracker', manyAddresse
 test('one address cannot take all requests in flight of the trackers', async () => {
   const { swarms } = recorded()
   const core = new TrackerCore({ ...swarms, scrape: never }, Boolean, () => 0)
-  for (let count = 0; count < IN_FLIGHT_MOST; count++) core.scrape('10.0.0.1', [HASH]).catch(() => {})
+  for (let count = 0; count < MAX_IN_FLIGHT; count++) core.scrape('10.0.0.1', [HASH]).catch(() => {})
   await assert.rejects(core.announce({ ip: '10.0.0.1', port: 1 }, { infoHash: HASH }), { code: 'SWARM_BUSY' })
   assert.deepEqual((await core.announce({ ip: '10.0.0.2', port: 1 }, { infoHash: HASH })).peers, [])
 })
@@ -70,8 +70,8 @@ test('one address cannot take all requests in flight of the trackers', async () 
 test('one address cannot take all reads of swarms by asking for unknown ones', async () => {
   const get = async (key: string) => (key.includes(HASH.toString('hex')) ? { found: false } : never())
   const keeper = new SwarmKeeper({ get } as unknown as HalleyNode, { code: '' })
-  const ask = async (ip: string, hash: Buffer) => keeper.peers(hash, { ip, port: 1 }, { most: 1, family: 4 })
-  for (let count = 0; count < READS_MOST; count++) ask('8.8.8.8', hashOf(count)).catch(() => {})
+  const ask = async (ip: string, hash: Buffer) => keeper.peers(hash, { ip, port: 1 }, { max: 1, family: 4 })
+  for (let count = 0; count < MAX_READS; count++) ask('8.8.8.8', hashOf(count)).catch(() => {})
   await assert.rejects(ask('8.8.8.8', hashOf(-1)), { code: 'SWARM_BUSY' })
   await assert.rejects(keeper.scrape(hashOf(-2), '8.8.8.8'), { code: 'SWARM_BUSY' })
   assert.deepEqual(await ask('8.8.4.4', HASH), [])

@@ -2,7 +2,6 @@
 // exit code is 2.
 import { isIP } from 'node:net'
 import {
-  bareText,
   decodeContext,
   ModelError,
   orderedKey,
@@ -11,6 +10,7 @@ import {
   parseKey,
   parsePin,
   parseQuorum,
+  trimPasted,
   type Value
 } from '@halley/model'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -31,7 +31,7 @@ export function durationArgument(text: string): string {
 
 /** A name or a token without spaces. Quotes and spaces around it, which often come from copying, are removed. */
 export function tokenArgument(text: string): string {
-  const token = bareText(text)
+  const token = trimPasted(text)
   if (token !== '') return token
   throw new InvalidArgumentError('It is empty.')
 }
@@ -53,23 +53,23 @@ export function checkContext(
 
 /** The hash of an object's code. It may begin with `sha256`, as `inspect` prints it. */
 export function pinArgument(text: string): string {
-  const hash = bareText(text).toLowerCase()
+  const hash = trimPasted(text).toLowerCase()
   return checked(() => parsePin(hash.replace(/^sha-?256[\s:]+/, '')))
 }
 
-export function wholeArgument(text: string, least: number, most: number): number {
-  const typed = bareText(text)
+export function integerArgument(text: string, min: number, max: number): number {
+  const typed = trimPasted(text)
   const number = /^\d{1,15}$/.test(typed) ? Number(typed) : Number.NaN
-  if (number >= least && number <= most) return number
-  throw new InvalidArgumentError(`A whole number from ${least} to ${most} is allowed.`)
+  if (number >= min && number <= max) return number
+  throw new InvalidArgumentError(`A whole number from ${min} to ${max} is allowed.`)
 }
 
 /** The value of an option. It is wrapped, because commander treats a plain null as an absent option. */
-export interface Given {
+export interface OptionValue {
   readonly value: Value
 }
 
-export function jsonArgument(text: string): Given {
+export function jsonArgument(text: string): OptionValue {
   // On Windows, the shell passes single quotes on. JSON never begins with one, so they can be removed.
   const json = text.trim().replace(/^['‘](.*)['’]$/s, '$1')
   try {
@@ -85,14 +85,14 @@ export function jsonArgument(text: string): Given {
 function jsonAdvice(text: string): string {
   if (/^[[{][^"]*$/.test(text))
     return 'Names and strings need double quotes; if the shell removes them, as on Windows, write each as \\".'
-  const quoted = JSON.stringify(bareText(text))
+  const quoted = JSON.stringify(trimPasted(text))
   const short = quoted.length <= 60 && !/['{[]/.test(quoted) ? quoted : '"text"'
   return `Write '${short}' for a string: the single quotes make the shell keep the double ones.`
 }
 
 /** The address of a node, such as `https://10.0.0.1:7070`, `localhost:7070` or `https://example.org/halley/`, as a URL without a trailing slash. */
 export function nodeArgument(text: string): string {
-  const typed = bareText(text)
+  const typed = trimPasted(text)
   const isHostPort = /^[^/@]+:\d+(?:\/|$)/.test(typed) && !/^https?:/i.test(typed)
   const url = URL.parse(isHostPort ? `http://${typed}` : typed)
   if (
@@ -115,7 +115,7 @@ export interface HostPort {
 
 /** `127.0.0.1:7070`, `[::1]:7070` or `localhost:0`, also written as a URL. */
 export function hostPortArgument(text: string): HostPort {
-  const typed = bareText(text).replace(/^(?:http|udp):\/\/([^/]*)\/?$/i, '$1')
+  const typed = trimPasted(text).replace(/^(?:http|udp):\/\/([^/]*)\/?$/i, '$1')
   const found = /^(?:\[([0-9a-fA-F:.]+(?:%[\w.-]+)?)\]|([^:/\s[\]]+)):(\d{1,5})$/.exec(typed)
   const host = found?.[1] ?? found?.[2]
   const port = Number(found?.[3])
@@ -128,17 +128,17 @@ export function hostPortArgument(text: string): HostPort {
 }
 
 /** The values of a repeatable option. One use may list several, separated by commas, spaces or line ends. */
-export function collected(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), ...bareText(text).split(/[\s,;]+/)]
+export function collectValues(text: string, before: readonly string[] | undefined): string[] {
+  return [...(before ?? []), ...trimPasted(text).split(/[\s,;]+/)]
 }
 
 /** The values of a repeatable option that names proxies: addresses, and ranges of them. */
 export function proxiesArgument(text: string, before: readonly string[] | undefined): string[] {
-  const proxies = collected(text, before)
+  const proxies = collectValues(text, before)
   for (const proxy of proxies) {
     const [address = '', bits = '0', ...rest] = proxy.split('/')
-    const most = { 0: -1, 4: 32, 6: 128 }[isIP(address)] as number
-    if (rest.length > 0 || !/^\d{1,3}$/.test(bits) || Number(bits) > most)
+    const max = { 0: -1, 4: 32, 6: 128 }[isIP(address)] as number
+    if (rest.length > 0 || !/^\d{1,3}$/.test(bits) || Number(bits) > max)
       throw new InvalidArgumentError('Write an address, or a range such as 10.0.0.0/8 or fd00::/8.')
   }
   return proxies
@@ -146,7 +146,7 @@ export function proxiesArgument(text: string, before: readonly string[] | undefi
 
 /** The values of a repeatable option that names the origins of web pages, in the form in which browsers send them. */
 export function originsArgument(text: string, before: readonly string[] | undefined): string[] {
-  return collected(text, before).map((typed) => {
+  return collectValues(text, before).map((typed) => {
     if (typed === '*') return typed
     const url = URL.parse(typed)
     // With a path, or with `*` inside the name, it could never match a page's origin.

@@ -15,7 +15,7 @@ export interface Target {
   readonly token?: string
 }
 
-export interface Question {
+export interface ApiRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
   readonly path: string
   readonly context?: string
@@ -59,7 +59,7 @@ const MISSED_HEARTBEATS = 3
  * Sends the request once.
  * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
  */
-export async function ask(target: Target, question: Question): Promise<Reply> {
+export async function ask(target: Target, question: ApiRequest): Promise<Reply> {
   const response = await exchange(target, question)
   const { statusCode: status = 0, headers } = response
   const body = await bodyOf(target, question, response)
@@ -72,7 +72,7 @@ export async function ask(target: Target, question: Question): Promise<Reply> {
 export async function* download(
   target: Target,
   type: string,
-  wanted: Omit<Question, 'method'>
+  wanted: Omit<ApiRequest, 'method'>
 ): AsyncGenerator<Uint8Array> {
   const question = { ...wanted, method: 'GET' } as const
   const response = await exchange(target, question)
@@ -138,7 +138,7 @@ export function conditionQuery({
 }
 
 /** Resolves when the answer begins. */
-async function exchange({ node, token }: Target, question: Question): Promise<IncomingMessage> {
+async function exchange({ node, token }: Target, question: ApiRequest): Promise<IncomingMessage> {
   const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = question
   const { hostname, port, protocol, pathname } = new URL(node)
   // Most nodes are reached without TLS, and commands start faster without loading it.
@@ -172,7 +172,7 @@ async function exchange({ node, token }: Target, question: Question): Promise<In
 }
 
 function headersOf(
-  question: Question,
+  question: ApiRequest,
   token: string | undefined,
   body: string | undefined
 ): Record<string, string | number> {
@@ -198,7 +198,7 @@ function headersOf(
 /** The JSON of a successful answer. @throws CliError for any other */
 async function bodyOf(
   { node }: Target,
-  question: Question,
+  question: ApiRequest,
   response: IncomingMessage
 ): Promise<Record<string, unknown>> {
   const { statusCode: status = 0 } = response
@@ -222,7 +222,7 @@ async function bodyOf(
 }
 
 /** An older node knows neither the routes for ordered objects, nor the parameter and the property `ordered`. */
-function lacksOrdered({ path }: Question, code: unknown, message: unknown): boolean {
+function lacksOrdered({ path }: ApiRequest, code: unknown, message: unknown): boolean {
   if (code === 'ROUTE_UNKNOWN') return /^\/v1\/(?:ordered|groups|recover)\b/.test(path)
   return code === 'REQUEST_INVALID' && /unknown (?:query parameter|property) "ordered"/.test(String(message))
 }
@@ -262,11 +262,11 @@ function positionOf(message: string, { line, column }: Record<string, unknown>):
   return `, at line ${line}, column ${column}`
 }
 
-function doubtOf({ method, isOneOfMany }: Question): string {
+function doubtOf({ method, isOneOfMany }: ApiRequest): string {
   return method === 'GET' || isOneOfMany ? '' : '; the request may have been carried out'
 }
 
-function unreachable(node: string, question: Question, error: unknown): CliError {
+function unreachable(node: string, question: ApiRequest, error: unknown): CliError {
   const { code, message } = error as NodeJS.ErrnoException
   let why = message
   if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'

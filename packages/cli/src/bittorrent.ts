@@ -3,9 +3,9 @@
 import type { Bittorrent, BittorrentOptions } from '@halley/bittorrent'
 import type { Command } from 'commander'
 import type { HalleyNode } from 'halley'
-import { collected, hostPortArgument, proxiesArgument } from './arguments.ts'
+import { collectValues, hostPortArgument, proxiesArgument } from './arguments.ts'
 import { readCode } from './files.ts'
-import { wholeOption } from './options.ts'
+import { integerOption } from './options.ts'
 
 export interface BittorrentArguments {
   readonly bittorrent?: readonly string[]
@@ -41,7 +41,7 @@ export function withBittorrent(command: Command): Command {
     )
     .option('--tracker-object <file>', 'code of the object that keeps a swarm (default: the built-in one)')
     .addOption(
-      wholeOption(
+      integerOption(
         '--announce-rate <number>',
         'BitTorrent announcements per second from one address',
         [1, 1_000_000],
@@ -49,7 +49,7 @@ export function withBittorrent(command: Command): Command {
       )
     )
     .addOption(
-      wholeOption(
+      integerOption(
         '--announce-rate-all <number>',
         'BitTorrent announcements per second from all addresses together',
         [1, 1_000_000],
@@ -101,5 +101,5 @@ function hostPort(text: string): string {
 }
 
 function eachHostPort(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), ...collected(text, undefined).map(hostPort)]
+  return [...(before ?? []), ...collectValues(text, undefined).map(hostPort)]
 }

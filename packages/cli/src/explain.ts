@@ -8,13 +8,13 @@ export function explain(error: unknown, asJson: boolean): string {
   return asJson ? JSON.stringify({ error: described(error) }) : sentence(error)
 }
 
-interface Described {
+interface ErrorDescription {
   readonly code: string
   readonly message: string
   readonly advice?: string
 }
 
-function described(error: unknown): Described {
+function described(error: unknown): ErrorDescription {
   const { code, details } = error as { code?: unknown; details?: object }
   const message = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ')
   if (typeof code !== 'string') return { code: 'INTERNAL', message: `unexpected: ${message}` }

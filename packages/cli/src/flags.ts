@@ -10,7 +10,7 @@ import {
   TTL_MS
 } from '@halley/model'
 import { type Command, Option } from 'commander'
-import { collected, durationArgument, tokenArgument, wholeArgument } from './arguments.ts'
+import { collectValues, durationArgument, integerArgument, tokenArgument } from './arguments.ts'
 
 type ValueOf<Row extends OptionRow> = {
   switch: boolean
@@ -71,7 +71,7 @@ function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option
     case 'name':
       return flag(row.text).argParser(tokenArgument)
     case 'list':
-      return flag(`${row.text}; repeatable`).argParser(collected)
+      return flag(`${row.text}; repeatable`).argParser(collectValues)
     case 'choice':
       return new Option(row.flag, row.text).choices(row.choices).default(row.default)
     case 'duration':
@@ -79,9 +79,9 @@ function flagOf(row: OptionRow, table: OptionTable, unset = row.default): Option
     case 'number': {
       const [min, max] = row.range
       if (min > 0)
-        return flag(row.text, `${min} to ${max}`).argParser((text) => wholeArgument(text, min, max))
+        return flag(row.text, `${min} to ${max}`).argParser((text) => integerArgument(text, min, max))
       return flag(row.text, `1 to ${max}, or off`).argParser((text) =>
-        /^\s*off\s*$/i.test(text) ? 0 : wholeArgument(text, 1, max)
+        /^\s*off\s*$/i.test(text) ? 0 : integerArgument(text, 1, max)
       )
     }
   }

@@ -5,10 +5,10 @@
 import type { LogEvent } from 'halley'
 import { printableLine } from './print.ts'
 
-export const LOG_FORMS = ['text', 'json'] as const
-export type LogForm = (typeof LOG_FORMS)[number]
+export const LOG_FORMATS = ['text', 'json'] as const
+export type LogFormat = (typeof LOG_FORMATS)[number]
 
-export function logLine({ at, details, ...said }: LogEvent, form: LogForm): string {
+export function logLine({ at, details, ...said }: LogEvent, form: LogFormat): string {
   const time = new Date(at).toISOString()
   const { level, message, cause, remedy } = said
   // `said` comes again, so that no detail can replace a part of it.

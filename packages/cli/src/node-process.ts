@@ -11,9 +11,9 @@ import { type Gateway, type GatewayOptions, startGateway } from '@halley/gateway
 import { NODE_OPTIONS } from '@halley/model'
 import { type CreateNodeOptions, createNode, type HalleyNode, type LogEvent } from 'halley'
 import { beginBittorrent } from './bittorrent.ts'
-import { OPEN } from './commands/status.ts'
+import { NO_TOKENS_WARNING } from './commands/status.ts'
 import { CliError } from './errors.ts'
-import { type LogForm, logLine } from './log-line.ts'
+import { type LogFormat, logLine } from './log-line.ts'
 import { aligned } from './print.ts'
 import { remoteFolder } from './remote-folder.ts'
 import type { StopRequest } from './stop-request.ts'
@@ -24,7 +24,7 @@ export interface NodeProcess extends CreateNodeOptions {
   readonly gateway: GatewayOptions
   readonly json: boolean
   /** The form of the log. */
-  readonly logForm: LogForm
+  readonly logForm: LogFormat
   /** How long the node keeps serving after a stop request, in milliseconds. */
   readonly drainMs?: number
   readonly bittorrent?: BittorrentOptions
@@ -56,7 +56,7 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
       onFault
     })
     try {
-      if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${OPEN}`)
+      if (gateway.openUrl !== undefined) warn('http-open', `${gateway.openUrl}: ${NO_TOKENS_WARNING}`)
       const torrents =
         bittorrent === undefined
           ? undefined

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import type { KeysPage } from 'halley'
-import { ask, isMisaddressed, objectPath, type Question, type Reply } from './ask.ts'
+import { type ApiRequest, ask, isMisaddressed, objectPath, type Reply } from './ask.ts'
 import { CliError } from './errors.ts'
 import type { ObjectOptions } from './options.ts'
 import { Retries } from './retries.ts'
@@ -14,7 +14,7 @@ const RETRY_PERIOD_MS = 10_000
 const HINT_MS = 1_000
 
 /** @param question its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
-export async function askObject(options: ObjectOptions, key: string, question: Question): Promise<Reply> {
+export async function askObject(options: ObjectOptions, key: string, question: ApiRequest): Promise<Reply> {
   const send = options.ordered ? askUntilAnswered : ask
   try {
     return await send(options, { ...question, path: objectPath(key, question.path, options.ordered) })
@@ -28,7 +28,7 @@ export async function askObject(options: ObjectOptions, key: string, question: Q
   }
 }
 
-async function askUntilAnswered(options: ObjectOptions, question: Question): Promise<Reply> {
+async function askUntilAnswered(options: ObjectOptions, question: ApiRequest): Promise<Reply> {
   const id = randomUUID()
   const startMs = steadyMs()
   let mayHaveRun = false

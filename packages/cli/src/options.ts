@@ -1,7 +1,7 @@
 // Options that several commands share, and helpers to describe options. docs/options.md is generated from the descriptions. Each ends with
 // the allowed range and the default in brackets, unless commander adds these itself.
 import { type Command, Option } from 'commander'
-import { nodeArgument, wholeArgument } from './arguments.ts'
+import { integerArgument, nodeArgument } from './arguments.ts'
 import type { Target } from './ask.ts'
 
 export const DEFAULT_NODE = 'http://127.0.0.1:7070'
@@ -59,15 +59,15 @@ export function withJson(command: Command): Command {
 }
 
 /** An option whose value is a whole number. @param unset its default, for the description */
-export function wholeOption(
+export function integerOption(
   flags: string,
   text: string,
-  [least, most]: readonly [number, number],
+  [min, max]: readonly [number, number],
   unset?: string | number
 ): Option {
   const otherwise = unset === undefined ? '' : `; default: ${unset}`
-  return new Option(flags, `${text} (${least} to ${most}${otherwise})`).argParser((typed) =>
-    wholeArgument(typed, least, most)
+  return new Option(flags, `${text} (${min} to ${max}${otherwise})`).argParser((typed) =>
+    integerArgument(typed, min, max)
   )
 }
 

@@ -3,7 +3,7 @@
 //   0   the command succeeded, or showed its help
 //   1   it failed; one line on stderr says why
 //   2   it was called wrongly; one line on stderr says what is wrong
-import { bareText } from '@halley/model'
+import { trimPasted } from '@halley/model'
 import { Command, CommanderError, type Option } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
 import { addBackup } from './commands/backup.ts'
@@ -128,7 +128,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
 function chooseInAnyCase(option: Option): void {
   const { argChoices, parseArg } = option
   if (argChoices === undefined || parseArg === undefined) return
-  option.argParser((text, before) => parseArg(bareText(text).toLowerCase(), before))
+  option.argParser((text, before) => parseArg(trimPasted(text).toLowerCase(), before))
 }
 
 // Phones and word processors replace two hyphens by one long dash.

@@ -2,7 +2,7 @@
 // retry only requests for ordered objects (objects.ts).
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
-import { ask, isMisaddressed, type Question, type Reply, type Target } from './ask.ts'
+import { type ApiRequest, ask, isMisaddressed, type Reply, type Target } from './ask.ts'
 import { CliError } from './errors.ts'
 import { printableLine } from './print.ts'
 import type { Terminal } from './terminal.ts'
@@ -50,12 +50,12 @@ export class Retries {
   }
 
   /** Sends an idempotent request. @throws CliError as `ask` */
-  ask(question: Question): Promise<Reply> {
+  ask(question: ApiRequest): Promise<Reply> {
     return this.run(() => ask(this.#target, { ...question, isOneOfMany: true }))
   }
 
   /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
-  askAtMostOnce(question: Question): Promise<Reply> {
+  askAtMostOnce(question: ApiRequest): Promise<Reply> {
     return this.run(
       () => ask(this.#target, question),
       ({ code }) => REFUSED.has(code)

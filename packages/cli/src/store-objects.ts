@@ -9,7 +9,7 @@ import { stopRequest } from './stop-request.ts'
 import type { Terminal } from './terminal.ts'
 
 /** Objects that are stored at the same time. Their writes share the syncs of the disks. */
-const AT_ONCE = 64
+const CONCURRENCY = 64
 
 export interface ObjectToStore {
   readonly key: string
@@ -41,7 +41,7 @@ export function withStoring(command: Command): Command {
   )
 }
 
-interface Done {
+interface StoreCounts {
   imported: number
   /** Left as they were, because of --if-absent. */
   kept: number
@@ -88,7 +88,7 @@ async function* behind(key: string, objects: AsyncIterable<ObjectToStore>): Asyn
 }
 
 class Storing {
-  readonly done: Done = { imported: 0, kept: 0, expired: 0 }
+  readonly done: StoreCounts = { imported: 0, kept: 0, expired: 0 }
   readonly #retries: Retries
   readonly #path: string
   readonly #inFlight = new Map<string, Promise<void>>()
@@ -113,7 +113,8 @@ class Storing {
     try {
       for await (const object of objects) {
         // Of two lines with one key the later one wins.
-        while (inFlight.size === AT_ONCE || inFlight.has(object.key)) await Promise.race(inFlight.values())
+        while (inFlight.size === CONCURRENCY || inFlight.has(object.key))
+          await Promise.race(inFlight.values())
         if (this.#failure !== undefined) break
         this.#unfinished.set(object, this.#last)
         this.#last = object.key
@@ -137,7 +138,7 @@ class Storing {
   }
 
   // An import runs no handler and replaces what is there, so it is idempotent.
-  async #send(object: object): Promise<keyof Done> {
+  async #send(object: object): Promise<keyof StoreCounts> {
     try {
       const { body } = await this.#retries.ask({ method: 'POST', path: this.#path, body: object })
       return (body.versions as string[]).length === 0 ? 'expired' : 'imported'
@@ -154,7 +155,7 @@ function located(error: unknown, { key, line }: ObjectToStore): unknown {
   return new CliError(error.code, `${where}: ${error.message}`, { ...error.details, key, line }, error)
 }
 
-function show({ imported, kept, expired }: Done): string {
+function show({ imported, kept, expired }: StoreCounts): string {
   const others = [
     ...(kept === 0 ? [] : [`${kept} existed and stayed as they were`]),
     ...(expired === 0 ? [] : [`${expired} had expired`])

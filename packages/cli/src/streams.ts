@@ -50,13 +50,13 @@ const REASONS: Readonly<Record<string, string>> = {
 }
 
 /** The file that a name leads to, also through a link whose target does not exist yet. */
-export async function behindLinks(file: string): Promise<string> {
+export async function resolveLinks(file: string): Promise<string> {
   try {
     return await realpath(file)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
     const target = await readlink(file).catch(() => undefined)
-    return target === undefined ? file : behindLinks(resolve(await realpath(dirname(file)), target))
+    return target === undefined ? file : resolveLinks(resolve(await realpath(dirname(file)), target))
   }
 }
 

@@ -39,7 +39,7 @@ function status(text: string): void {
  * Backpressure: resolves when a slow reader has consumed the output, so that it does not pile up in memory. Resolves to false if the reader
  * has exited, as in `halley keys --all | head`.
  */
-export async function isRead(): Promise<boolean> {
+export async function outputDrained(): Promise<boolean> {
   const { stdout } = process
   // main.ts handles the errors of this stream.
   if (stdout.writableNeedDrain) await once(stdout, 'drain').catch(() => {})

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import {
-  collected,
+  collectValues,
   durationArgument,
   hostPortArgument,
+  integerArgument,
   jsonArgument,
   nodeArgument,
   originsArgument,
   pinArgument,
-  tokenArgument,
-  wholeArgument
+  tokenArgument
 } from '../src/arguments.ts'
 
 const WRONG = { code: 'commander.invalidArgument' }
@@ -117,11 +117,11 @@ test('parsers accept or refuse any text, and never throw anything else', () => {
 
 test('one use of a repeatable option may list several values', () => {
   const [one, two] = ['/ip4/10.0.0.1/tcp/4001/p2p/12D3a', '/dns4/b.example/tcp/4001']
-  assert.deepEqual(collected(`${one}\r\n`, undefined), [one])
-  assert.deepEqual(collected(`${one}, ${two}`, ['x']), ['x', one, two])
-  assert.deepEqual(collected(`${one}\n${two}\n`, undefined), [one, two])
+  assert.deepEqual(collectValues(`${one}\r\n`, undefined), [one])
+  assert.deepEqual(collectValues(`${one}, ${two}`, ['x']), ['x', one, two])
+  assert.deepEqual(collectValues(`${one}\n${two}\n`, undefined), [one, two])
   // Whoever gets the list says what is wrong with an empty text.
-  for (const text of ['', ' ', '\n']) assert.deepEqual(collected(text, undefined), [''])
+  for (const text of ['', ' ', '\n']) assert.deepEqual(collectValues(text, undefined), [''])
 })
 
 test('quotes and spaces around tokens, hashes, numbers and durations are ignored', () => {
@@ -131,7 +131,7 @@ test('quotes and spaces around tokens, hashes, numbers and durations are ignored
       assert.equal(tokenArgument(typed('owA_-.Zm8')), 'owA_-.Zm8')
       assert.equal(pinArgument(typed(hash.toUpperCase())), hash)
       assert.equal(pinArgument(typed(`sha256 ${hash}`)), hash)
-      assert.equal(wholeArgument(typed('12'), 1, 20), 12)
+      assert.equal(integerArgument(typed('12'), 1, 20), 12)
       assert.equal(durationArgument(typed('1h 30 min')), '5400000ms')
     }),
     { seed: 14, numRuns: 100 }

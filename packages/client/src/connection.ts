@@ -9,7 +9,7 @@
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError } from './errors.ts'
 import { checkText } from './limits.ts'
-import { type Carried, Link, type Reply, TIMES } from './link.ts'
+import { Link, type LinkRequestOptions, type Reply, TIMEOUTS } from './link.ts'
 
 export type { Reply }
 
@@ -20,7 +20,7 @@ export interface HttpRequest {
   readonly body?: unknown
 }
 
-export interface Terms extends Pick<Carried, 'onPart'> {
+export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   /** The request is idempotent. */
   readonly isRepeatable: boolean
   /** The caller retries, so the first failure ends the request. */
@@ -39,11 +39,11 @@ export interface Transport {
    * Resolves with a node's answer, which may be an error.
    * @throws HalleyError if no answer comes, or the signal's reason if it aborts
    */
-  ask(http: HttpRequest, terms: Terms): Promise<Reply>
+  ask(http: HttpRequest, terms: RequestOptions): Promise<Reply>
   close(): void
 }
 
-interface Request extends Terms, Carried {
+interface Request extends RequestOptions, LinkRequestOptions {
   readonly http: HttpRequest
   /** The request as JSON, without its headers. */
   readonly text: string
@@ -74,7 +74,7 @@ const MAX_IN_FLIGHT = 256
 export class Connection implements Transport {
   readonly #nodes: readonly string[]
   readonly #token: string | undefined
-  readonly #times: typeof TIMES
+  readonly #times: typeof TIMEOUTS
   readonly #waiting = new Set<Request>()
   /** The connection for new requests. Earlier ones may still have requests in flight. */
   #link: Link<Request> | undefined
@@ -90,7 +90,7 @@ export class Connection implements Transport {
   isClosed = false
 
   /** @param nodes addresses such as http://127.0.0.1:7070 */
-  constructor(nodes: readonly string[], token?: string, times = TIMES) {
+  constructor(nodes: readonly string[], token?: string, times = TIMEOUTS) {
     this.#times = times
     this.#nodes = nodes
     this.#token = token
@@ -102,7 +102,7 @@ export class Connection implements Transport {
     return this.#link?.isOpen === true
   }
 
-  ask(http: HttpRequest, terms: Terms): Promise<Reply> {
+  ask(http: HttpRequest, terms: RequestOptions): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const { signal, timeoutMs } = terms
       const { method, path, body } = http

@@ -10,7 +10,7 @@ import {
   INCONCLUSIVE,
   isRefusal,
   type Reply,
-  type Terms,
+  type RequestOptions,
   type Transport,
   unknownOutcome
 } from './connection.ts'
@@ -37,7 +37,7 @@ export class Hedging implements Transport {
     this.preferred = Math.floor(Math.random() * nodes.length)
   }
 
-  async ask(http: HttpRequest, terms: Terms): Promise<Reply> {
+  async ask(http: HttpRequest, terms: RequestOptions): Promise<Reply> {
     const { signal } = terms
     signal?.throwIfAborted()
     const call = new Call(this, http, terms)
@@ -64,7 +64,7 @@ export class Hedging implements Transport {
 class Call {
   readonly #nodes: Hedging
   readonly #http: HttpRequest
-  readonly #terms: Terms
+  readonly #terms: RequestOptions
   readonly #startMs = steadyMs()
   /** The attempts in flight, by the index of their node. */
   readonly #attempts = new Map<number, AbortController>()
@@ -84,7 +84,7 @@ class Call {
   #timer: ReturnType<typeof setTimeout> | undefined
   #deadline: ReturnType<typeof setTimeout> | undefined
 
-  constructor(nodes: Hedging, http: HttpRequest, terms: Terms) {
+  constructor(nodes: Hedging, http: HttpRequest, terms: RequestOptions) {
     this.#nodes = nodes
     this.#http = http
     this.#terms = terms

@@ -1,6 +1,6 @@
 // The methods for objects, in either key space: they turn a call into a request, sign it, and decode its answer.
 import { steadyMs } from '@halley/clock'
-import { type HttpRequest, pause, type Reply, type Terms, type Transport } from './connection.ts'
+import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
 import { errorOf, HalleyError } from './errors.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
 import { States } from './states.ts'
@@ -18,7 +18,7 @@ import type {
   WatchOptions,
   WriteResult
 } from './types.ts'
-import { type Inspected, type Storing, update } from './update.ts'
+import { type Inspected, type KeyOperations, update } from './update.ts'
 import { type Terms as Claims, newId, prove, type Signed, type User } from './user.ts'
 import { fromJson, toJson, type Value } from './values.ts'
 
@@ -197,7 +197,7 @@ export class KeySpace {
     options: UpdateOptions = {}
   ): Promise<Updated<T>> {
     const { signal } = options
-    const object: Storing<T> = {
+    const object: KeyOperations<T> = {
       get: () => this.get<T>(key, signal && { signal }),
       set: (value, terms) => this.#store(key, { ...terms, value }, 'set'),
       inspect: () => this.#inspect(key, signal, this.#timeoutMs)
@@ -243,7 +243,7 @@ export class KeySpace {
     return resultOf(checked(await this.#ask(http, signed, terms, claims)))
   }
 
-  #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): Terms {
+  #termsOf({ signal, repeatable = false, ifMatch = '*' }: PutOptions<unknown>): RequestOptions {
     // A write that names the version it replaces is safe to repeat, because it fails the second time. No other condition, and no context,
     // keeps a handler from running again.
     const isRepeatable = repeatable || ifMatch !== '*'
@@ -275,7 +275,7 @@ export class KeySpace {
    * Sends a request, signed if there is a user.
    * @throws HalleyError unless the answer is a success, or NOT_FOUND
    */
-  async #ask(http: HttpRequest, signed: Signed, terms: Terms, claims?: Claims): Promise<Reply> {
+  async #ask(http: HttpRequest, signed: Signed, terms: RequestOptions, claims?: Claims): Promise<Reply> {
     const user = this.#user
     if (user === undefined) return foundOrNot(await this.#connection.ask(http, terms))
     const endMs = steadyMs() + terms.timeoutMs

@@ -12,7 +12,7 @@ export interface Reply {
   readonly more?: true
 }
 
-export interface Carried {
+export interface LinkRequestOptions {
   readonly id: number
   /** Infinity if it waits for a later reply, or watches. */
   readonly endMs: number
@@ -28,7 +28,7 @@ interface Events<Request> {
 }
 
 /** In milliseconds. With three ticks, `silent` and `sign` add up to less than the 5 s within which a watcher leaves a node that hangs. */
-export const TIMES = {
+export const TIMEOUTS = {
   /** Interval at which the timeouts below are checked. */
   tick: 250,
   /** Timeout for opening a connection. */
@@ -50,7 +50,7 @@ const KEEP_ALIVE_MS = 10_000
 
 const PING = JSON.stringify({ id: 0, path: '/healthz' })
 
-export class Link<Request extends Carried> {
+export class Link<Request extends LinkRequestOptions> {
   isOpen = false
   /** False once the node has refused the id of a request: it runs an earlier version. */
   takesIds = true
@@ -118,7 +118,7 @@ export class Link<Request extends Carried> {
   }
 
   /** Abandons a node that is silent: it may be paused, or the network may be cut. */
-  check(nowMs: number, { connect, silent, sign }: typeof TIMES): void {
+  check(nowMs: number, { connect, silent, sign }: typeof TIMEOUTS): void {
     const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
     const dueMs = this.isOpen
       ? (this.#pingedMs ?? Infinity) + sign + uploadMs

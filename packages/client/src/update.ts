@@ -19,14 +19,14 @@ export interface Inspected {
 }
 
 /** The requests for one key. */
-export interface Storing<T> {
+export interface KeyOperations<T> {
   get(): Promise<GetResult<T>>
   set(value: T, options: SetOptions): Promise<WriteResult>
   inspect(): Promise<Inspected>
 }
 
 export async function update<T>(
-  object: Storing<T>,
+  object: KeyOperations<T>,
   change: (value: T | undefined, siblings: readonly T[]) => T | Promise<T>,
   options: UpdateOptions,
   timeoutMs: number
@@ -89,7 +89,7 @@ async function applyChange<T>(
 }
 
 /** Completes N, R and W from the object, because a node would fill in missing ones from its own defaults. */
-async function quorumFor<T>(object: Storing<T>, { n, r, w }: UpdateOptions): Promise<SetOptions> {
+async function quorumFor<T>(object: KeyOperations<T>, { n, r, w }: UpdateOptions): Promise<SetOptions> {
   const given = [n, r, w].filter((number) => number !== undefined).length
   const { quorum } = given === 0 || given === 3 ? {} : await object.inspect()
   if (quorum === undefined) return {}
@@ -98,7 +98,7 @@ async function quorumFor<T>(object: Storing<T>, { n, r, w }: UpdateOptions): Pro
 }
 
 /** Nodes of earlier versions cannot keep a lifetime. They are given what is left of it, by the clock of this client. */
-async function replace<T>(object: Storing<T>, value: T, options: SetOptions): Promise<WriteResult> {
+async function replace<T>(object: KeyOperations<T>, value: T, options: SetOptions): Promise<WriteResult> {
   const { ttl, ...others } = options
   if (ttl !== 'keep') return object.set(value, options)
   if (options.ifAbsent) return object.set(value, others)

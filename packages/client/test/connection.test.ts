@@ -8,7 +8,7 @@ import { steadyMs } from '@halley/clock'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { createClient } from '../src/client.ts'
 import { Connection, type Reply } from '../src/connection.ts'
-import { Link, TIMES } from '../src/link.ts'
+import { Link, TIMEOUTS } from '../src/link.ts'
 import { createUser } from '../src/user.ts'
 
 /** What is in a message. */
@@ -175,8 +175,8 @@ test('a watcher leaves a node that hangs within five seconds, and not one whose 
   link.send({ id: 1, endMs: Infinity, onPart: ({ body }) => seen.push(body.value) }, '{"id":1}')
   const pass = (ms: number) => {
     for (const endMs = nowMs + ms; nowMs < endMs; ) {
-      nowMs += TIMES.tick
-      link.check(steadyMs(), TIMES)
+      nowMs += TIMEOUTS.tick
+      link.check(steadyMs(), TIMEOUTS)
     }
   }
   for (const piece of ['+', `+${answer.slice(0, 9)}`, `+${answer.slice(9, 20)}`, `=${answer.slice(20)}`]) {
@@ -274,9 +274,9 @@ test('a page that a node refuses learns why at once', async (t) => {
 
 test('many requests are sent a part at a time', async (t) => {
   let open = 0
-  let most = 0
+  let max = 0
   const node = await serve(t, ({ id }, socket) => {
-    most = Math.max(most, ++open)
+    max = Math.max(max, ++open)
     setImmediate(() => {
       open--
       socket.send(JSON.stringify({ id, status: 200, body: {} }))
@@ -286,7 +286,7 @@ test('many requests are sent a part at a time', async (t) => {
   const connection = connect(t, node)
   const replies: Reply[] = await Promise.all(Array.from({ length: 2_000 }, () => connection.ask(GET, AGAIN)))
   assert.equal(replies.length, 2_000)
-  assert.ok(most <= 256, `${most} at once`)
+  assert.ok(max <= 256, `${max} at once`)
 })
 
 test('addresses of nodes are checked', () => {

@@ -1,5 +1,5 @@
 // @halley/console: the web console at /console. It exports the code that runs one event of an object, which `halley try` uses too.
-export type { Answered } from './trial/network.ts'
+export type { AnsweredCall } from './trial/network.ts'
 export {
   EVENTS,
   runEvent,

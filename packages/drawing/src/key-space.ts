@@ -6,7 +6,7 @@
 //        ○          ○    Position 0 is at the top, and the positions grow clockwise.
 //           ○    ○
 
-import { type Drawn, element } from './svg.ts'
+import { element, type SvgElement } from './svg.ts'
 
 export interface Place {
   readonly id: string
@@ -57,7 +57,7 @@ const COLOURS = {
   back: 'var(--card, #ffffff)'
 }
 
-export function drawKeySpace({ nodes, key, hops = [] }: KeySpace): Drawn {
+export function drawKeySpace({ nodes, key, hops = [] }: KeySpace): SvgElement {
   const holders = new Set(key?.holders)
   const at = new Map(nodes.map(({ id, position }) => [id, pointAt(position, RADIUS)]))
   const named = nodes.length <= NAMED_NODES ? nodes : nodes.filter(({ id }) => holders.has(id))
@@ -102,7 +102,7 @@ function drawKey({ name, position, holders }: NonNullable<KeySpace['key']>, at: 
   const lines = holders.flatMap((holder) => {
     const [x2, y2] = at.get(holder) ?? []
     const line = { x1: x, y1: y, x2, y2, stroke: COLOURS.accent, 'stroke-width': 1.5 }
-    return x2 === undefined ? [] : [element('line', line as Drawn['attributes'])]
+    return x2 === undefined ? [] : [element('line', line as SvgElement['attributes'])]
   })
   const side = 6
   const diamond = `M${x} ${y - side}L${x + side} ${y}L${x} ${y + side}L${x - side} ${y}Z`
@@ -142,7 +142,7 @@ function round(length: number): number {
 }
 
 /** The page animates a dot along the hops, in order. */
-function drawHop(from: Point | undefined, to: Point | undefined, order: number): Drawn {
+function drawHop(from: Point | undefined, to: Point | undefined, order: number): SvgElement {
   if (from === undefined || to === undefined) return element('g', {})
   const way = curve(from, to)
   return element('g', { class: 'hop' }, [
@@ -166,7 +166,7 @@ function drawHop(from: Point | undefined, to: Point | undefined, order: number):
 /** Milliseconds that the page shows a hop. */
 const HOP_MS = 500
 
-function drawNode({ id, name, position, isUp }: Place, holds: boolean): Drawn {
+function drawNode({ id, name, position, isUp }: Place, holds: boolean): SvgElement {
   const [cx, cy] = pointAt(position, RADIUS)
   const colour = isUp ? (holds ? COLOURS.accent : COLOURS.quiet) : COLOURS.bad
   return element(
@@ -184,7 +184,7 @@ function drawNode({ id, name, position, isUp }: Place, holds: boolean): Drawn {
   )
 }
 
-function drawName({ name, isUp }: Place, position: number, holds: boolean): Drawn {
+function drawName({ name, isUp }: Place, position: number, holds: boolean): SvgElement {
   const [x, y] = pointAt(position, LABEL_RADIUS)
   const side = Math.sin(2 * Math.PI * position)
   return element(

@@ -1,22 +1,22 @@
 // SVG as plain data. The console renders it as DOM elements, and a report serialises it as text.
 
 /** An element of SVG. */
-export interface Drawn {
+export interface SvgElement {
   readonly name: string
   readonly attributes: Readonly<Record<string, string | number>>
-  readonly children: readonly (Drawn | string)[]
+  readonly children: readonly (SvgElement | string)[]
 }
 
 export function element(
   name: string,
-  attributes: Drawn['attributes'],
-  children: Drawn['children'] = []
-): Drawn {
+  attributes: SvgElement['attributes'],
+  children: SvgElement['children'] = []
+): SvgElement {
   return { name, attributes, children }
 }
 
 /** The drawing as text, for a file or a page. What it shows is escaped. */
-export function svgText({ name, attributes, children }: Drawn): string {
+export function svgText({ name, attributes, children }: SvgElement): string {
   const given = Object.entries(
     name === 'svg' ? { xmlns: 'http://www.w3.org/2000/svg', ...attributes } : attributes
   )

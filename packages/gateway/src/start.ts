@@ -21,13 +21,13 @@ import { parseTokens } from './admission/tokens.ts'
 import { type ConnectionCounts, Connections } from './connections/connections.ts'
 import { Incidents } from './connections/incidents.ts'
 import { serveInOrder } from './connections/pipelining.ts'
-import { connectionFigures } from './connections/request-limits.ts'
+import { connectionMetrics } from './connections/request-limits.ts'
 import { type Address, answerClientErrors, createServer, listen } from './connections/server.ts'
 import { errorAnswer } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { LastHour } from './monitoring/last-hour.ts'
-import { createMetrics, type Figure } from './monitoring/metrics.ts'
-import { expiryFigure, Warnings } from './monitoring/warnings.ts'
+import { createMetrics, type ExternalMetric } from './monitoring/metrics.ts'
+import { expiryMetric, Warnings } from './monitoring/warnings.ts'
 import { requestIds } from './parsing/request-ids.ts'
 import { allRoutes } from './routes/all.ts'
 import { RouteTable } from './routes/table.ts'
@@ -63,7 +63,7 @@ export interface Gateway {
   /** Reads the tokens and the certificate again. This also happens every few seconds. */
   reload(): Promise<void>
   /** Adds metrics from other parts of the process to `/metrics`. */
-  show(figures: readonly Figure[]): void
+  show(figures: readonly ExternalMetric[]): void
   /** Refuses new requests, lets those in flight finish, and closes all connections. Idempotent. */
   stop(): Promise<void>
 }
@@ -84,8 +84,8 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const http = { connections: 0, allowed, refused: 0, open: false }
   const incidents = { errors: new Incidents(onNotice), drops: new Incidents(onNotice) }
   metrics.show([
-    ...connectionFigures({ counts: http, ...incidents }),
-    expiryFigure(() => certificate?.current)
+    ...connectionMetrics({ counts: http, ...incidents }),
+    expiryMetric(() => certificate?.current)
   ])
   const warnings = new Warnings(node, tokens, certificate)
   const routes = new RouteTable(allRoutes(node, { metrics, hour, warnings, http }, watches.signal))

@@ -112,15 +112,15 @@ test('connections that fail at any point are counted, share one log line, and le
 
 test('pipelined requests are served one at a time, and only a limited number may wait', async (t) => {
   const { gateway, node, raw, notices } = await served(t)
-  const open = { now: 0, most: 0 }
+  const open = { now: 0, max: 0 }
   node.getting = async () => {
-    open.most = Math.max(open.most, ++open.now)
+    open.max = Math.max(open.max, ++open.now)
     await new Promise(setImmediate)
     open.now--
     return GOT
   }
   const answers = await raw(GET.repeat(99) + GET.replace('Host', 'Connection: close\r\nHost'))
-  assert.deepEqual([answers.match(/HTTP\/1\.1 200/g)?.length, open.most], [100, 1])
+  assert.deepEqual([answers.match(/HTTP\/1\.1 200/g)?.length, open.max], [100, 1])
 
   node.getting = () => new Promise(() => {})
   const { socket, closed } = await connected(gateway.url)

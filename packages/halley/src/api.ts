@@ -1,6 +1,6 @@
 // The library's public API: the interface of a node, and the types of its options and results.
 import type { Storable } from '@halley/aso'
-import type { Coordinate, InspectedResponse, ObjectLimits, Quorum, Usage, Value } from '@halley/model'
+import type { Coordinate, InspectResponse, ObjectLimits, Quorum, Usage, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
 import type { RepairReport } from './adapters/operator-requests.ts'
@@ -378,7 +378,7 @@ export interface WriteResult extends Answer {
 }
 
 /** See `halley inspect`. */
-export type Inspection = Omit<InspectedResponse, 'ok' | 'op' | 'context' | 'usage'> & {
+export type Inspection = Omit<InspectResponse, 'ok' | 'op' | 'context' | 'usage'> & {
   readonly context: string
   /** For an ordered object: see GetResult. */
   readonly revision?: number

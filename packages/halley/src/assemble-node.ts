@@ -24,12 +24,12 @@ import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/stor
 import { AddressBook } from './adapters/address-book.ts'
 import { beginningsOf, clusterOptions, clusterSettings, forgetMaker } from './adapters/cluster.ts'
 import { prepareDataFolder } from './adapters/data-folder.ts'
-import { epochOf, readUptime, VITAL_NOTES } from './adapters/disk.ts'
+import { epochOf, REQUIRED_NOTES, readUptime } from './adapters/disk.ts'
 import { dropLocals } from './adapters/disk-copied.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
 import { dropSeats, orderDisk } from './adapters/order-disk.ts'
-import { acquainted, checkStanding, portsInRing, ringStart } from './adapters/ring.ts'
+import { checkRingStatus, portsInRing, ringStart, waitForRingPeer } from './adapters/ring.ts'
 import { SandboxOnDemand } from './adapters/sandbox-on-demand.ts'
 import { isSigned } from './adapters/signatures.ts'
 import type { HalleyNode } from './api.ts'
@@ -75,7 +75,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(() => storage.close())
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const known = membership.read()
-  checkStanding(identity.id, known, chosen, options.rejoin === true, storage.count('record'))
+  checkRingStatus(identity.id, known, chosen, options.rejoin === true, storage.count('record'))
   const sandbox = new SandboxOnDemand(() => beginSandbox(options, chosen.limits))
   closers.push(() => sandbox.close())
 
@@ -139,7 +139,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   driver.start(network, ...(chosen.placement === 'ring' ? [ringStart(known, options, network)] : []))
   if (chosen.placement === 'xor') closers.push(watchNeighbours(network, feed))
   const isRefused = network.cluster?.().misfit !== undefined
-  if (known === undefined && (options.bootstrap ?? []).length > 0 && !isRefused) await acquainted(node)
+  if (known === undefined && (options.bootstrap ?? []).length > 0 && !isRefused) await waitForRingPeer(node)
   closers.push(
     health.begin({
       node,
@@ -192,7 +192,7 @@ async function storageOf(
         owner: id,
         replaceDamaged: refill,
         compact,
-        vital: VITAL_NOTES,
+        vital: REQUIRED_NOTES,
         // A backup is taken from a running node, so it is never a moved folder.
         whenCopied: async (storage, isBackup) => {
           if (moved && !isBackup) return
@@ -288,7 +288,7 @@ function addressOf(multiaddr: string | undefined): string {
   return /^\/ip[46]\/([^/]+)/.exec(multiaddr ?? '')?.[1] ?? '127.0.0.1'
 }
 
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 
 /**
  * Tells the node its neighbours in the overlay when they have changed. They decide for which keys it is a home.
@@ -299,7 +299,7 @@ const LOOK_MS = 1_000
  */
 function watchNeighbours(network: Network, feed: (input: Input) => void): () => Promise<void> {
   let reported = ''
-  const look = (): void => {
+  const check = (): void => {
     const neighbours = network.neighbours()
     const found = neighbours
       .map(({ id }) => id)
@@ -309,7 +309,7 @@ function watchNeighbours(network: Network, feed: (input: Input) => void): () => 
     reported = found
     feed({ type: 'placement.neighbours', neighbours })
   }
-  look()
-  const end = every(LOOK_MS, look)
+  check()
+  const end = every(POLL_MS, check)
   return async () => end()
 }

@@ -7,7 +7,7 @@
 // backups of another has that one's id. A name or a secret is rolled out node by node, so a tag may be empty.
 import { scryptSync } from 'node:crypto'
 import { sha256 } from '@halley/model'
-import type { Kept } from '@halley/network'
+import type { StoredCluster } from '@halley/network'
 
 interface Settings {
   readonly name?: string
@@ -17,7 +17,7 @@ interface Settings {
 
 export class Audience {
   /** What the node knows of its cluster's id. */
-  kept: Pick<Kept, 'id' | 'former'> = { former: [] }
+  kept: Pick<StoredCluster, 'id' | 'former'> = { former: [] }
   readonly #name: string
   readonly #secrets: readonly string[]
   readonly #isSecretRequired: boolean

@@ -43,9 +43,9 @@ import {
   type Value,
   type VersionVector,
   WAIT_MS,
-  type WrittenResponse
+  type WriteResponse
 } from '@halley/model'
-import type { Seen } from '@halley/node'
+import type { WatchCursor } from '@halley/node'
 import type {
   Change,
   DeleteOptions,
@@ -63,7 +63,7 @@ import type { Counters } from './counters.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportedVersion, recordOf } from './exports.ts'
 import { checkGuards } from './guards.ts'
-import type { RequestName } from './health/followed.ts'
+import type { RequestName } from './health/request-tracer.ts'
 
 /** Programs written for earlier versions may name these flags. They are never set, and nodes ignore them. */
 interface AskedGet extends GetRequest {
@@ -215,8 +215,8 @@ export class Client {
     const { key } = request
     if (this.#asked.next === undefined) throw new TypeError('objects cannot be watched here')
     let state: Change = { ...ABSENT, context: encodeContext(key, {}), coordinator: this.#self }
-    for (let seen: Seen | undefined; ; ) {
-      seen = (await this.#asked.next(request, caller, seen, signal)) as Seen | undefined
+    for (let seen: WatchCursor | undefined; ; ) {
+      seen = (await this.#asked.next(request, caller, seen, signal)) as WatchCursor | undefined
       if (seen === undefined) return
       const { response } = seen
       if (seen.isRefused && !response.ok) throw errorOf(response.failure)
@@ -484,7 +484,7 @@ function got(key: Key, response: Exclude<ClientResponse, FailedResponse>): GetRe
 
 function written(key: Key, response: Exclude<ClientResponse, FailedResponse>): WriteResult {
   if (response.op !== 'put' && response.op !== 'delete') throw mismatch(response)
-  const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent }: WrittenResponse =
+  const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent }: WriteResponse =
     response
   return {
     versions: dots.map(showDot),

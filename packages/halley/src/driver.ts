@@ -20,11 +20,11 @@ import {
   TransitMap
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
-import { type Effect, type Input, InputQueue, type Seen, undeliverable } from '@halley/node'
+import { type Effect, type Input, InputQueue, undeliverable, type WatchCursor } from '@halley/node'
 import type { Storage } from '@halley/storage'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
-import { owe } from './adapters/debts.ts'
-import { known, type Read, read, remember, store } from './adapters/disk.ts'
+import { storeDebts } from './adapters/debts.ts'
+import { type Read, read, startupInputs, store, storeUptime } from './adapters/disk.ts'
 import { feedIndex } from './adapters/disk-index.ts'
 import { type Running, run } from './adapters/evaluate.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
@@ -32,16 +32,16 @@ import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { orderEvent, writeOrder } from './adapters/order-disk.ts'
 import { faultLog } from './adapters/peer-faults.ts'
 import { STOPPING } from './errors.ts'
-import { Followed, isWaitedFor, type RequestName } from './health/followed.ts'
+import type { UntimedEvent } from './health/event-monitor.ts'
 import type { Refusals } from './health/refusals.ts'
-import type { Said } from './health/watch.ts'
+import { isWaitedFor, type RequestName, RequestTracer } from './health/request-tracer.ts'
 
 export interface DriverInit extends Running {
   readonly storage: Storage
   readonly membership: MembershipFile
   readonly requests: OperatorRequests
   /** Gets lines for the log. Absent: there is none. */
-  readonly say?: (event: Said) => void
+  readonly say?: (event: UntimedEvent) => void
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals
 }
@@ -51,7 +51,7 @@ export class Driver {
   #network: Network | undefined
   readonly #inputs = new InputQueue()
   readonly #clients = new TransitMap<number, (response: ClientResponse) => void>()
-  readonly #watchers = new TransitMap<number, (seen?: Seen) => void>()
+  readonly #watchers = new TransitMap<number, (seen?: WatchCursor) => void>()
   #nextClient = 1
   #stepping = false
   #stopped = false
@@ -65,7 +65,7 @@ export class Driver {
   #isHeld = false
   readonly #logFault = faultLog((said) => this.#init.say?.(said), steadyMs)
   readonly #unwatch: () => void
-  readonly #followed: Followed
+  readonly #followed: RequestTracer
   /** For each peer, when the node was last told that a large message is being transferred. */
   readonly #progressAt = new LruMap<NodeId, number>(PEERS)
   /** The RPCs that requests wait for, and when each was sent. */
@@ -73,7 +73,7 @@ export class Driver {
 
   constructor(init: DriverInit) {
     this.#init = init
-    this.#followed = new Followed(init.say ?? (() => {}))
+    this.#followed = new RequestTracer(init.say ?? (() => {}))
     this.#alarm = new Alarm(init.node, () => this.feed({ type: 'time.reached' }))
     this.#unwatch = watchWallClock(() => this.feed({ type: 'time.reached' }))
   }
@@ -86,14 +86,14 @@ export class Driver {
     onDisconnected: (peer) => this.#changed({ type: 'peer.lost', peer }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed(peer),
-    onClash: ({ clash, message, remedy }) =>
+    onMismatch: ({ clash, message, remedy }) =>
       this.#init.say?.({
         level: 'warn',
         event: clash === 'quorum' ? 'quorum-differs' : 'node-refused',
         message,
         remedy
       }),
-    onMisfit: (reason) => this.feed({ type: 'cluster.misfit', reason }),
+    onExcluded: (reason) => this.feed({ type: 'cluster.misfit', reason }),
     onFault: (fault) => {
       this.#init.counters.add('protocolFaults')
       this.#logFault(fault)
@@ -103,7 +103,7 @@ export class Driver {
   /** @param first inputs that the node gets before all others */
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
-    this.#inputs.prepend([...first, ...known(this.#init)])
+    this.#inputs.prepend([...first, ...startupInputs(this.#init)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
   }
@@ -138,7 +138,12 @@ export class Driver {
    *
    * @returns undefined if the node stops, or if the signal aborts
    */
-  next(request: GetRequest, caller: Caller, seen?: Seen, signal?: AbortSignal): Promise<Seen | undefined> {
+  next(
+    request: GetRequest,
+    caller: Caller,
+    seen?: WatchCursor,
+    signal?: AbortSignal
+  ): Promise<WatchCursor | undefined> {
     if (this.#stopped || signal?.aborted) return Promise.resolve(undefined)
     return new Promise((resolve) => {
       const id = this.#nextClient++
@@ -210,7 +215,7 @@ export class Driver {
    * @param request the traced request that the input belongs to
    */
   feed(input: Input, request?: string): void {
-    if (!this.#stepping) this.#pauseDetector.look()
+    if (!this.#stepping) this.#pauseDetector.check()
     this.#inputs.add(input)
     if (request !== undefined) this.#followed.add(input, request)
     this.#run()
@@ -238,7 +243,7 @@ export class Driver {
     } finally {
       this.#stepping = false
     }
-    this.#alarm.look()
+    this.#alarm.check()
   }
 
   /** @param request the traced request that the effect belongs to */
@@ -260,14 +265,14 @@ export class Driver {
       case 'storage.wakes':
         return this.#read(effect, storage, request)
       case 'storage.remember':
-        return remember(storage, effect.uptime)
+        return storeUptime(storage, effect.uptime)
       case 'order.write':
         return this.#later(writeOrder(storage, effect))
       case 'order.damaged':
       case 'order.foreign':
         return this.#init.say?.(orderEvent(effect))
       case 'storage.owe':
-        return owe(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
+        return storeDebts(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
         return this.#later(this.#init.membership.write(effect.membership))
       case 'membership.departed':

@@ -82,7 +82,7 @@ const LOOKUPS = 8
  * In a large network a node knows only some of the others, and an export would lack the objects of the rest. This looks up keys all over the
  * key space, until as many lookups as there are known nodes have found no new one.
  */
-export async function meetAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
+export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
   let known = network.peers().length
   for (let [probe, inVain] = [0, 0]; known >= NEAREST && inVain < known; ) {
     await Promise.all(Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST)))

@@ -11,7 +11,7 @@ export interface KeysOptions {
 }
 
 const DEFAULT_LIMIT = 100
-const MOST_KEYS = 1_000
+const MAX_KEYS = 1_000
 
 /** The options with their defaults. @throws ModelError KEY_INVALID, REQUEST_INVALID */
 export function checkKeysOptions({
@@ -19,8 +19,8 @@ export function checkKeysOptions({
   after = '',
   limit = DEFAULT_LIMIT
 }: KeysOptions): Required<KeysOptions> {
-  if (!Number.isInteger(limit) || limit < 1 || limit > MOST_KEYS)
-    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MOST_KEYS}`)
+  if (!Number.isInteger(limit) || limit < 1 || limit > MAX_KEYS)
+    throw new ModelError('REQUEST_INVALID', `"limit" has to be a whole number from 1 to ${MAX_KEYS}`)
   for (const text of [prefix, after]) if (text !== '') parseKey(text)
   return { prefix, after, limit }
 }

@@ -16,7 +16,7 @@ import {
 import { MOST_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
 import type { DeclaredOptions } from './declared-options.ts'
 import { HalleyError } from './errors.ts'
-import type { LogEvent } from './health/watch.ts'
+import type { LogEvent } from './health/event-monitor.ts'
 
 export interface CreateNodeOptions extends DeclaredOptions {
   /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */

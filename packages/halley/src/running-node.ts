@@ -41,7 +41,7 @@ import type { Audience } from './audience.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { HalleyError, publicError } from './errors.ts'
-import { collectionOf, type ExportedVersion, type ExportPage, meetAllNodes, pageOf } from './exports.ts'
+import { collectionOf, discoverAllNodes, type ExportedVersion, type ExportPage, pageOf } from './exports.ts'
 import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
@@ -238,7 +238,7 @@ export class RunningNode implements HalleyNode {
   async export(next?: string): Promise<ExportPage> {
     const { requests, network, feed } = this.#parts
     try {
-      if (next === undefined) await meetAllNodes(network)
+      if (next === undefined) await discoverAllNodes(network)
       // A ring also has members that this node has not met since its start.
       const members = this.ring()?.members.filter(({ status, self }) => status === 'joined' && !self) ?? []
       const wanted = collectionOf(next, [...new Set([...network.peers(), ...members].map(({ id }) => id))])

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createMemoryStorage } from '@halley/storage'
-import { owe, owed } from '../src/adapters/debts.ts'
+import { loadDebts, storeDebts } from '../src/adapters/debts.ts'
 import { createCluster } from './memory-cluster.ts'
 
 let sandbox: Sandbox
@@ -20,7 +20,7 @@ test('debts are read as they were written, and gone when nothing is owed any mor
   const storage = createMemoryStorage({})
   const corrupt = () => assert.fail('nothing is damaged')
   const unwritten = () => assert.fail('the disk takes all')
-  owe(
+  storeDebts(
     storage,
     [
       { kind: 'objectCpu', name: 'a key/ü', state: STATE },
@@ -29,16 +29,16 @@ test('debts are read as they were written, and gone when nothing is owed any mor
     unwritten
   )
   await storage.write([{ space: 'meta', key: Buffer.from('another note'), value: Buffer.from('x') }])
-  assert.deepEqual(owed(storage, corrupt), {
+  assert.deepEqual(loadDebts(storage, corrupt), {
     type: 'storage.owed',
     debts: [
       { kind: 'objectCpu', name: 'a key/ü', state: STATE },
       { kind: 'ownerBytes', name: '12D3', state: { ...STATE, left: 7 } }
     ]
   })
-  owe(storage, [{ kind: 'objectCpu', name: 'a key/ü' }], unwritten)
+  storeDebts(storage, [{ kind: 'objectCpu', name: 'a key/ü' }], unwritten)
   await storage.write([{ space: 'meta', key: Buffer.from('another note'), value: null }])
-  const { debts } = owed(storage, corrupt) as { debts: readonly unknown[] }
+  const { debts } = loadDebts(storage, corrupt) as { debts: readonly unknown[] }
   assert.equal(debts.length, 1)
 })
 
@@ -46,9 +46,11 @@ test('what the disk does not take is told of', async () => {
   const storage = createMemoryStorage({})
   storage.faults.failCommit(1)
   await new Promise<void>((resolve) => {
-    owe(storage, [{ kind: 'objectCpu', name: 'k', state: STATE }], resolve)
+    storeDebts(storage, [{ kind: 'objectCpu', name: 'k', state: STATE }], resolve)
   })
-  const { debts } = owed(storage, () => assert.fail('nothing is damaged')) as { debts: readonly unknown[] }
+  const { debts } = loadDebts(storage, () => assert.fail('nothing is damaged')) as {
+    debts: readonly unknown[]
+  }
   assert.equal(debts.length, 0)
 })
 
@@ -63,7 +65,7 @@ test('what is no debt is left out and told of', async () => {
   await note('debt\u0000another kind\u0000k', new Uint8Array(40))
   let corrupt = 0
   assert.deepEqual(
-    owed(storage, () => corrupt++),
+    loadDebts(storage, () => corrupt++),
     { type: 'storage.owed', debts: [] }
   )
   assert.equal(corrupt, 3)
@@ -84,7 +86,7 @@ test('an object that has used up its budget is refused still when its node was k
   })
   assert.equal(await burn(), 'STEPS_EXCEEDED')
   const notes = net.member(0).storage
-  while ((owed(notes, () => {}) as { debts: readonly unknown[] }).debts.length === 0)
+  while ((loadDebts(notes, () => {}) as { debts: readonly unknown[] }).debts.length === 0)
     await new Promise((resolve) => setImmediate(resolve))
   net.kill(0)
   net.restart(0)

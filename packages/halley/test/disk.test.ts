@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
+  bytesByOwner,
   digestOf,
   EMPTY_RECORD,
   EVERYWHERE,
-  holdingsOf,
   type IndexMark,
   type Key,
   keyBytes,
@@ -16,14 +16,14 @@ import {
 import type { Input } from '@halley/node'
 import { createMemoryStorage, type Storage } from '@halley/storage'
 import { record } from '../../model/test/words.ts'
-import { epochOf, load, readUptime, remember, store } from '../src/adapters/disk.ts'
+import { epochOf, load, readUptime, store, storeUptime } from '../src/adapters/disk.ts'
 import { feedIndex, list } from '../src/adapters/disk-index.ts'
 import { Counters } from '../src/counters.ts'
 
 const X = record('{a1} a1=x')
 
 function markOf(key: Key, of: ObjectRecord, rest: Partial<IndexMark> = {}): IndexMark {
-  return { n: 3, digest: digestOf(key, of), epoch: 0, goneAt: 0, held: holdingsOf(of, null), ...rest }
+  return { n: 3, digest: digestOf(key, of), epoch: 0, goneAt: 0, held: bytesByOwner(of, null), ...rest }
 }
 
 async function put(storage: Storage, key: Key, rest: Partial<IndexMark> = {}): Promise<void> {
@@ -67,8 +67,8 @@ describe('disk: a copy', () => {
     await put(storage, 'k')
     const index = markOf('k', X, { n: 5 })
     await store(storage, 1, { key: 'k', record: X, hints: [], unhints: [], index, unindex: 3 })
-    assert.deepEqual(listed(storage, { n: 3, regions: [EVERYWHERE], most: 9 }).keys, [])
-    assert.deepEqual(listed(storage, { n: 5, regions: [EVERYWHERE], most: 9 }).keys, ['k'])
+    assert.deepEqual(listed(storage, { n: 3, regions: [EVERYWHERE], max: 9 }).keys, [])
+    assert.deepEqual(listed(storage, { n: 5, regions: [EVERYWHERE], max: 9 }).keys, ['k'])
   })
 
   it('that is damaged says so, and what the index knows of it', async () => {
@@ -115,7 +115,7 @@ describe('disk: the index', () => {
     for (let after: Key | undefined, pages = 0; ; pages++) {
       assert.ok(pages < 10)
       const where = after === undefined ? {} : { after }
-      const page = listed(storage, { n: 3, regions: [regionOf(0, 1), regionOf(1, 1)], most: 7, ...where })
+      const page = listed(storage, { n: 3, regions: [regionOf(0, 1), regionOf(1, 1)], max: 7, ...where })
       found.push(...page.keys)
       if (page.more === undefined) break
       after = page.more
@@ -130,7 +130,7 @@ describe('disk: the index', () => {
     const inside = inOrder.filter(
       (key) => [0b010].includes(positionOf(key).high >>> 29) || positionOf(key).high >>> 30 === 0b11
     )
-    assert.deepEqual(listed(storage, { n: 3, regions, most: 100 }).keys, inside)
+    assert.deepEqual(listed(storage, { n: 3, regions, max: 100 }).keys, inside)
   })
 
   it('lists what was spent by a time, and only that', async () => {
@@ -141,7 +141,7 @@ describe('disk: the index', () => {
       ['late', 30]
     ] as const)
       await put(storage, key, { goneAt })
-    assert.deepEqual(listed(storage, { n: 3, regions: [EVERYWHERE], most: 9, goneBy: 20 }).keys, ['early'])
+    assert.deepEqual(listed(storage, { n: 3, regions: [EVERYWHERE], max: 9, goneBy: 20 }).keys, ['early'])
   })
 
   it('is read at the start in pieces, damaged entries left out and counted', async () => {
@@ -172,7 +172,7 @@ it('disk: remembers that the node was there', async () => {
   assert.equal(readUptime(storage), undefined)
   const doubt = { since: 1_900_000_000_789, wasAwake: true }
   const uptime = { since: 1_900_000_000_123, seenAt: 1_900_000_099_456, heardAt: doubt.since, doubt }
-  remember(storage, uptime)
+  storeUptime(storage, uptime)
   // Writes become durable in their order.
   await storage.write([{ space: 'meta', key: Buffer.from('next'), value: null }])
   assert.deepEqual(readUptime(storage), uptime)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { positionOf } from '@halley/model'
-import { collectionOf, meetAllNodes, pageOf } from '../src/exports.ts'
+import { collectionOf, discoverAllNodes, pageOf } from '../src/exports.ts'
 import { createNode, type ExportedObject, type HalleyNode } from '../src/index.ts'
 
 async function startNode(t: TestContext): Promise<HalleyNode> {
@@ -85,7 +85,7 @@ test('in a large network, an export first meets the nodes that its node does not
     place: positionOf(`node-${at}`).high
   }))
   const known = new Set(all.slice(0, 40).map(({ id }) => id))
-  await meetAllNodes({
+  await discoverAllNodes({
     peers: () => [...known].map((id) => ({ id, addresses: [], connected: true })),
     async closest(key, count) {
       const { high } = positionOf(key)

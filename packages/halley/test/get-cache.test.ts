@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { after, describe, it } from 'node:test'
 import { encodeValue, sha256, type Value } from '@halley/model'
-import type { Invocation, Outcome, Yielded } from '@halley/objects'
+import type { Invocation, Outcome, Succeeded } from '@halley/objects'
 import { createSandbox } from '@halley/sandbox'
 import fc from 'fast-check'
 import { evaluate, type NodeFacts } from '../src/adapters/evaluate.ts'
-import { GetCache, MOST_OF_AN_OBJECT } from '../src/caches/get-cache.ts'
+import { GetCache, MAX_RESULTS_PER_OBJECT } from '../src/caches/get-cache.ts'
 import { Logs } from '../src/logs.ts'
 
 const sandbox = await createSandbox({ workers: 0 })
@@ -33,9 +33,9 @@ function invocation(more: Partial<Invocation> = {}): Invocation {
 }
 
 /** A node that remembers, and counts what it answered from memory. */
-function remembering(most?: number): { node: NodeFacts; cache: GetCache; hits: () => number } {
+function remembering(max?: number): { node: NodeFacts; cache: GetCache; hits: () => number } {
   let hits = 0
-  const cache = new GetCache(() => hits++, most)
+  const cache = new GetCache(() => hits++, max)
   return { node: { ...NODE, logs: new Logs(() => 5), recollections: cache }, cache, hits: () => hits }
 }
 
@@ -194,7 +194,7 @@ it('what comes from memory is what would have come of it, for whatever is asked'
 
 const USAGE = { instructions: 1, steps: 2, memory: 3 }
 
-function yielded(reply: Uint8Array): Yielded {
+function yielded(reply: Uint8Array): Succeeded {
   const { state, local } = invocation()
   assert.ok(state && local)
   const same = { stateChanged: false, localChanged: false, deleteSelf: false, handlers: ['onGet'] }
@@ -203,13 +203,13 @@ function yielded(reply: Uint8Array): Yielded {
 
 describe('what is kept', () => {
   it('has an end: of what was not asked for longest it is forgotten', () => {
-    const most = 100_000
-    const cache = new GetCache(undefined, most)
+    const max = 100_000
+    const cache = new GetCache(undefined, max)
     const asked = Array.from({ length: 200 }, (_, at) => invocation({ key: `k${at}` }))
     const [first] = asked as [Invocation]
     for (const one of asked) {
       cache.note(one, NODE, yielded(new Uint8Array(1_000)))
-      assert.ok(cache.bytes <= most)
+      assert.ok(cache.bytes <= max)
       assert.ok(cache.of(first, NODE), 'the one that is asked for all the time')
     }
     const known = asked.filter((one) => cache.of(one, NODE) !== undefined)
@@ -219,13 +219,13 @@ describe('what is kept', () => {
 
   it('has an end for each object, and counts what it holds', () => {
     const cache = new GetCache()
-    const asked = Array.from({ length: 3 * MOST_OF_AN_OBJECT }, (_, at) =>
+    const asked = Array.from({ length: 3 * MAX_RESULTS_PER_OBJECT }, (_, at) =>
       invocation({ caller: { id: `c${at}` } })
     )
     for (const one of asked) cache.note(one, NODE, yielded(new Uint8Array(1_000)))
     const known = asked.filter((one) => cache.of(one, NODE) !== undefined)
-    assert.deepEqual(known, asked.slice(-MOST_OF_AN_OBJECT))
-    const each = cache.bytes / MOST_OF_AN_OBJECT
+    assert.deepEqual(known, asked.slice(-MAX_RESULTS_PER_OBJECT))
+    const each = cache.bytes / MAX_RESULTS_PER_OBJECT
     assert.ok(each > 1_000 + 2 * SOURCE.length && each < 4_000)
   })
 

@@ -1,7 +1,7 @@
 // The list of the keys at a node: what belongs to it, in which order, and where a page ends.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { digestOf, holdingsOf, type Key, keyBytes, sha256 } from '@halley/model'
+import { bytesByOwner, digestOf, type Key, keyBytes, sha256 } from '@halley/model'
 import { createMemoryStorage, type MemoryStorage } from '@halley/storage'
 import { record, sourceOf } from '../../model/test/words.ts'
 import { store } from '../src/adapters/disk.ts'
@@ -9,7 +9,7 @@ import { type KeysOptions, listKeys } from '../src/keys.ts'
 
 async function put(storage: MemoryStorage, key: Key, text = '{a1} a1=x'): Promise<void> {
   const copy = record(text)
-  const index = { n: 3, digest: digestOf(key, copy), epoch: 0, goneAt: 0, held: holdingsOf(copy, null) }
+  const index = { n: 3, digest: digestOf(key, copy), epoch: 0, goneAt: 0, held: bytesByOwner(copy, null) }
   await store(storage, 0, { key, record: copy, hints: [], unhints: [], index })
 }
 

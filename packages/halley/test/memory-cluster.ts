@@ -13,7 +13,7 @@ import { GetCache } from '../src/caches/get-cache.ts'
 import { Client } from '../src/client.ts'
 import { Counters } from '../src/counters.ts'
 import { Driver } from '../src/driver.ts'
-import type { Said } from '../src/health/watch.ts'
+import type { UntimedEvent } from '../src/health/event-monitor.ts'
 import { Logs } from '../src/logs.ts'
 import { Operators } from '../src/operators.ts'
 import { OWN_VERSION } from '../src/versions.ts'
@@ -34,7 +34,7 @@ export interface Member {
   readonly storage: MemoryStorage
   readonly node: Node
   /** What its log says. */
-  readonly said: readonly Said[]
+  readonly said: readonly UntimedEvent[]
   /** Tells the node its neighbours, which starts the repair of copies. */
   meetNeighbours(): void
 }
@@ -87,7 +87,7 @@ export function createCluster(
     })
     const counters = new Counters()
     const membership = new MembershipFile(storage, () => {})
-    const said: Said[] = []
+    const said: UntimedEvent[] = []
     const driver = new Driver({
       node,
       storage,

@@ -4,7 +4,7 @@ import { cp, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import { holdingsOf, keyBytes, readIndexEntry } from '@halley/model'
+import { bytesByOwner, keyBytes, readIndexEntry } from '@halley/model'
 import { openLmdbStorage, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readCopy } from '../src/adapters/disk.ts'
@@ -55,7 +55,7 @@ test('a backup or a copy begins without local, once, and the log says so', async
     (space) => storage.read(space, keyBytes('gets')) as Uint8Array
   )
   await storage.close()
-  assert.deepEqual(entry?.held, holdingsOf(readCopy(record!).record, local!), 'the freed space is counted')
+  assert.deepEqual(entry?.held, bytesByOwner(readCopy(record!).record, local!), 'the freed space is counted')
   assert.deepEqual(await count(at('copy')), [1, false])
 })
 

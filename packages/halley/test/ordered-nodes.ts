@@ -95,11 +95,11 @@ export class Nodes {
       group.members.length === members &&
       group.members.every(({ node, state }) => state === 'current' && ids.includes(node))
     let groups: readonly GroupView[] = []
-    const look = async (): Promise<boolean> => {
+    const check = async (): Promise<boolean> => {
       groups = await (this.all[0] as HalleyNode).ordered.groups()
       return groups.length > 0 && groups.every(isWhole)
     }
-    await until(look, () => `whole groups among ${ids}; they are ${JSON.stringify(groups)}`)
+    await until(check, () => `whole groups among ${ids}; they are ${JSON.stringify(groups)}`)
     return groups
   }
 

@@ -1,7 +1,7 @@
 // What is known of a storage's copies without reading them: it is what the storage would say, and it is bounded.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { digestOf, holdingsOf, type IndexMark, keyBytes, type ObjectRecord } from '@halley/model'
+import { bytesByOwner, digestOf, type IndexMark, keyBytes, type ObjectRecord } from '@halley/model'
 import { createMemoryStorage } from '@halley/storage'
 import { record } from '../../model/test/words.ts'
 import { load, store } from '../src/adapters/disk.ts'
@@ -12,7 +12,7 @@ const Y = record('{a2} a2=y')
 const REST = { hints: [], unhints: [] }
 
 function markOf(key: string, of: ObjectRecord): IndexMark {
-  return { n: 3, digest: digestOf(key, of), epoch: 2, goneAt: 0, held: holdingsOf(of, null) }
+  return { n: 3, digest: digestOf(key, of), epoch: 2, goneAt: 0, held: bytesByOwner(of, null) }
 }
 
 function stored(key: string, of: ObjectRecord): { key: string; record: ObjectRecord; index: IndexMark } {

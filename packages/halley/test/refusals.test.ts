@@ -51,8 +51,8 @@ test('no end is predicted for a repair that cannot finish', async () => {
       return { objects: 100, short: [missing--], unknown: 0, missing: new Map(), lacking: B, lacksHomes }
     }
     const copies = new Copies({ count }, refusals, () => {})
-    await copies.look()
-    return 'repairedInMs' in (await copies.look())
+    await copies.check()
+    return 'repairedInMs' in (await copies.check())
   }
   const [calm, refused, full] = [HEALTHY, HEALTHY, FULL].map((disk) => new Refusals(disk, () => 0))
   refused!.received('B', refusal('STORAGE_FAILED', 'WRITE_FAILED'))

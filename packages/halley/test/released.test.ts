@@ -40,7 +40,7 @@ test(
       const entries = (['record', 'index', 'timer'] as const).flatMap((space) =>
         [...old.scan(space)].map((entry) => ({ space, ...entry }))
       )
-      const timers = read(old, { type: 'storage.wakes', most: 10 })
+      const timers = read(old, { type: 'storage.wakes', max: 10 })
       await old.close()
       assert(timers.type === 'storage.upcoming')
       assert.deepEqual(

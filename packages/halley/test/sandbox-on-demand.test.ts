@@ -72,7 +72,7 @@ test('it does not end while something is not answered', async (t) => {
   await late.invoke(INVOCATION)
   parts.answer = () => promise
   const open = late.invoke(INVOCATION)
-  for (let look = 0; look < 3; look++) t.mock.timers.tick(SANDBOX_IDLE_MS)
+  for (let check = 0; check < 3; check++) t.mock.timers.tick(SANDBOX_IDLE_MS)
   assert(!asked.includes('1 close'))
   resolve(FAILS)
   assert.deepEqual(await open, FAILS)

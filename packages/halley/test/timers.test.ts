@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Action } from '@halley/sandbox'
 import { createMemoryStorage } from '@halley/storage'
-import { known, read, store } from '../src/adapters/disk.ts'
+import { read, startupInputs, store } from '../src/adapters/disk.ts'
 import { timersOf } from '../src/adapters/outcomes.ts'
 import { Counters } from '../src/counters.ts'
 
@@ -60,7 +60,7 @@ describe('disk: timers', () => {
       ['d', 300]
     ] as const)
       await write(key, { wake })
-    const told = [...known({ storage, counters: new Counters() })]
+    const told = [...startupInputs({ storage, counters: new Counters() })]
     assert.deepEqual(told.at(-1), {
       type: 'storage.upcoming',
       wakes: [
@@ -73,7 +73,7 @@ describe('disk: timers', () => {
     })
     await write('a', { unwake: 300, wake: 400 })
     await write('c', { unwake: 100 })
-    assert.deepEqual(read(storage, { type: 'storage.wakes', most: 2 }), {
+    assert.deepEqual(read(storage, { type: 'storage.wakes', max: 2 }), {
       type: 'storage.upcoming',
       wakes: [
         { due: 300, key: 'd' },
@@ -81,7 +81,7 @@ describe('disk: timers', () => {
       ],
       last: false
     })
-    assert.deepEqual(read(storage, { type: 'storage.wakes', after: { due: 400, key: 'a' }, most: 2 }), {
+    assert.deepEqual(read(storage, { type: 'storage.wakes', after: { due: 400, key: 'a' }, max: 2 }), {
       type: 'storage.upcoming',
       wakes: [{ due: 2 ** 33, key: 'b' }],
       last: true

@@ -50,10 +50,10 @@ test('a standstill is noticed once, before the next input', (t) => {
   let resumed = 0
   const pauseDetector = new PauseDetector(() => resumed++)
   t.after(() => pauseDetector.stop())
-  pauseDetector.look()
+  pauseDetector.check()
   assert.equal(resumed, 0)
   stoodMs = 1_000
-  pauseDetector.look()
-  pauseDetector.look()
+  pauseDetector.check()
+  pauseDetector.check()
   assert.equal(resumed, 1)
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { describeNodes, whereaboutsOf } from '../src/adapters/calls.ts'
+import { describeNodes, nodeAddressesOf } from '../src/adapters/calls.ts'
 
 const peer = (id: string, ...addresses: string[]) => ({ id, addresses, connected: true })
 
@@ -9,14 +9,14 @@ test('handlers are told where nodes are, the one that runs them among them, wher
     peer('A', '/dns4/a.example.org/tcp/1', '/ip4/192.0.2.1/tcp/1'),
     peer('B', '/dns4/b.example.org/tcp/1')
   ]
-  const known = () => whereaboutsOf(peers, { id: 'C', address: '192.0.2.3' })
+  const known = () => nodeAddressesOf(peers, { id: 'C', address: '192.0.2.3' })
   assert.deepEqual(describeNodes(['A', 'B', 'C'], known), [
     { id: 'A', address: '192.0.2.1' },
     { id: 'B' },
     { id: 'C', address: '192.0.2.3' }
   ])
   assert.deepEqual(
-    describeNodes(['C'], () => whereaboutsOf(peers, { id: 'C', address: '' })),
+    describeNodes(['C'], () => nodeAddressesOf(peers, { id: 'C', address: '' })),
     [{ id: 'C' }]
   )
 })

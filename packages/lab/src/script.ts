@@ -1,21 +1,21 @@
 // The schedule of a run: joins, leaves and requests. Whole simulated nodes and real nodes follow the same script, so a file and a seed mean
 // the same for both. The overlay model generates its own events, because it has millions.
 import { createPrng, type Prng } from '@halley/model'
-import { MOST_BYTES, MOST_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
+import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './overlay/churn.ts'
 import { Queue } from './overlay/queue.ts'
 import { createPopularity } from './popularity.ts'
 
 /** Times are milliseconds since the start of the run. */
-export type Act = { readonly at: number } & (
+export type ScriptStep = { readonly at: number } & (
   | { readonly type: 'come'; readonly node: number }
   /** `isLost`: the node does not come back, and its data is lost. */
   | { readonly type: 'leave'; readonly node: number; readonly isLost: boolean }
-  | ({ readonly type: 'ask'; readonly from: number; readonly isMeasured: boolean } & Wish)
+  | ({ readonly type: 'ask'; readonly from: number; readonly isMeasured: boolean } & ClientOperation)
   | { readonly type: 'phase'; readonly phase: Phase }
 )
 
-export type Wish =
+export type ClientOperation =
   /** `draw` determines the key. If `node` is set, the key is that node's id. */
   | { readonly kind: 'lookup'; readonly draw: number; readonly node?: number }
   | { readonly kind: 'get' | 'put'; readonly object: number }
@@ -70,8 +70,8 @@ export class Script {
   sizeOf(object: number): number {
     if (this.#size === undefined) return this.#settings.workload.size
     const drawn = this.#size(createPrng(`lab ${this.#seed} object ${object}`))
-    const most = this.#settings.program === undefined ? MOST_BYTES : MOST_STATE_BYTES
-    return Math.round(Math.min(most, Math.max(1, drawn)))
+    const max = this.#settings.program === undefined ? MAX_BYTES : MAX_STATE_BYTES
+    return Math.round(Math.min(max, Math.max(1, drawn)))
   }
 
   /** Whether the node is behind NAT. */
@@ -80,7 +80,7 @@ export class Script {
   }
 
   /** All events, in order. */
-  *acts(): Generator<Act> {
+  *acts(): Generator<ScriptStep> {
     const queue = this.#queue
     while (queue.next() && queue.now < this.lasts) {
       const { now: at, argument } = queue
@@ -132,7 +132,7 @@ export class Script {
   }
 
   /** @param isForGood whether it leaves without a replacement */
-  #leave(node: number, isForGood: boolean): Act {
+  #leave(node: number, isForGood: boolean): ScriptStep {
     const { now: at } = this.#queue
     this.#online.splice(this.#online.indexOf(node), 1)
     this.#leavesAt[node] = Number.POSITIVE_INFINITY
@@ -155,7 +155,7 @@ export class Script {
     if (from !== undefined) this.#queue.add(from, COME, node)
   }
 
-  *#beginPhase(number: number): Generator<Act> {
+  *#beginPhase(number: number): Generator<ScriptStep> {
     const before = this.#phase
     const phase = this.#settings.phases[number] as Phase
     this.#phase = phase
@@ -189,7 +189,7 @@ export class Script {
     if (next < this.#phaseBeganAt + duration) this.#queue.add(next, WORK, number)
   }
 
-  *#work(number: number): Generator<Act> {
+  *#work(number: number): Generator<ScriptStep> {
     const { work } = this.#random
     const { workload, measured: isMeasured } = this.#phase
     this.#worked++

@@ -5,7 +5,7 @@ import { descends, EMPTY_VECTOR, join, type Value, type VersionVector } from '@h
 /** The number of recent puts remembered per object. A get rarely misses more. */
 const KEPT = 1_000
 
-interface Known {
+interface ObjectHistory {
   /** The join of all contexts that clients have received for the object. */
   context: VersionVector
   /** The context of each acknowledged put, oldest first. */
@@ -15,7 +15,7 @@ interface Known {
 }
 
 export class Users {
-  readonly #objects = new Map<string, Known>()
+  readonly #objects = new Map<string, ObjectHistory>()
 
   /** The context with which a put supersedes all known versions, as if its client had read the object. Undefined if none is known. */
   contextOf(key: string): VersionVector | undefined {
@@ -45,7 +45,7 @@ export class Users {
     return puts.slice(0, Math.max(0, before - dropped)).filter((put) => !descends(context, put)).length
   }
 
-  #known(key: string): Known {
+  #known(key: string): ObjectHistory {
     const known = this.#objects.get(key) ?? { context: EMPTY_VECTOR, puts: [], dropped: 0 }
     this.#objects.set(key, known)
     return known

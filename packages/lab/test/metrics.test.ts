@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { METRICS, metricFault, shown, Tally, unitOf } from '../src/results/metrics.ts'
-import { beyondChance, estimate, pairedDifference } from '../src/results/statistics.ts'
+import { estimate, pairedDifference, significant } from '../src/results/statistics.ts'
 import { lookupRow, nodeRow } from './rows.ts'
 
 const near = (found: number | undefined, expected: number) =>
@@ -27,7 +27,7 @@ test('a paired difference knows how likely chance would make it', () => {
 
 test('of many differences, those that one expects by chance do not count', () => {
   const judged = (...chances: (number | undefined)[]) =>
-    beyondChance(chances.map((chance) => (chance === undefined ? { mean: 1 } : { mean: 1, chance })))
+    significant(chances.map((chance) => (chance === undefined ? { mean: 1 } : { mean: 1, chance })))
   assert.deepEqual(judged(0.04), [true])
   assert.deepEqual(judged(0.04, 0.5, 0.6), [false, false, false])
   assert.deepEqual(judged(0.03, undefined, 0.001), [true, false, true])

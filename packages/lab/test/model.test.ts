@@ -6,7 +6,7 @@ import { readExperiment } from '../src/experiment/read.ts'
 import { identityOf, keyOf, positionOf } from '../src/local/identities.ts'
 import { startKadDht } from '../src/local/kad-dht.ts'
 import type { RealNode } from '../src/local/node.ts'
-import { type Seen, Simulation } from '../src/overlay/simulation.ts'
+import { type RecordedLookup, Simulation } from '../src/overlay/simulation.ts'
 import type { LookupRow } from '../src/rows.ts'
 
 const NODES = 32
@@ -105,7 +105,7 @@ class Figures {
   }
 }
 
-function model(seen: Seen): LookupRow {
+function model(seen: RecordedLookup): LookupRow {
   const rows: LookupRow[] = []
   const recorder = { lookup: (row: LookupRow) => void rows.push(row), node: () => {}, progress: () => {} }
   const simulation = new Simulation(settings, 1, recorder, seen)

@@ -7,7 +7,7 @@ import { createPrng } from '@halley/model'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { readExperiment } from '../src/experiment/read.ts'
 import { createDraw } from '../src/overlay/churn.ts'
-import { livesSeen } from '../src/overlay/observe.ts'
+import { observedSessions } from '../src/overlay/observe.ts'
 import { Queue } from '../src/overlay/queue.ts'
 import { runOverlay } from '../src/overlay/run.ts'
 import { sharesByXor, sharesOnCircle } from '../src/overlay/shares.ts'
@@ -116,7 +116,7 @@ it('a Weibull distribution with shape 0.5 and a mean of 10,000 s has a median of
 describe('an observer', () => {
   const hour = 3_600_000
   const look = (from: 'inside' | 'outside', isBehindNat: boolean, lost = 0) =>
-    livesSeen(
+    observedSessions(
       { from: 2 * hour, to: 6 * hour },
       { from: 0, to: 20 * hour },
       isBehindNat,

@@ -6,13 +6,13 @@ import { join } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import {
   compareFolders,
+  explainLookup,
   type LabError,
   metricFault,
   type Progress,
   readExperiment,
   runExperiment,
-  storyOf,
-  tell
+  traceOf
 } from '@halley/lab'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { figuresOf } from '../src/results/figures.ts'
@@ -204,16 +204,16 @@ test('compare pairs seeds, and says what is more than chance', async (t) => {
 test('why repeats a lookup, and tells its requests and what was to be found', async (t) => {
   const folder = await temporary(t)
   await run(SMALL, folder)
-  assert.equal(await storyOf(folder, undefined, () => {}), undefined)
-  const story = await storyOf(folder, 42, () => {})
+  assert.equal(await traceOf(folder, undefined, () => {}), undefined)
+  const story = await traceOf(folder, 42, () => {})
   assert.ok(story !== undefined)
   assert.equal(story.row.seed, 2)
   assert.equal(story.steps.length, story.row.requests)
   assert.equal(story.wanted.length, story.row.wanted)
-  assert.match(tell(story), /^Lookup 42 \(all, seed 2\): .* after the start, node \d+ looked for/)
-  assert.match(tell(story), /Truly nearest to the key: 20 nodes\. It found/)
+  assert.match(explainLookup(story), /^Lookup 42 \(all, seed 2\): .* after the start, node \d+ looked for/)
+  assert.match(explainLookup(story), /Truly nearest to the key: 20 nodes\. It found/)
   await assert.rejects(
-    storyOf(folder, 61, () => {}),
+    traceOf(folder, 61, () => {}),
     failsWith('RESULTS_INVALID', /no lookup 61: .* has 60/)
   )
 })

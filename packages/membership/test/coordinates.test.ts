@@ -24,7 +24,7 @@ class Village {
 
   constructor(size: number, seed: string) {
     this.#prng = createPrng(seed)
-    const drawn = (most: number): number => most * this.#prng.next()
+    const drawn = (max: number): number => max * this.#prng.next()
     this.places = Array.from({ length: size }, () => ({ x: drawn(200), y: drawn(200), lineMs: drawn(20) }))
     this.nodes = this.places.map((_, at) => new Coordinates(createPrng(`${seed} ${at}`)))
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { NodeId } from '@halley/model'
-import { standingOf } from '../src/ring/own-record.ts'
+import { ringStatusOf } from '../src/ring/own-record.ts'
 import { member, Town } from './words.ts'
 
 function town(...ids: NodeId[]): Town {
@@ -100,11 +100,11 @@ describe('membership: leaving', () => {
     const made = town('A', 'B', 'C')
     made.leave('B')
     made.crash('B')
-    assert.equal(standingOf(made.disk('B'), 'B'), 'leaving', 'nobody knows it yet')
+    assert.equal(ringStatusOf(made.disk('B'), 'B'), 'leaving', 'nobody knows it yet')
     made.start('B')
     made.pass(5_000)
     assert.equal(made.core('B').leaving, 'moving')
-    assert.equal(standingOf(made.disk('B'), 'B'), 'left')
+    assert.equal(ringStatusOf(made.disk('B'), 'B'), 'left')
     assert.equal(known(made, 'C'), 'A1 B2† C1')
   })
 
@@ -158,7 +158,7 @@ describe('membership: removal of a member that is gone for good', () => {
     made.pass(5_000)
     assert.equal(known(made, 'C'), 'A1 B1 C2†')
     assert.equal(made.core('C').leaving, 'moving')
-    assert.equal(standingOf(made.disk('C'), 'C'), 'left')
+    assert.equal(ringStatusOf(made.disk('C'), 'C'), 'left')
   })
 
   it('wins against a newer record that the member makes at the same time', () => {

@@ -30,7 +30,7 @@ export function idReused({ request }: Caller): ClientResponse {
 }
 
 /** Whether the object's handler returned nothing, to a client that can be answered later. */
-export function isSilent(response: ClientResponse): boolean {
+export function awaitsLateReply(response: ClientResponse): boolean {
   return (
     response.ok &&
     response.op === 'get' &&

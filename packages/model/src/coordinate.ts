@@ -36,7 +36,7 @@ export function roundCoordinate({ vector, height, error }: Coordinate): Coordina
   }
 }
 
-function rounded(number: number, least: number, most: number, steps: number): number {
+function rounded(number: number, min: number, max: number, steps: number): number {
   // Adding 0 turns -0 into 0.
-  return Math.round(Math.min(Math.max(number, least), most) * steps) / steps + 0
+  return Math.round(Math.min(Math.max(number, min), max) * steps) / steps + 0
 }

@@ -33,9 +33,9 @@ export * from './record/timer.ts'
 export * from './record/version.ts'
 export * from './request.ts'
 export * from './shares.ts'
-export * from './stored/holding.ts'
 export * from './stored/index-entry.ts'
 export * from './stored/local-state.ts'
+export * from './stored/owner-bytes.ts'
 export * from './stored/wake-entry.ts'
 export * from './time.ts'
 export * from './token-bucket.ts'
@@ -56,5 +56,5 @@ export {
   writeCaller,
   writeRequest
 } from './wire/request.ts'
-export { readResponse, shortened, writeResponse } from './wire/response.ts'
+export { readResponse, toLegacyResponse, writeResponse } from './wire/response.ts'
 export { Writer } from './wire/writer.ts'

@@ -6,7 +6,7 @@ import { VALUE_BYTES } from './limits.ts'
 import type { Member } from './member.ts'
 import { isLargeObject } from './object-limits.ts'
 import type { Region } from './positions.ts'
-import { hasLargeValue, type Knowledge, type ObjectRecord } from './record/record.ts'
+import { type CausalHistory, hasLargeValue, type ObjectRecord } from './record/record.ts'
 import type { Dot, VersionVector } from './record/version.ts'
 import type { Caller, ClientRequest, ClientResponse, NodeId } from './request.ts'
 import type { Millis } from './time.ts'
@@ -57,7 +57,7 @@ export function carriesLargeObject(message: Message): boolean {
 }
 
 /** A summary of a node's durable copy of a key: enough to tell whether a watcher has seen it. */
-export interface Present {
+export interface CopySummary {
   readonly context: VersionVector
   /** Number of versions that a reader would see now. */
   readonly versions: number
@@ -76,7 +76,7 @@ export type Message =
       readonly id: MessageId
       readonly request: ClientRequest
       readonly caller: Caller
-      readonly knows?: Knowledge
+      readonly knows?: CausalHistory
       /** The way of a get, if the coordinator has to know it (packages/node/src/request/plan.ts). */
       readonly via?: 'checked' | 'old-hedge'
     }
@@ -203,7 +203,7 @@ export type Message =
       readonly id: MessageId
       readonly key: Key
       readonly record?: ObjectRecord
-    } & Present)
+    } & CopySummary)
   /** Asks which versions of the key a node has durably. Answered by `known`. */
   | { readonly type: 'versions'; readonly id: MessageId; readonly n: number; readonly key: Key }
   /**

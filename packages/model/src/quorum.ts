@@ -26,10 +26,10 @@ export function parseQuorum(
   return { n, r, w }
 }
 
-function whole(name: string, value: unknown, most: number): number {
-  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= most) return value
+function whole(name: string, value: unknown, max: number): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max) return value
   throw new ModelError(
     'QUORUM_INVALID',
-    `${name} is ${String(value)}; a whole number from 1 to ${most} is allowed`
+    `${name} is ${String(value)}; a whole number from 1 to ${max} is allowed`
   )
 }

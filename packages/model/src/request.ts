@@ -88,7 +88,7 @@ export interface PutRequest {
    */
   readonly restored?: ObjectRecord
   /** How the put treats existing versions. Absent: the object and the context decide. A put with `over` always has conditions, too. */
-  readonly over?: Over
+  readonly over?: PutMode
 }
 
 /**
@@ -96,7 +96,7 @@ export interface PutRequest {
  * - `deploy`: the code replaces that of each version, which keeps its state
  * - `rehearse`: a dry run of `deploy`: nothing is written, and the answer has the new state
  */
-export type Over = 'set' | 'deploy' | 'rehearse'
+export type PutMode = 'set' | 'deploy' | 'rehearse'
 
 export interface GetRequest {
   readonly op: 'get'
@@ -170,14 +170,14 @@ export interface ReplicaSummary {
   readonly versions?: readonly Dot[]
 }
 
-interface Answered {
+interface SuccessResponse {
   readonly ok: true
   readonly coordinator: NodeId
   readonly context: VersionVector
   readonly usage: Usage
 }
 
-export interface GotResponse extends Answered {
+export interface GetResponse extends SuccessResponse {
   readonly op: 'get'
   /** One for each concurrent version. Empty if there is no object. */
   readonly replies: readonly Reply[]
@@ -185,7 +185,7 @@ export interface GotResponse extends Answered {
   readonly alone?: true
 }
 
-export interface WrittenResponse extends Answered {
+export interface WriteResponse extends SuccessResponse {
   readonly op: 'put' | 'delete'
   /** The versions that the request has made. Empty if the object decided to stay as it was. */
   readonly dots: readonly Dot[]
@@ -231,7 +231,7 @@ interface StorageSummary {
 }
 
 /** What an object and all objects of its owner have used at the node that answers. */
-export interface Spent {
+export interface BudgetUsage {
   readonly cpuMicros: BudgetSummary
   readonly bytes: BudgetSummary
   readonly ownerCpuMicros: BudgetSummary
@@ -241,12 +241,12 @@ export interface Spent {
   readonly storage: StorageSummary
 }
 
-export interface InspectedResponse extends Answered {
+export interface InspectResponse extends SuccessResponse {
   readonly op: 'inspect'
   readonly versions: readonly VersionSummary[]
   readonly replicas: readonly ReplicaSummary[]
   readonly quorum: Quorum
-  readonly spent: Spent
+  readonly spent: BudgetUsage
 }
 
 export interface FailedResponse {
@@ -254,7 +254,7 @@ export interface FailedResponse {
   readonly failure: Failure
 }
 
-export type ClientResponse = GotResponse | WrittenResponse | InspectedResponse | FailedResponse
+export type ClientResponse = GetResponse | WriteResponse | InspectResponse | FailedResponse
 
 // ── pins ──
 

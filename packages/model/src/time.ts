@@ -5,7 +5,7 @@
 //          points in time: versions, lifetimes and the timers of objects.
 import { ModelError } from './errors.ts'
 import { TTL_MS } from './limits.ts'
-import { bareText } from './values/text.ts'
+import { trimPasted } from './values/text.ts'
 
 /** A point in time or a duration, in milliseconds. */
 export type Millis = number
@@ -48,7 +48,7 @@ const DURATION_CHARACTERS = 100
  * @throws ModelError DURATION_INVALID for anything else, and for less than 1 ms or more than ten years
  */
 export function parseDuration(text: string): number {
-  const typed = text.length > DURATION_CHARACTERS ? '' : bareText(text)
+  const typed = text.length > DURATION_CHARACTERS ? '' : trimPasted(text)
   let ms = 0
   let read = 0
   // `1,5h` is one and a half hours. `1,500ms` is refused, because it could be 1.5 or 1500.

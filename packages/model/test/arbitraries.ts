@@ -2,7 +2,7 @@
 // played twice: on records, and on plain sets of all events.
 import fc from 'fast-check'
 import { sha256 } from '../src/key.ts'
-import { amend, type Content, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
+import { applyEdits, type Content, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
 import type { Dot } from '../src/record/version.ts'
 import { encodeValue, type Value } from '../src/values/value.ts'
 import { actor, code, life, showDot } from './words.ts'
@@ -112,7 +112,7 @@ function next(here: Snapshot, { at, does, over, content }: Step, there: Snapshot
   const edit = does === 'write' ? { supersedes, content: chosen } : { supersedes }
   const made = does === 'write' ? [`${'abc'.charAt(at)}${(record.context[by] ?? 0) + 1}`] : []
   return {
-    record: amend(record, by, [edit]),
+    record: applyEdits(record, by, [edit]),
     known: known.union(new Set(made)),
     superseded: superseded.union(new Set(supersedes.map(showDot)))
   }

@@ -6,7 +6,7 @@ import { LARGE_RECORD_BYTES, LARGE_SIBLINGS_BYTES, PLAIN_VALUE_BYTES, VALUE_BYTE
 import { carriesLargeValue, type Message } from '../src/message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
-import { amend, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
+import { applyEdits, type Content, EMPTY_RECORD, type ObjectRecord } from '../src/record/record.ts'
 import { NO_USAGE } from '../src/request.ts'
 import {
   decodeMessage,
@@ -23,7 +23,7 @@ describe('values without code may be larger', () => {
     return { kind: 'value', state: new Uint8Array(bytes).fill(7), born: life('0'), writtenAt: 0 } as const
   }
   const holding = (...contents: readonly Content[]) =>
-    amend(
+    applyEdits(
       EMPTY_RECORD,
       actor('a'),
       contents.map((content) => ({ supersedes: [], content }))

@@ -17,7 +17,7 @@ import {
 } from '../src/limits.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../src/object-limits.ts'
 import { recordOverflow, siblingBytes } from '../src/record/capacity.ts'
-import { amend, EMPTY_RECORD, merge, type ObjectRecord, type Sibling } from '../src/record/record.ts'
+import { applyEdits, EMPTY_RECORD, merge, type ObjectRecord, type Sibling } from '../src/record/record.ts'
 import { decodeMessage, decodeRecord, encodeMessage, encodeRecord } from '../src/wire/codec.ts'
 import { actor, life } from './words.ts'
 
@@ -31,7 +31,7 @@ interface Size {
 
 /** A record of that size, with the longest numbers everywhere. */
 function recordOf({ siblings, entries, source, handlers, stateBytes }: Size): ObjectRecord {
-  const most = Number.MAX_SAFE_INTEGER
+  const max = Number.MAX_SAFE_INTEGER
   const actors = Array.from({ length: entries }, (_, at) => at.toString(16).padStart(16, '0'))
   const context = Object.fromEntries(actors.map((name) => [name, VECTOR_COUNTER]))
   const times = Object.fromEntries(actors.map((name) => [name, 2 ** 32 - 1]))
@@ -46,8 +46,8 @@ function recordOf({ siblings, entries, source, handlers, stateBytes }: Size): Ob
       state,
       quorum: { n: 20, r: 20, w: 20 },
       born: life('f'),
-      writtenAt: most,
-      expiresAt: most
+      writtenAt: max,
+      expiresAt: max
     }
   })
   return { context, times, siblings: made }
@@ -106,7 +106,7 @@ describe('a record that is accepted can be read again', () => {
     assert.doesNotThrow(() => decodeRecord(encodeRecord(forged)), 'a peer may send this')
     assert.equal(recordOverflow(forged), undefined)
     const content = { kind: 'value', state: new Uint8Array(1), born: life('0'), writtenAt: 0 } as const
-    const next = amend(forged, actor('a'), [{ supersedes: [], content }])
+    const next = applyEdits(forged, actor('a'), [{ supersedes: [], content }])
     assert.match(recordOverflow(next) ?? '', /^a counter .* has run out$/)
   })
 })
@@ -147,7 +147,11 @@ describe('a record is refused', () => {
     } as const
     const each = Math.floor(SIBLINGS_BYTES / siblingBytes(content))
     const sides = [...'abcd'].map((letter) =>
-      amend(EMPTY_RECORD, actor(letter), Array(Math.min(each, SIBLINGS)).fill({ supersedes: [], content }))
+      applyEdits(
+        EMPTY_RECORD,
+        actor(letter),
+        Array(Math.min(each, SIBLINGS)).fill({ supersedes: [], content })
+      )
     )
     assert.equal(recordOverflow(sides.reduce(merge)), undefined)
   })

@@ -14,8 +14,8 @@ const uses = fc.array(
 
 it('keeps the entries that were used last, and never more than its size allows', () => {
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 6 }), uses, (most, list) => {
-      const map = new LruMap<number, string>(most)
+    fc.property(fc.integer({ min: 1, max: 6 }), uses, (max, list) => {
+      const map = new LruMap<number, string>(max)
       // The one unused for longest comes first.
       let model: [number, string][] = []
       for (const [turn, { does, key }] of list.entries()) {
@@ -25,7 +25,7 @@ it('keeps the entries that were used last, and never more than its size allows',
         if (does === 'delete') map.delete(key)
         const used: [number, string][] =
           does === 'set' ? [[key, `${turn}`]] : does === 'get' && known ? [known] : []
-        model = [...model.filter(([name]) => name !== key), ...used].slice(-most)
+        model = [...model.filter(([name]) => name !== key), ...used].slice(-max)
         assert.deepEqual(
           [...map.values()],
           model.map(([, value]) => value)

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test'
 import fc from 'fast-check'
 import { VECTOR_ENTRIES, VECTOR_LATEST } from '../src/limits.ts'
 import { prune } from '../src/record/pruning.ts'
-import { amend, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
+import { applyEdits, EMPTY_RECORD, merge, type ObjectRecord } from '../src/record/record.ts'
 import { decodeRecord, encodeRecord } from '../src/wire/codec.ts'
 import { actor, dot, record, show, sibling } from './words.ts'
 
@@ -30,7 +30,7 @@ describe('pruning', () => {
     const { dot: _, ...content } = sibling('b1=y')
     const before = record('{a1@1 b1@900 c1@900} a1=x')
     const edits = [{ supersedes: [dot('a1')], content }]
-    assert.deepEqual(amend(before, actor('b'), edits, 1_000_000).times, {
+    assert.deepEqual(applyEdits(before, actor('b'), edits, 1_000_000).times, {
       [actor('a')]: 1_000,
       [actor('b')]: 1_000,
       [actor('c')]: 900
@@ -39,7 +39,7 @@ describe('pruning', () => {
 
   it('goes on in steps of a second if a clock was a century ahead', () => {
     const { dot: _, ...content } = sibling('b1=y')
-    const next = amend(
+    const next = applyEdits(
       record('{a1@4000000000}'),
       actor('b'),
       [{ supersedes: [], content }],

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  amend,
+  applyEdits,
   distinctSiblings,
   dotsOfEquals,
   liveSiblings,
@@ -26,24 +26,24 @@ describe('amend', () => {
       { supersedes: [dot('b1')], content: content('y') },
       { supersedes: [], content: content('z') }
     ]
-    assert.equal(show(amend(record('{a4 b1} b1=x'), actor('a'), edits)), '{a6 b1} a5=y a6=z')
+    assert.equal(show(applyEdits(record('{a4 b1} b1=x'), actor('a'), edits)), '{a6 b1} a5=y a6=z')
   })
 
   it('without content only removes versions', () => {
     assert.equal(
-      show(amend(record('{a1 b1} a1=x b1=y'), actor('a'), [{ supersedes: [dot('a1')] }])),
+      show(applyEdits(record('{a1 b1} a1=x b1=y'), actor('a'), [{ supersedes: [dot('a1')] }])),
       '{a1 b1} b1=y'
     )
   })
 
   it('keeps the versions that it does not name, and ignores dots that are gone', () => {
     const edits = [{ supersedes: [dot('c9')], content: content('y') }]
-    assert.equal(show(amend(record('{b1} b1=x'), actor('a'), edits)), '{a1 b1} a1=y b1=x')
+    assert.equal(show(applyEdits(record('{b1} b1=x'), actor('a'), edits)), '{a1 b1} a1=y b1=x')
   })
 
   it('does not change the original record', () => {
     const before = record('{a1} a1=x')
-    amend(before, actor('a'), [{ supersedes: [dot('a1')], content: content('y') }])
+    applyEdits(before, actor('a'), [{ supersedes: [dot('a1')], content: content('y') }])
     assert.equal(show(before), '{a1} a1=x')
   })
 

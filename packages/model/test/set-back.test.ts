@@ -1,7 +1,7 @@
 // Timers of versions that were written before the clocks were set back.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { afterSetBack } from '../src/record/object-timers.ts'
+import { correctForClockRollback } from '../src/record/object-timers.ts'
 import { record } from './words.ts'
 
 const HOUR = 3_600_000
@@ -12,7 +12,7 @@ function waitOf(backMs: number, wait: number, every?: number): number {
   const writtenAt = NOW + backMs
   const timer = { name: 't', due: writtenAt + wait, on: 'primary' as const, ...(every && { every }) }
   const versions = record('{a1} a1=x').siblings.map((one) => ({ ...one, writtenAt, timers: [timer] }))
-  return (afterSetBack(versions, NOW)[0]?.timers?.[0]?.due as number) - NOW
+  return (correctForClockRollback(versions, NOW)[0]?.timers?.[0]?.due as number) - NOW
 }
 
 it('a repeating timer ticks at once after the clocks were set back, and then in its usual interval', () => {
@@ -23,7 +23,7 @@ it('a repeating timer ticks at once after the clocks were set back, and then in 
     writtenAt: NOW + HOUR,
     timers: [{ name: 't', due: NOW + 2 * HOUR, every: 2 * HOUR, on: 'primary' as const }]
   }))
-  assert.equal(afterSetBack(versions, NOW)[0]?.timers?.[0]?.due, NOW + 2 * HOUR)
+  assert.equal(correctForClockRollback(versions, NOW)[0]?.timers?.[0]?.due, NOW + 2 * HOUR)
 })
 
 it('other timers are not changed', () => {

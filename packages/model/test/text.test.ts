@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { bareText, decodeText } from '../src/values/text.ts'
+import { decodeText, trimPasted } from '../src/values/text.ts'
 
 const utf16be = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le').swap16()
 
@@ -25,6 +25,6 @@ test('other bytes are not text', () => {
 
 test('spaces and quotes around a name are removed, and those in it stay', () => {
   for (const text of ['a.b c', ' a.b c\r\n', '“a.b c”,', "\u00a0'a.b c'.", '\ufeffa.b c\u200b'])
-    assert.equal(bareText(text), 'a.b c')
-  for (const text of ['', ' ', '“”', ' . ']) assert.equal(bareText(text), '')
+    assert.equal(trimPasted(text), 'a.b c')
+  for (const text of ['', ' ', '“”', ' . ']) assert.equal(trimPasted(text), '')
 })

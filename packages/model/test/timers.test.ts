@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { uniteTimers, wakeOf, wakesOf } from '../src/record/object-timers.ts'
+import { mergeTimers, wakeOf, wakesOf } from '../src/record/object-timers.ts'
 import type { ObjectRecord } from '../src/record/record.ts'
-import { dueHere, missedBy, spreadOf, type Timer } from '../src/record/timer.ts'
+import { dueAtReplica, jitterOf, missedBy, type Timer } from '../src/record/timer.ts'
 import { packLocal, unpackLocal, unpackTicks } from '../src/stored/local-state.ts'
 import { compareWakes, readWake, wakeKey } from '../src/stored/wake-entry.ts'
 import { encodeValue } from '../src/values/value.ts'
@@ -28,12 +28,12 @@ describe('a timer that repeats', () => {
   it('is spread by less than a tenth of its interval and half a minute, always equally for the same name', () => {
     fc.assert(
       fc.property(fc.string(), fc.integer({ min: 1, max: 10_000_000 }), (name, every) => {
-        const spread = spreadOf(name, every)
-        assert.equal(spread, spreadOf(name, every))
+        const spread = jitterOf(name, every)
+        assert.equal(spread, jitterOf(name, every))
         assert.ok(Number.isInteger(spread) && spread >= 0 && spread < Math.min(30_000, every / 10) + 1)
       })
     )
-    const spreads = Array.from({ length: 1_000 }, (_, at) => spreadOf(`k${at}`, 600_000))
+    const spreads = Array.from({ length: 1_000 }, (_, at) => jitterOf(`k${at}`, 600_000))
     assert.ok(Math.min(...spreads) < 1_000 && Math.max(...spreads) > 29_000, 'over the whole of it')
   })
 
@@ -51,24 +51,24 @@ describe('a timer that repeats', () => {
 
 describe('a timer at every replica', () => {
   const beat = timer('beat', 1_000, 100, 'replica')
-  const first = dueHere('A\nk', beat, undefined) as number
+  const first = dueAtReplica('A\nk', beat, undefined) as number
 
   it('is due at a different time at each node', () => {
     assert.ok(first >= 1_000 && first < 1_010)
-    const times = new Set(Array.from({ length: 50 }, (_, at) => dueHere(`n${at}\nk`, beat, undefined)))
+    const times = new Set(Array.from({ length: 50 }, (_, at) => dueAtReplica(`n${at}\nk`, beat, undefined)))
     assert.ok(times.size > 5)
   })
 
   it('is due next after the last tick that has run', () => {
-    assert.equal(dueHere('A\nk', beat, first), first + 100)
-    assert.equal(dueHere('A\nk', beat, first + 300), first + 400)
-    assert.equal(dueHere('A\nk', beat, 500), first, 'done before it was set anew')
+    assert.equal(dueAtReplica('A\nk', beat, first), first + 100)
+    assert.equal(dueAtReplica('A\nk', beat, first + 300), first + 400)
+    assert.equal(dueAtReplica('A\nk', beat, 500), first, 'done before it was set anew')
   })
 
   it('that runs once is not due again after it has run', () => {
     const once = timer('once', 1_000, undefined, 'replica')
-    assert.equal(dueHere('A\nk', once, undefined), 1_000)
-    assert.equal(dueHere('A\nk', once, 1_000), undefined)
+    assert.equal(dueAtReplica('A\nk', once, undefined), 1_000)
+    assert.equal(dueAtReplica('A\nk', once, 1_000), undefined)
   })
 })
 
@@ -79,7 +79,7 @@ describe('the timers of several versions', () => {
       [timer('beat', 100, 50), timer('once', 70), timer('only', 9)],
       [timer('beat', 60, 20), timer('once', 80)]
     )
-    assert.deepEqual(uniteTimers(siblings), [timer('beat', 100, 20), timer('once', 70), timer('only', 9)])
+    assert.deepEqual(mergeTimers(siblings), [timer('beat', 100, 20), timer('once', 70), timer('only', 9)])
   })
 
   it('wake a copy for the object, and for the replica', () => {

@@ -49,19 +49,19 @@ function isFault(error: Error): boolean {
  * The stream's reader must already be attached, or be attached without an intervening `await`: a stream that has any listener buffers
  * nothing.
  */
-export function limitBytes(stream: MessageStream, most: number): () => void {
+export function limitBytes(stream: MessageStream, max: number): () => void {
   let bytes = 0
   const count = ({ data }: StreamMessageEvent): void => {
     bytes += data.byteLength
     // The reader gets these bytes first, and must not find the stream aborted in the middle of them.
-    if (bytes > most) queueMicrotask(() => stream.abort(violation(`more than ${most} bytes`)))
+    if (bytes > max) queueMicrotask(() => stream.abort(violation(`more than ${max} bytes`)))
   }
   stream.addEventListener('message', count)
   return () => stream.removeEventListener('message', count)
 }
 
 /** Wraps one stream's error for aborting another, so that the second stream's peer is not blamed for the fault. */
-export function passedOn(error: unknown): Error {
+export function forwardedError(error: unknown): Error {
   return new Error(messageOf(error), { cause: error })
 }
 

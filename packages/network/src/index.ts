@@ -1,7 +1,8 @@
 // What other packages may use of `@halley/network`. Files of this package import each other directly.
-export { SECRETS_AT_MOST } from './cluster/secret.ts'
-export type { Kept } from './cluster/terms.ts'
-export { isName, NAME_CHARACTERS, NO_ID } from './cluster/terms.ts'
+
+export type { StoredCluster } from './cluster/greeting.ts'
+export { isName, NAME_CHARACTERS, NO_ID } from './cluster/greeting.ts'
+export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, loadOrCreateIdentity } from './identity.ts'
 export { createMemoryNetwork, type MemoryHub } from './memory.ts'
 export { createLibp2pNetwork } from './network.ts'

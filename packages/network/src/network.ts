@@ -9,7 +9,7 @@
 import { CODE_P2P } from '@multiformats/multiaddr'
 import { parseAddress, peerOf } from './addresses.ts'
 import { Gate, type GateEvents } from './cluster/gate.ts'
-import type { ClusterOptions } from './cluster/terms.ts'
+import type { ClusterOptions } from './cluster/greeting.ts'
 import { watchStreams } from './faults.ts'
 import { parsePrivateKey } from './identity.ts'
 import { createHost, type Host, startHost } from './libp2p/host.ts'
@@ -36,12 +36,12 @@ import {
   streamLimit
 } from './protocol.ts'
 import { DialBack } from './reach/dial-back.ts'
+import { DirectUpgrades } from './reach/direct-upgrades.ts'
 import { Moves } from './reach/moves.ts'
 import { ipOf } from './reach/own-networks.ts'
 import { Punch } from './reach/punch.ts'
 import { isTcp, Reachability } from './reach/reachability.ts'
 import { Relay } from './reach/relay.ts'
-import { Shortcuts } from './reach/shortcuts.ts'
 import { Upnp } from './reach/upnp.ts'
 
 /** How long a stop waits for the orderly end of connections, in milliseconds. */
@@ -157,15 +157,15 @@ class Libp2pNetwork implements Network {
     const limits = { connections: tuning.relayConnections, bytesPerSecond: tuning.relayBytesPerSecond }
     this.#relay = new Relay(limits, () => !reachability.isClosed)
     const gateEvents: GateEvents = {
-      onClash: (clash) => {
+      onMismatch: (clash) => {
         // A start does not wait any longer for nodes that have refused this one.
         if (clash.clash !== 'quorum') this.#firstJoin?.()
-        events.onClash?.(clash)
+        events.onMismatch?.(clash)
       },
-      onMisfit: (reason) => events.onMisfit?.(reason)
+      onExcluded: (reason) => events.onExcluded?.(reason)
     }
     this.#gate = new Gate(host, tuning, gateEvents, cluster)
-    inbound.watch(host, (connection) => this.#gate.verdictOn(connection))
+    inbound.watch(host, (connection) => this.#gate.decisionOn(connection))
     const probe = cluster?.probe && new Probe(cluster.probe, (to, frame) => this.#links.send(to, frame))
     const linkEvents: LinkEvents = {
       onFrame: (from, frame) => {
@@ -181,7 +181,7 @@ class Libp2pNetwork implements Network {
       (peer) => this.#presence.dialFailed(peer),
       (connection) => this.#gate.passed(connection)
     )
-    const shortcuts = new Shortcuts(
+    const shortcuts = new DirectUpgrades(
       host,
       (connection) => this.#links.leave(connection),
       (relayed) => this.#punch.through(relayed)

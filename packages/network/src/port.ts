@@ -7,7 +7,7 @@
 //     const network = await createLibp2pNetwork({ privateKey, listen: ['/ip4/0.0.0.0/tcp/0'], events })
 //     const [nearest] = await network.closest('greeting', 3)
 //     network.send(nearest, frame)          // returns at once; the answer arrives in events.onFrame
-import type { Clash, Explained } from './cluster/terms.ts'
+import type { MismatchKind, MismatchText } from './cluster/greeting.ts'
 import type { NetworkError } from './errors.ts'
 
 /** A libp2p peer id in base58btc (`12D3Koo…`). The network in memory takes any string. */
@@ -108,9 +108,9 @@ export interface RelayView {
 }
 
 /** A peer that was refused, or whose cluster settings differ from this node's. */
-export interface ClusterClash extends Explained {
+export interface ClusterClash extends MismatchText {
   readonly peer: NodeId
-  readonly clash: Clash
+  readonly clash: MismatchKind
 }
 
 /** Callbacks of the network's owner. If `onFrame` throws, the sender's connection ends as a fault. The others must not throw. */
@@ -133,7 +133,7 @@ export interface NetworkEvents {
   /** A peer broke the protocol, and its connection was closed. */
   onFault?(fault: NetworkError): void
   /** A peer's cluster settings do not match. Called once for each peer and reason, and again if the mismatch recurs after ten minutes. */
-  onClash?(clash: ClusterClash): void
+  onMismatch?(clash: ClusterClash): void
   /** Called with a reason when other nodes would no longer see this node's writes, and with undefined when they would again. */
-  onMisfit?(reason: string | undefined): void
+  onExcluded?(reason: string | undefined): void
 }

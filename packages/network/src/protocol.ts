@@ -8,7 +8,7 @@ export const HALLEY_PROTOCOL = '/halley/2.0.0'
 export const LARGE_PROTOCOL = '/halley/large/1.0.0'
 
 /** The protocol by which two nodes find out whether they belong to one cluster (cluster/gate.ts). */
-export const MEETING_PROTOCOL = '/halley/meeting/1.0.0'
+export const HANDSHAKE_PROTOCOL = '/halley/meeting/1.0.0'
 
 /** The protocol of the overlay. Its name keeps it apart from the public network of IPFS. */
 export const KAD_PROTOCOL = '/halley/kad/1.0.0'

@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises'
 import { multiaddr } from '@multiformats/multiaddr'
 import { freePort } from '../../../test/support/program.ts'
 import { until } from '../../../test/support/wait.ts'
-import type { ClusterOptions, Kept } from '../src/cluster/terms.ts'
+import type { ClusterOptions, StoredCluster } from '../src/cluster/greeting.ts'
 import { askNearestBy } from '../src/overlay/kad-dht.ts'
 import type { Network } from '../src/port.ts'
 import { HALLEY_PROTOCOL } from '../src/protocol.ts'
@@ -18,7 +18,7 @@ interface Started {
   readonly network: Network
   readonly recorder: Recorder
   /** What the node remembers for its next start. */
-  readonly kept: () => Kept
+  readonly kept: () => StoredCluster
 }
 
 async function start(
@@ -26,8 +26,8 @@ async function start(
   more: Partial<ClusterOptions> = {},
   tuning: Tuning = {}
 ): Promise<Started> {
-  let kept: Kept = more.kept ?? { former: [], isShared: false }
-  const keep = (next: Kept): void => {
+  let kept: StoredCluster = more.kept ?? { former: [], isShared: false }
+  const keep = (next: StoredCluster): void => {
     kept = next
   }
   const recorder = new Recorder()
@@ -195,12 +195,12 @@ describe('a secret', () => {
     const connection = await stranger.dial(a.network.addresses().map((address) => multiaddr(address)))
     const ask = askNearestBy(stranger.services.dht)
     assert.equal(await ask(a.network.self, bytes('key'), AbortSignal.timeout(2_000)), undefined)
-    const talk = async (): Promise<void> => {
+    const channel = async (): Promise<void> => {
       const stream = await connection.newStream(HALLEY_PROTOCOL)
       stream.send(Buffer.from([0, 0, 0, 1, 7]))
     }
     // The connection may be closed already.
-    await talk().catch(() => {})
+    await channel().catch(() => {})
     await until(() => connection.status !== 'open', 'the connection is closed')
     assert.deepEqual(a.recorder.frames, [])
   })

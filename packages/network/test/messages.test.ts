@@ -12,10 +12,11 @@ import type { Network } from '../src/port.ts'
 import {
   DIAL_BACK_PROTOCOL,
   HALLEY_PROTOCOL,
-  MEETING_PROTOCOL,
+  HANDSHAKE_PROTOCOL,
   RELAY_PROTOCOL,
   RELAYED_PROTOCOL
 } from '../src/protocol.ts'
+import { JsonChannel } from '../src/reach/json-channel.ts'
 import {
   isEndpoint,
   readDialBackAnswer,
@@ -23,7 +24,6 @@ import {
   readRefusal,
   readSignal
 } from '../src/reach/messages.ts'
-import { Talk } from '../src/reach/talk.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
 
@@ -32,7 +32,7 @@ after(stopAll)
 const LONG_MS = 60_000
 const GREETING = { former: [], isFree: true, placement: 'any', nonce: 'n' }
 
-const talking = (message: object) => (stream: Stream) => new Talk(stream, LONG_MS).say(message)
+const talking = (message: object) => (stream: Stream) => new JsonChannel(stream, LONG_MS).send(message)
 const framing =
   (...messages: readonly unknown[]) =>
   (stream: Stream) =>
@@ -59,8 +59,8 @@ describe('an invalid request ends its connection', () => {
     ['a client that is an object', RELAY_PROTOCOL, talking({ to: { toString: 1 } })],
     ['a long message', RELAY_PROTOCOL, talking({ to: 'x'.repeat(5_000) })],
     ['a sender that is no peer', RELAYED_PROTOCOL, talking({ from: '12/../x' })],
-    ['a greeting that is null', MEETING_PROTOCOL, framing(null)],
-    ['greetings without end', MEETING_PROTOCOL, framing(GREETING, GREETING, GREETING)]
+    ['a greeting that is null', HANDSHAKE_PROTOCOL, framing(null)],
+    ['greetings without end', HANDSHAKE_PROTOCOL, framing(GREETING, GREETING, GREETING)]
   ] as const)
     it(what, async (t) => {
       const [recorder, node, peer] = await meet(t)
@@ -83,9 +83,9 @@ describe('an invalid request ends its connection', () => {
 
 describe('an invalid answer ends its connection', () => {
   const answering = (answer: object) => async (stream: Stream) => {
-    const talk = new Talk(stream, LONG_MS)
-    await talk.hear(readSignal)
-    await talk.say(answer)
+    const channel = new JsonChannel(stream, LONG_MS)
+    await channel.receive(readSignal)
+    await channel.send(answer)
   }
 
   for (const answer of [{ isOpen: true }, { isOpen: true, at: '/ip4/203.0.113.1/tcp/1' }, { refusal: {} }])
@@ -107,9 +107,9 @@ describe('an invalid answer ends its connection', () => {
     const [recorder, relay, client] = await meet(t)
     await client.handle(RELAYED_PROTOCOL, answering([]), { force: true })
     const ask = async (connection: Connection, request: object): Promise<string | undefined> => {
-      const talk = new Talk(await connection.newStream(RELAY_PROTOCOL), LONG_MS)
-      await talk.say(request)
-      return talk.hear(readRefusal)
+      const channel = new JsonChannel(await connection.newStream(RELAY_PROTOCOL), LONG_MS)
+      await channel.send(request)
+      return channel.receive(readRefusal)
     }
     const [guilty, innocent] = [
       await client.dial(addressOf(relay)),

@@ -89,14 +89,14 @@ for (const size of [BUCKET_SIZE + 5, 50, 300]) {
   })
 }
 
-for (const [size, most] of [
+for (const [size, max] of [
   [5, 4],
   [50, 30]
 ] as const) {
   it(`asks few lookups for what many keys at once need, among ${size}`, async () => {
     const { overlay, lookups } = amongOthers(size)
     await Promise.all(Array.from({ length: 200 }, (_, at) => overlay.closest(`key ${at}`, BUCKET_SIZE)))
-    assert.ok(lookups.length <= most, `${lookups.length} lookups`)
+    assert.ok(lookups.length <= max, `${lookups.length} lookups`)
   })
 }
 

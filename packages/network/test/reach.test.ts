@@ -10,13 +10,13 @@ import { until } from '../../../test/support/wait.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import type { Network } from '../src/port.ts'
 import { MOVED_PROTOCOL, RELAY_PROTOCOL } from '../src/protocol.ts'
+import { addressesToTry } from '../src/reach/direct-upgrades.ts'
+import { JsonChannel } from '../src/reach/json-channel.ts'
 import { Moves } from '../src/reach/moves.ts'
 import { OwnNetworks } from '../src/reach/own-networks.ts'
-import { verdictOf, type Witness } from '../src/reach/reachability.ts'
-import { Budget, Relay } from '../src/reach/relay.ts'
+import { type DialBackResult, verdictOf } from '../src/reach/reachability.ts'
+import { BandwidthLimit, Relay } from '../src/reach/relay.ts'
 import { behindRelay } from '../src/reach/relayed-transport.ts'
-import { addressesToTry } from '../src/reach/shortcuts.ts'
-import { Talk } from '../src/reach/talk.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { plainHost, startNode, stopAll, type Tuning } from './world.ts'
 
@@ -76,7 +76,7 @@ describe('two nodes that dial each other through one relay at once', () => {
     const at = relay.getMultiaddrs()[0]!
     for (const host of [a, b]) {
       const stream = await host.dialProtocol(at, RELAY_PROTOCOL)
-      await new Talk(stream, 5_000).say({})
+      await new JsonChannel(stream, 5_000).send({})
     }
     await until(() => service.view.clients === 2, 'its clients')
     const behind = (host: Host) => behindRelay(at).encapsulate(`/p2p/${host.peerId}`)
@@ -174,7 +174,7 @@ describe('a machine that moves', () => {
       () => []
     )
     t.after(() => moves.stop())
-    moves.look(
+    moves.check(
       new OwnNetworks({ ...networkInterfaces(), lan: [{ ...lan, family: 'IPv4', internal: false }] })
     )
     await until(() => dead.status !== 'open', 'the end of the dead connection')
@@ -185,7 +185,8 @@ describe('a machine that moves', () => {
 })
 
 describe('the verdict', () => {
-  const witnesses = (text: string): Witness[] => [...text].map((one) => ({ isOpen: one === 'o', atMs: 0 }))
+  const witnesses = (text: string): DialBackResult[] =>
+    [...text].map((one) => ({ isOpen: one === 'o', atMs: 0 }))
   for (const [answers, expected] of [
     ['', undefined],
     ['o', true],
@@ -199,7 +200,7 @@ describe('the verdict', () => {
 
 describe('the budget of a relay', () => {
   it('lets a second of bytes pass at once, and then as many as it earns', () => {
-    const budget = new Budget(1_000)
+    const budget = new BandwidthLimit(1_000)
     assert.equal(budget.spend(1_000, 0), 0)
     assert.equal(budget.spend(500, 0), 500)
     assert.equal(budget.spend(0, 500), 0)
@@ -207,7 +208,7 @@ describe('the budget of a relay', () => {
   })
 
   it('makes the sender wait that has overdrawn it, and not one that stays within its part', () => {
-    const budget = new Budget(1_000)
+    const budget = new BandwidthLimit(1_000)
     const [greedy, modest] = [budget.pacer(), budget.pacer()]
     assert.equal(greedy(21_000, 2, 0), 20_000)
     assert.equal(modest(500, 2, 0), 0)

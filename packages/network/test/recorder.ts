@@ -48,12 +48,12 @@ export class Recorder implements NetworkEvents {
     this.#wake()
   }
 
-  onClash(clash: ClusterClash): void {
+  onMismatch(clash: ClusterClash): void {
     this.clashes.push(clash)
     this.#wake()
   }
 
-  onMisfit(reason: string | undefined): void {
+  onExcluded(reason: string | undefined): void {
     this.misfit = reason
     this.#wake()
   }

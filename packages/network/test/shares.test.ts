@@ -8,10 +8,10 @@ import { until } from '../../../test/support/wait.ts'
 import { tuned } from '../src/options.ts'
 import { Redialer } from '../src/peers/redialer.ts'
 import { Roster } from '../src/peers/roster.ts'
-import { MEETING_PROTOCOL, RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../src/protocol.ts'
+import { HANDSHAKE_PROTOCOL, RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../src/protocol.ts'
+import { JsonChannel } from '../src/reach/json-channel.ts'
 import { readRefusal, readSignal } from '../src/reach/messages.ts'
 import { endpointOf } from '../src/reach/own-networks.ts'
-import { Talk } from '../src/reach/talk.ts'
 import { type Holder, Shares, sourceOf } from '../src/shares.ts'
 import { Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
@@ -64,18 +64,18 @@ describe('shares', () => {
 describe('a relay', () => {
   const ask = async (connection: Connection, request: object): Promise<[string | undefined, Stream]> => {
     const stream = await connection.newStream(RELAY_PROTOCOL, { maxOutboundStreams: 1_000 })
-    const talk = new Talk(stream, LONG_MS)
-    await talk.say(request)
-    return [await talk.hear(readRefusal), stream]
+    const channel = new JsonChannel(stream, LONG_MS)
+    await channel.send(request)
+    return [await channel.receive(readRefusal), stream]
   }
 
   it('carries more than 64 connections to one client, keeps room for a second peer, and frees what ends', async (t) => {
     const relay = await startNode(new Recorder())
     const [client, greedy, modest] = [await startHost(t), await startHost(t), await startHost(t)]
     const accept = async (stream: Stream): Promise<void> => {
-      const talk = new Talk(stream, LONG_MS)
-      await talk.hear(readSignal)
-      await talk.say({})
+      const channel = new JsonChannel(stream, LONG_MS)
+      await channel.receive(readSignal)
+      await channel.send({})
     }
     await client.handle(RELAYED_PROTOCOL, accept, { ...streamLimit(1_000), force: true })
     await ask(await client.dial(addressOf(relay)), {})
@@ -103,7 +103,7 @@ describe('inbound connections', () => {
   /** A peer that claims to greet, and never does. */
   const mute = async (t: TestContext) => {
     const host = await startHost(t)
-    await host.handle(MEETING_PROTOCOL, () => {})
+    await host.handle(HANDSHAKE_PROTOCOL, () => {})
     return host
   }
 

@@ -5,11 +5,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Stream } from '@libp2p/interface'
 import { until } from '../../../test/support/wait.ts'
 import { Exchange } from '../src/cluster/exchange.ts'
-import type { ClusterOptions } from '../src/cluster/terms.ts'
+import type { ClusterOptions } from '../src/cluster/greeting.ts'
 import type { Host } from '../src/libp2p/host.ts'
 import { encodeFrames, readFrames } from '../src/links/frames.ts'
 import type { Network } from '../src/port.ts'
-import { HALLEY_PROTOCOL, KAD_PROTOCOL, MEETING_PROTOCOL } from '../src/protocol.ts'
+import { HALLEY_PROTOCOL, HANDSHAKE_PROTOCOL, KAD_PROTOCOL } from '../src/protocol.ts'
 import { bytes, Recorder } from './recorder.ts'
 import { addressOf, startHost, startNode, stopAll } from './world.ts'
 
@@ -34,7 +34,10 @@ const GREETING = { former: [], isFree: true, placement: 'xor', quorum: [3, 3, 3]
 /** @param answer to each frame; undefined: the stranger does not speak the node protocol */
 async function stranger(t: TestContext, greeting: object, answer?: string): Promise<Host> {
   const host = await startHost(t)
-  await host.handle(MEETING_PROTOCOL, (stream) => void new Exchange(stream).say({ ...GREETING, ...greeting }))
+  await host.handle(
+    HANDSHAKE_PROTOCOL,
+    (stream) => void new Exchange(stream).send({ ...GREETING, ...greeting })
+  )
   const serve = (stream: Stream): Promise<void> =>
     readFrames(stream, 100, () => stream.send(encodeFrames([bytes(answer ?? '')])))
   if (answer !== undefined) await host.handle(HALLEY_PROTOCOL, serve)
@@ -43,8 +46,8 @@ async function stranger(t: TestContext, greeting: object, answer?: string): Prom
 
 /** Resolves when the node has admitted the stranger. */
 async function greet(host: Host, node: Network, greeting: object): Promise<void> {
-  const stream = await host.dialProtocol(addressOf(node), MEETING_PROTOCOL)
-  new Exchange(stream).say({ ...GREETING, ...greeting })
+  const stream = await host.dialProtocol(addressOf(node), HANDSHAKE_PROTOCOL)
+  new Exchange(stream).send({ ...GREETING, ...greeting })
   await host.services.ping.ping(addressOf(node))
 }
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import type { QuorumTerms } from '../src/cluster/terms.ts'
+import type { QuorumSettings } from '../src/cluster/greeting.ts'
 import { outvotedBy } from '../src/cluster/votes.ts'
 
-const quorumOf = (text: string): QuorumTerms => [Number(text[0]), Number(text[1]), Number(text[2])]
+const quorumOf = (text: string): QuorumSettings => [Number(text[0]), Number(text[1]), Number(text[2])]
 
 // A vote is the node's id, its N, R and W, and `!` if it is trusted. The first vote is this node's own.
 for (const [what, votes, expected] of [

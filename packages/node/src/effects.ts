@@ -5,7 +5,7 @@ import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
 import type { GroupView, OrderEffect, Page } from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
-import type { Seen } from './watchers.ts'
+import type { WatchCursor } from './watchers.ts'
 
 /** A core's effects for the outside world: those with a dot in their names. The node passes them on unchanged. */
 type ForWorld<CoreEffect> = Extract<CoreEffect, { readonly type: `${string}.${string}` }>
@@ -26,7 +26,7 @@ export type Effect =
   /** Answers `client.request`, once. */
   | { readonly type: 'client.respond'; readonly id: number; readonly response: ClientResponse }
   /** Answers `client.watch`, once. */
-  | { readonly type: 'client.changed'; readonly id: number; readonly seen: Seen }
+  | { readonly type: 'client.changed'; readonly id: number; readonly seen: WatchCursor }
   /** Answered by `placement.found`. */
   | { readonly type: 'placement.find'; readonly key: Key }
   /** The overdrafts of objects and owners have changed (objects/src/budgets/debts.ts). Best effort. The next start gets them back by `storage.owed`. */

@@ -1,4 +1,4 @@
-export { isGossip, Ring, type RingStart, standingOf } from '@halley/membership'
+export { isGossip, Ring, type RingStart, ringStatusOf } from '@halley/membership'
 export {
   type Beginnings,
   type GroupMember,
@@ -25,4 +25,4 @@ export { NODE_DEFAULTS, type NodeOptions, type Placement } from './options.ts'
 export { groupName } from './ordered.ts'
 export type { Way } from './request/plan.ts'
 export { signedPart, type Verifier } from './request/proofs.ts'
-export type { Seen } from './watchers.ts'
+export type { WatchCursor } from './watchers.ts'

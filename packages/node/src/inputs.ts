@@ -15,7 +15,7 @@ import type {
 import type { Debt, Outcome, Waiting } from '@halley/objects'
 import type { Beginnings, Listing } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList } from '@halley/replication'
-import type { Seen } from './watchers.ts'
+import type { WatchCursor } from './watchers.ts'
 
 export type Input =
   /** A client of this node sends a request. The driver chooses `id`. Answered by `client.respond`. */
@@ -33,7 +33,7 @@ export type Input =
       readonly id: number
       readonly request: GetRequest
       readonly caller: Caller
-      readonly seen: Seen | undefined
+      readonly seen: WatchCursor | undefined
     }
   /**
    * A client has stopped waiting. Its request is answered by `client.respond`, unless the write already has permission. Its watch gets no

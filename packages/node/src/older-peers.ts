@@ -23,7 +23,7 @@ import {
   type Message,
   type NodeId,
   OUTCOME_UNKNOWN,
-  shortened,
+  toLegacyResponse,
   VALUE_BYTES
 } from '@halley/model'
 import type { Effect } from './effects.ts'
@@ -87,7 +87,7 @@ function adaptResponse(to: NodeId, response: ClientResponse, { reads }: PeerForm
     if (form !== undefined && !reads(to, form))
       return { ok: false, failure: { ...response.failure, code: 'STORAGE_FAILED' } }
   }
-  return reads(to, FORMS.written) ? response : shortened(response)
+  return reads(to, FORMS.written) ? response : toLegacyResponse(response)
 }
 
 /**

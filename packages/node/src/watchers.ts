@@ -30,12 +30,12 @@ import {
   sameDot,
   sourceOf
 } from '@halley/model'
-import type { Replication, Shown } from '@halley/replication'
+import type { Replication, SeenVersions } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
 import type { Origin } from './request/origin.ts'
 
 /** A state that a client was given. The client passes it back when it asks for the next one. */
-export interface Seen extends Shown {
+export interface WatchCursor extends SeenVersions {
   readonly response: ClientResponse
   /** The watch was refused, because there are too many. */
   readonly isRefused?: true
@@ -50,7 +50,7 @@ export interface WatchersInit {
   /** This node's network coordinate. */
   readonly coordinates: () => Coordinate | undefined
   /** Gives a client the next state. */
-  readonly answer: (client: number, seen: Seen) => void
+  readonly answer: (client: number, seen: WatchCursor) => void
 }
 
 interface Watcher {
@@ -59,7 +59,7 @@ interface Watcher {
   readonly caller: Caller
   /** Gets that began before this one do not count: the client may have written since. */
   readonly since: number
-  seen: Seen | undefined
+  seen: WatchCursor | undefined
   isGone: boolean
 }
 
@@ -91,7 +91,7 @@ interface Get {
   readonly watcher: Watcher
   readonly order: number
   /** What the homes had reported when the get began. */
-  readonly known: Shown
+  readonly known: SeenVersions
 }
 
 /** Maximum number of watchers. */
@@ -101,7 +101,7 @@ const WATCHERS = 50_000
 const KEYS = 10_000
 
 /** Maximum number of concurrent gets for watchers, so that other requests are still served. */
-const GETS_AT_ONCE = 32
+const MAX_CONCURRENT_GETS = 32
 /** The same for one object. If its handler has to run at the coordinator, the coordinator gets this many from each node. */
 const GETS_OF_ONE = 12
 
@@ -144,7 +144,13 @@ export class Watchers {
    *
    * @param seen the state that it has seen. Absent: none, so that it gets the present one
    */
-  watch(client: number, request: GetRequest, caller: Caller, seen: Seen | undefined, now: Millis): void {
+  watch(
+    client: number,
+    request: GetRequest,
+    caller: Caller,
+    seen: WatchCursor | undefined,
+    now: Millis
+  ): void {
     this.#now = now
     const known = this.#keys.get(request.key)
     const source = sourceOf(caller.address)
@@ -186,7 +192,7 @@ export class Watchers {
     const watched = this.#keys.get(key)
     if (watched === undefined) return
     watched.emptyRounds = 0
-    let looked: Seen | undefined
+    let looked: WatchCursor | undefined
     for (const { seen } of watched.resting) {
       // Most watchers of an object have seen the same state.
       if (seen !== looked) this.#schedule(watched, seen)
@@ -209,7 +215,7 @@ export class Watchers {
       watched.failingSince = undefined
       watched.isActive = !ranNothing
     }
-    const seen: Seen = response.ok
+    const seen: WatchCursor = response.ok
       ? { response, context: response.context, versions: response.op === 'get' ? response.replies.length : 0 }
       : { response, ...known }
     const isFor = (other: Watcher): boolean =>
@@ -264,7 +270,7 @@ export class Watchers {
     return watched
   }
 
-  #serve(watched: Watched, watcher: Watcher, seen: Seen): void {
+  #serve(watched: Watched, watcher: Watcher, seen: WatchCursor): void {
     const { failingSince } = watched
     const isReported = failingSince === undefined || this.#now - failingSince >= FAILING_MS
     const isKnown = watcher.seen !== undefined && isSame(watcher.seen.response, seen.response)
@@ -285,7 +291,7 @@ export class Watchers {
   // ── rounds: checking the resting watchers ──
 
   /** Schedules a round if there is something newer than `seen`. */
-  #schedule(watched: Watched, seen: Seen | undefined): void {
+  #schedule(watched: Watched, seen: WatchCursor | undefined): void {
     const news = this.#newsFor(watched, seen)
     if (news === 'none') return
     const pace = Math.min(LONGEST_MS, PACE_MS * 2 ** Math.min(watched.emptyRounds, 10))
@@ -293,7 +299,7 @@ export class Watchers {
     this.#roundBy(watched, Math.max(settled, watched.roundAt + pace))
   }
 
-  #newsFor({ key }: Watched, seen: Seen | undefined): 'none' | 'unsettled' | 'settled' {
+  #newsFor({ key }: Watched, seen: WatchCursor | undefined): 'none' | 'unsettled' | 'settled' {
     if (seen === undefined || isFailing(seen.response)) return 'settled'
     return this.#init.keysLike(key).newsFor(key, seen)
   }
@@ -308,7 +314,7 @@ export class Watchers {
   #runRound(watched: Watched): void {
     watched.nextRound = Number.POSITIVE_INFINITY
     watched.roundAt = this.#now
-    let looked: Seen | undefined
+    let looked: WatchCursor | undefined
     let isBehind = false
     for (const watcher of watched.resting) {
       if (watcher.seen === undefined || watcher.seen !== looked)
@@ -337,7 +343,7 @@ export class Watchers {
   #advance(ready: Watched): void {
     this.#queue.add(ready)
     for (const watched of this.#queue) {
-      if (this.#gets.size >= GETS_AT_ONCE) return
+      if (this.#gets.size >= MAX_CONCURRENT_GETS) return
       this.#queue.delete(watched)
       const [watcher] = watched.behind
       // Without handlers, the answer to one get is for all.

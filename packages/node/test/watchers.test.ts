@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type ClientResponse, encodeValue, type GetRequest, NO_USAGE, type Usage } from '@halley/model'
-import type { Shown } from '@halley/replication'
+import type { SeenVersions } from '@halley/replication'
 import { Cluster } from '../../../test/support/cluster.ts'
 import { dot, vector } from '../../model/test/words.ts'
-import type { Seen } from '../src/watchers.ts'
+import type { WatchCursor } from '../src/watchers.ts'
 import { Watchers, type WatchersInit } from '../src/watchers.ts'
 
 const RAN: Usage = { instructions: 20, steps: 1_024, memory: 100 }
@@ -19,14 +19,14 @@ function got(version: string, usage = NO_USAGE): ClientResponse {
 /** Watchers of the object k, whose homes have `version`. */
 function watchersOf(version: string) {
   const gets: { readonly id: number; readonly request: GetRequest }[] = []
-  const shown = new Map<number, Seen>()
+  const shown = new Map<number, WatchCursor>()
   const present = { version }
   let now = 0
   const watchedKeys = {
     follow: () => {},
     unfollow: () => {},
     knownOf: () => ({ context: vector(present.version) }),
-    newsFor: (_: string, { context }: Shown) =>
+    newsFor: (_: string, { context }: SeenVersions) =>
       JSON.stringify(context) === JSON.stringify(vector(present.version)) ? 'none' : 'settled'
   }
   const watchers = new Watchers({
@@ -39,7 +39,7 @@ function watchersOf(version: string) {
     gets,
     shown,
     watchers,
-    watch: (client: number, seen?: Seen) =>
+    watch: (client: number, seen?: WatchCursor) =>
       watchers.watch(client, { op: 'get', key: 'k' }, { id: 'A' }, seen, now),
     answer: (response: ClientResponse) => watchers.answered(gets.shift()?.id ?? 0, response, now),
     write: (next: string) => {
@@ -149,7 +149,7 @@ describe('watchers of an object', () => {
 describe('a watcher among nodes of the first release, which know no notices', () => {
   it('sees a write some seconds later', () => {
     const cluster = new Cluster('ABCD', { firstRelease: true })
-    const { context } = cluster.put('A', 'k', 'x') as { context: Shown['context'] } & ClientResponse
+    const { context } = cluster.put('A', 'k', 'x') as { context: SeenVersions['context'] } & ClientResponse
     cluster.watch('D', 'k')
     cluster.settle()
     cluster.watch('D', 'k')

@@ -74,7 +74,7 @@ export interface Resumption {
 }
 
 /** The handler that makes a call, as far as the rules depend on it. */
-export interface Speaker {
+export interface CallingHandler {
   /** The key of the object whose handler calls. */
   readonly key: Key
   /** The caller of the event. */
@@ -87,8 +87,8 @@ export interface Speaker {
 }
 
 /** Why the call may not be made, if so. */
-export function callRefusal(call: Call, speaker: Speaker): Failure | undefined {
-  const { key, alone, watching, privileged } = speaker
+export function callRefusal(call: Call, handler: CallingHandler): Failure | undefined {
+  const { key, alone, watching, privileged } = handler
   if (alone)
     return failure('CALLS_NESTED', 'an object that another replica asks answers for itself, and calls nobody')
   if (watching && (call.type === 'put' || call.type === 'delete'))
@@ -106,7 +106,7 @@ export function callRefusal(call: Call, speaker: Speaker): Failure | undefined {
       'FOREIGN_NODES',
       'nodes can be named only for the object’s own key; other objects are asked as a whole'
     )
-  const depth = depthOf(speaker.caller) + 1
+  const depth = depthOf(handler.caller) + 1
   if (depth <= CALL_DEPTH) return undefined
   return failure('CALLS_NESTED', `${depth} handlers would wait for each other; at most ${CALL_DEPTH} may`)
 }
@@ -125,7 +125,7 @@ export function depthOf({ depth = 0 }: Caller): number {
 }
 
 /** Whether the call gives copies of the object itself to nodes. */
-export function isSpread({ type, key }: Call, own: Key): boolean {
+export function placesOwnCopies({ type, key }: Call, own: Key): boolean {
   return type === 'put' && key === own
 }
 

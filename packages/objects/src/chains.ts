@@ -8,6 +8,7 @@
 //
 // Calls that the rules or the object's budget forbid are rejected here. The others are emitted as effects.
 import {
+  type BudgetUsage,
   type Cancel,
   type Deadline,
   Deadlines,
@@ -15,19 +16,18 @@ import {
   isOrdered,
   type Key,
   type Millis,
-  type NodeId,
-  type Spent
+  type NodeId
 } from '@halley/model'
 import { OperationBudget, type OperationsOptions } from './budgets/operations.ts'
 import type { Spender } from './budgets/spending.ts'
 import {
   type Call,
+  type CallingHandler,
   type CallResult,
   callRefusal,
   costOf,
   depthOf,
-  isSpread,
-  type Speaker,
+  placesOwnCopies,
   type Waiting
 } from './calls.ts'
 import type { ObjectsCounts } from './counts.ts'
@@ -38,7 +38,7 @@ import { DECLINED } from './events/get.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
 import { type EventContext, isDryRun, isForWatcher, type TurnRequest } from './step.ts'
-import { isUnasked, spenderOf, type Turn } from './turn.ts'
+import { isBackground, spenderOf, type Turn } from './turn.ts'
 
 export interface ChainsOptions extends OperationsOptions {
   /** Milliseconds that a handler may wait in all, over all its calls. */
@@ -136,10 +136,10 @@ export class Chains {
   }
 
   /** What is left of the operations of an object and its owner. */
-  operationsOf({ key, owner }: Spender, now: Millis): Pick<Spent, 'operations' | 'ownerOperations'> {
+  operationsOf({ key, owner }: Spender, now: Millis): Pick<BudgetUsage, 'operations' | 'ownerOperations'> {
     const left = (budget: OperationBudget, name: string) => ({
       left: Math.floor(budget.left(name, now)),
-      allowed: budget.most
+      allowed: budget.max
     })
     return { operations: left(this.#budget, key), ownerOperations: left(this.#owners, owner) }
   }
@@ -187,16 +187,16 @@ export class Chains {
     const { emit, counts } = this.#init
     const { id: turn, request, caller } = chain.turn
     const { key } = request
-    const speaker = speakerOf(chain.turn, privileged)
+    const handler = callingHandlerOf(chain.turn, privileged)
     chain.turn.phase = 'calling'
-    const refused = calls.map((call) => callRefusal(call, speaker) ?? this.#charge(chain.turn, call, now))
+    const refused = calls.map((call) => callRefusal(call, handler) ?? this.#charge(chain.turn, call, now))
     for (const { id } of calls) chain.open.add(id)
     calls.forEach((call, at) => {
       const failure = refused[at]
       counts.add(
         failure === undefined ? 'calls' : failure.code === OVERSPENT ? 'callsOverspent' : 'callsRefused'
       )
-      if (failure === undefined && isSpread(call, key))
+      if (failure === undefined && placesOwnCopies(call, key))
         chain.turn.copies = [...(chain.turn.copies ?? []), ...(call.nodes ?? [])]
       if (failure === undefined) emit({ type: 'call', turn, key, depth: depthOf(caller) + 1, call })
       else if (chain.open.delete(call.id)) this.#result(chain, { id: call.id, ok: false, failure })
@@ -250,7 +250,7 @@ function forbids(request: TurnRequest): Failure | undefined {
   return isDryRun(request) ? { code: 'REFUSED', message } : undefined
 }
 
-function speakerOf({ request, caller }: Turn, privileged: boolean): Speaker {
+function callingHandlerOf({ request, caller }: Turn, privileged: boolean): CallingHandler {
   const alone = request.op === 'get' && request.alone === true
   return { key: request.key, caller, alone, watching: isForWatcher(request), privileged }
 }
@@ -258,9 +258,9 @@ function speakerOf({ request, caller }: Turn, privileged: boolean): Speaker {
 // Calls need the origin's permission, because two coordinators of the same request must not both make them; they would also deadlock on
 // each other's gates. An event without a client, such as a tick, needs no permission.
 function needsPermission(turn: Turn, { calls, privileged }: Waiting): boolean {
-  if (isUnasked(turn.request)) return false
-  const speaker = speakerOf(turn, privileged)
-  return calls.some((call) => call.type !== 'lookup' && callRefusal(call, speaker) === undefined)
+  if (isBackground(turn.request)) return false
+  const handler = callingHandlerOf(turn, privileged)
+  return calls.some((call) => call.type !== 'lookup' && callRefusal(call, handler) === undefined)
 }
 
 const OVERSPENT: CallErrorCode = 'OPERATIONS_EXCEEDED'

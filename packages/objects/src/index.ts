@@ -20,9 +20,9 @@ export {
   LOCAL_WITHHELD,
   type MergedVersion,
   type Outcome,
-  runsAgain,
+  type Succeeded,
   type TimerAction,
-  type Yielded
+  willBeRerun
 } from './invocation.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'

@@ -1,15 +1,15 @@
 // The answer to `halley inspect`: an object's versions, replicas, and budgets at this node. It never contains the state or the source.
 import {
+  type BudgetUsage,
+  bytesByOwner,
   type ClientResponse,
   type Dot,
-  holdingsOf,
   type Millis,
   NO_USAGE,
   type NodeId,
   type ReadObject,
   type ReplicaSummary,
   type Sibling,
-  type Spent,
   type VersionSummary
 } from '@halley/model'
 import type { Spending } from './budgets/spending.ts'
@@ -20,7 +20,7 @@ import { ownedBy, type Turn } from './turn.ts'
 export function inspection(
   { record, quorum, list, leased = [], answers }: ReadObject,
   self: NodeId,
-  spent: Spent
+  spent: BudgetUsage
 ): ClientResponse {
   const homes = new Set(list.slice(0, quorum.n))
   const chosen = new Set(leased)
@@ -61,27 +61,27 @@ function summary({ dot, kind, code, owner, state, timers, writtenAt, expiresAt }
 }
 
 /** Storage that the objects of an owner use at this node, and that they may use. */
-export interface Room {
+export interface OwnerStorage {
   readonly ownerBytes: number
   readonly allowed: number
 }
 
-const NO_ROOM: Room = { ownerBytes: 0, allowed: 0 }
+const NO_ROOM: OwnerStorage = { ownerBytes: 0, allowed: 0 }
 
 interface Accounts {
   readonly spending: Spending
   readonly chains: Chains
-  readonly room?: ((owner: NodeId) => Room) | undefined
+  readonly room?: ((owner: NodeId) => OwnerStorage) | undefined
 }
 
-export function spentOf(
+export function budgetUsageOf(
   { spending, chains, room = () => NO_ROOM }: Accounts,
   { record, local }: Pick<ReadObject, 'record' | 'local'>,
   turn: Pick<Turn, 'caller' | 'request'>,
   now: Millis
-): Spent {
+): BudgetUsage {
   const spender = ownedBy(record, turn)
-  const objectBytes = holdingsOf(record, local).reduce((sum, { bytes }) => sum + bytes, 0)
+  const objectBytes = bytesByOwner(record, local).reduce((sum, { bytes }) => sum + bytes, 0)
   const storage = { objectBytes, ...room(record.siblings.at(-1)?.owner ?? turn.caller.id) }
   return { ...spending.of(spender, now), ...chains.operationsOf(spender, now), storage }
 }

@@ -76,7 +76,7 @@ export interface LateReply {
   readonly data: EncodedValue
 }
 
-export interface Yielded {
+export interface Succeeded {
   readonly ok: true
   readonly decision: Decision
   readonly state: EncodedValue
@@ -112,23 +112,23 @@ export interface Failed {
   readonly micros?: number
 }
 
-export type Outcome = Yielded | Failed
+export type Outcome = Succeeded | Failed
 
 /** The failure of a handler that used `local` where `withholdLocal` is set. */
 export const LOCAL_WITHHELD = 'LOCAL_WITHHELD'
 
 /** Whether the handler has side effects besides its reply. */
-export function reachesFurther(outcome: Yielded): boolean {
+export function hasSideEffects(outcome: Succeeded): boolean {
   const { stateChanged, localChanged, deleteSelf, timers, replies } = outcome
   return stateChanged || localChanged || deleteSelf || timers !== undefined || replies !== undefined
 }
 
 /** Whether the coordinator runs the handler again (events/direct.ts), so that this run is not reported. */
-export function runsAgain(
+export function willBeRerun(
   { key, caller, withholdLocal, onCopyAlone }: Invocation,
   outcome: Outcome
 ): boolean {
   if (withholdLocal !== true || isOrdered(key)) return false
   if (!outcome.ok) return onCopyAlone === true || outcome.failure.code === LOCAL_WITHHELD
-  return caller.watching !== true && reachesFurther(outcome)
+  return caller.watching !== true && hasSideEffects(outcome)
 }

@@ -13,18 +13,18 @@ interface Gate {
 }
 
 export class Mailboxes {
-  readonly #most: number
+  readonly #max: number
   readonly #gates = new TransitMap<Key, Gate>()
 
-  /** @param most events that one object may have at a time, waiting and running */
-  constructor(most: number) {
-    this.#most = most
+  /** @param max events that one object may have at a time, waiting and running */
+  constructor(max: number) {
+    this.#max = max
   }
 
   /** A turn arrives. False: the mailbox is full. */
   arrive(key: Key): boolean {
     const gate = this.#gates.get(key) ?? { queue: [], changes: 0, present: 0 }
-    if (gate.present >= this.#most) return false
+    if (gate.present >= this.#max) return false
     gate.present++
     this.#gates.set(key, gate)
     return true

@@ -9,7 +9,7 @@ import {
   type ObjectRecord,
   sameDot
 } from '@halley/model'
-import { conditionsOf, informed, pinMismatch, preconditionFailure } from './events/conditions.ts'
+import { conditionsOf, pinMismatch, preconditionFailure, withImpliedContext } from './events/conditions.ts'
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
@@ -22,7 +22,7 @@ import { selectStep } from './events/select.ts'
 import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
 import { type Answer, deploys, type EventContext, isDryRun, type Step, type TurnRequest } from './step.ts'
-import { isUnasked } from './turn.ts'
+import { isBackground } from './turn.ts'
 
 /** The client has seen versions that no replica knows. */
 export const CONTEXT_AHEAD: Failure = {
@@ -48,7 +48,7 @@ export function needsPermission(
   { request, record, outcomes }: EventContext,
   edits: readonly Edit[]
 ): boolean {
-  if (isUnasked(request)) return false
+  if (isBackground(request)) return false
   if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
   const values = record.siblings.filter(({ kind }) => kind === 'value')
@@ -87,7 +87,7 @@ function stepOf(ctx: EventContext): Step {
     case 'put': {
       if (request.restored !== undefined) return restoreStep({ ...ctx, request }, request.restored)
       if (deploys(request)) return deployStep({ ...ctx, request })
-      const step = mergeStep({ ...ctx, request: informed(request, record) }, 'onUpdate')
+      const step = mergeStep({ ...ctx, request: withImpliedContext(request, record) }, 'onUpdate')
       return 'next' in step ? step.next : putStep(step.ctx)
     }
     case 'get': {
@@ -108,7 +108,7 @@ function stepOf(ctx: EventContext): Step {
     case 'select':
       return selectStep({ ...ctx, request })
     case 'delete':
-      return deleteStep({ ...ctx, request: informed(request, record) })
+      return deleteStep({ ...ctx, request: withImpliedContext(request, record) })
     case 'inspect':
       throw new Error('an inspection takes no step')
   }

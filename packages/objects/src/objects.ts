@@ -32,20 +32,20 @@ import {
 import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
 import { Refusals } from './budgets/refusals.ts'
-import { OVER, Spending } from './budgets/spending.ts'
+import { BUDGET_EXCEEDED, Spending } from './budgets/spending.ts'
 import type { CallResult, Waiting } from './calls.ts'
 import { Chains } from './chains.ts'
 import { clockFailure, lifetimeFailure } from './clock-off.ts'
 import { OBJECTS_COUNTS } from './counts.ts'
 import type { ObjectsEffect } from './effects.ts'
-import { namesUnknown } from './events/conditions.ts'
-import { confined, declines } from './events/direct.ts'
-import { DECLINED, runsNothing } from './events/get.ts'
+import { namesUnknownVersions } from './events/conditions.ts'
+import { enforceRestriction, shouldDecline } from './events/direct.ts'
+import { DECLINED, needsNoHandler } from './events/get.ts'
 import { withoutLocal } from './events/ordered.ts'
 import { checkSelection } from './events/select.ts'
 import { checkReplicaTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
-import { inspection, type Room, spentOf } from './inspect.ts'
+import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, Outcome } from './invocation.ts'
 import { Mailboxes } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
@@ -60,12 +60,12 @@ import {
   type TurnRequest
 } from './step.ts'
 import {
-  ALONE,
   eventContextOf,
-  isAlone,
+  isBackground,
   isOwnerWrite,
-  isUnasked,
+  isSingleReplica,
   responseOf,
+  SINGLE_REPLICA,
   scopeOf,
   spenderOf,
   type Turn
@@ -84,7 +84,7 @@ export interface ObjectsInit {
   /** Stores changed overdrafts of objects and owners, which are handed back at the next start. Absent: they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
   /** Storage that the objects of an owner use at this node. Absent: none. */
-  readonly room?: (owner: NodeId) => Room
+  readonly room?: (owner: NodeId) => OwnerStorage
 }
 
 export class Objects {
@@ -131,7 +131,7 @@ export class Objects {
       measured: 0
     })
     const { key } = request
-    if (isAlone(request)) this.#emit({ type: 'refresh', turn: id, key })
+    if (isSingleReplica(request)) this.#emit({ type: 'refresh', turn: id, key })
     else this.#emit({ type: 'read', turn: id, key, scope: scopeOf(request, request.op === 'inspect') })
   }
 
@@ -143,17 +143,21 @@ export class Objects {
     const { request } = turn
     if (request.op === 'inspect') {
       const books = { spending: this.spending, chains: this.#chains, room: this.#init.room }
-      return this.#end(turn, inspection(object, this.#init.self, spentOf(books, object, turn, now)), false)
+      return this.#end(
+        turn,
+        inspection(object, this.#init.self, budgetUsageOf(books, object, turn, now)),
+        false
+      )
     }
     const mayLack =
-      isAhead(request, object.record) || (!turn.askedEveryone && namesUnknown(request, object.record))
+      isAhead(request, object.record) || (!turn.askedEveryone && namesUnknownVersions(request, object.record))
     if (mayLack && !isOrdered(request.key)) return this.#lookFurther(turn)
     const failure = clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
     const { live } = turn.ctx
-    if (declines(request, object, live, this.#init.self)) return this.#end(turn, DECLINED, false)
-    if (request.op === 'get' && runsNothing(live)) return this.#advance(turn)
+    if (shouldDecline(request, object, live, this.#init.self)) return this.#end(turn, DECLINED, false)
+    if (request.op === 'get' && needsNoHandler(live)) return this.#advance(turn)
     turn.phase = 'waiting'
     if (this.#mailboxes.enter(request.key, id)) this.#begin(turn)
   }
@@ -161,8 +165,8 @@ export class Objects {
   /** This node's own copy was read: answers `refresh`. */
   refreshed(id: number, copy: Pick<ReadObject, 'record' | 'local' | 'at'>, now: Millis): void {
     const turn = this.#turns.get(id)
-    if (turn !== undefined && isAlone(turn.request) && turn.phase === 'reading')
-      return this.reconciled(id, { ...copy, quorum: ALONE, list: [], answers: new Map() }, now)
+    if (turn !== undefined && isSingleReplica(turn.request) && turn.phase === 'reading')
+      return this.reconciled(id, { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() }, now)
     if (turn?.phase !== 'refreshing' || turn.ctx === undefined) return
     this.#now = now
     const record = isOrdered(turn.request.key) ? copy.record : mergeToFit(turn.ctx.record, copy.record)
@@ -196,7 +200,7 @@ export class Objects {
     const outcome =
       'chain' in found
         ? this.#chains.wait(turn, found, now)
-        : withoutLocal(turn.request, confined(turn.request, found))
+        : withoutLocal(turn.request, enforceRestriction(turn.request, found))
     if (outcome === undefined) return
     this.#chains.ended(id)
     this.spending.charge(spender, priceOf(invocation, outcome, turn.measured), now)
@@ -295,7 +299,7 @@ export class Objects {
       return again
     }
     // Checked before the read: hundreds of ticks that are over the CPU share would otherwise keep the node busy with reads.
-    const noShare = isUnasked(request) ? this.spending.shareRefusal(true, now) : undefined
+    const noShare = isBackground(request) ? this.spending.shareRefusal(true, now) : undefined
     if (noShare !== undefined) return noShare
     const { turns, mailboxEvents } = this.#init.options
     if (this.#turns.size >= turns) {
@@ -356,14 +360,14 @@ export class Objects {
   #nextStep(ctx: EventContext): Step {
     const step = nextStep(ctx)
     const { request, outcomes } = ctx
-    const unasked = isUnasked(request)
+    const unasked = isBackground(request)
     if (step.do === 'commit' && unasked) this.#chargeCopies(request.key, step)
     if (step.do !== 'invoke' || outcomes.length > 0) return step
     const spender = spenderOf(ctx, step.invocation)
-    const occasion = { isOwnerWrite: isOwnerWrite(ctx), isUnasked: unasked }
-    const failure = this.spending.refusal(spender, occasion, this.#now)
+    const trigger = { isOwnerWrite: isOwnerWrite(ctx), isBackground: unasked }
+    const failure = this.spending.refusal(spender, trigger, this.#now)
     if (failure === undefined) return step
-    if (failure.code === OVER) this.#refusals.note(request, spender.owner, failure, this.#now)
+    if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(request, spender.owner, failure, this.#now)
     return { do: 'fail', failure }
   }
 
@@ -399,7 +403,7 @@ export class Objects {
       ...packedLocal(turn.ctx as EventContext, edits, local, ticks)
     }
     const isOld =
-      edits.length > 0 && !isUnasked(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
+      edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
     if (turn.permitted !== true && (isOld || needsPermission(turn.ctx as EventContext, edits))) {
       turn.phase = 'permitting'
       this.#emit({ type: 'permit', turn: turn.id })
@@ -481,7 +485,7 @@ function resultEffect(
   request: TurnRequest,
   response: ClientResponse | undefined
 ): ObjectsEffect {
-  if (response === undefined || isUnasked(request))
+  if (response === undefined || isBackground(request))
     return { type: 'ended', turn, done: response === undefined }
   return { type: 'respond', turn, response }
 }

@@ -1,7 +1,7 @@
 // An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
 // EventContext: the request, the object and the outcomes so far. Each kind of event has its file in events/; this file has what they share.
 import {
-  amend,
+  applyEdits,
   type Caller,
   type ClientRequest,
   type Code,
@@ -42,8 +42,8 @@ import {
   type VersionVector,
   withDot
 } from '@halley/model'
-import { arm, type Setting } from './events/timers.ts'
-import type { Failed, Invocation, LateReply, Outcome, Yielded } from './invocation.ts'
+import { arm, type TimerContext } from './events/timers.ts'
+import type { Failed, Invocation, LateReply, Outcome, Succeeded } from './invocation.ts'
 
 /** Replication has found concurrent versions that onMerge can merge. */
 interface MergeRequest {
@@ -98,7 +98,7 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly local: EncodedValue | null
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
-  readonly setting: Setting
+  readonly setting: TimerContext
   readonly bounds: ReplicationBounds & { readonly limits: ObjectLimits }
   readonly quorum: Quorum
   readonly now: Millis
@@ -141,9 +141,9 @@ export type Step =
   | { readonly do: 'fail'; readonly failure: Failure; readonly rejected?: Failure }
 
 /** The answer, from the committed record and the dots of the new versions, in the order of the edits. */
-export type Answer = (record: ObjectRecord, dots: readonly Dot[]) => Answered
+export type Answer = (record: ObjectRecord, dots: readonly Dot[]) => AnswerParts
 
-export interface Answered {
+export interface AnswerParts {
   readonly context: VersionVector
   /** Whether the signature of a put is an operator's. */
   readonly signed?: boolean
@@ -288,7 +288,7 @@ export function dotsOf(
 }
 
 /** The edit with the handler's changes to its object, or with what a merge made. Undefined: nothing has changed. */
-export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Yielded): Edit | undefined {
+export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded): Edit | undefined {
   if (!outcome.deleteSelf && !outcome.stateChanged && outcome.timers === undefined)
     return mergeEdit(ctx, sibling)
   const supersedes = dotsOf(ctx, sibling)
@@ -324,7 +324,7 @@ export function refused(handler: string, details: Failure['details'] = {}): Step
 }
 
 /** The step that fails a put with code, because a handler failed. The message says whether that was in the stored or the new code. */
-export function stoppedBy(
+export function failPut(
   { outcomes }: EventContext,
   at: number,
   whose: 'stored' | 'new'
@@ -337,7 +337,7 @@ export function stoppedBy(
 }
 
 /** The id of the life (incarnation) of an object that this event creates. */
-export function bornFrom({ seed }: EventContext): string {
+export function newIncarnation({ seed }: EventContext): string {
   return seed().slice(0, BORN_DIGITS)
 }
 
@@ -367,7 +367,7 @@ export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Fail
   const isReplaced = ({ dot }: Sibling): boolean =>
     edit?.supersedes.some((gone) => sameDot(gone, dot)) === true
   if (edits.length === 1 && before.every(isReplaced)) return undefined
-  const after = amend(record, TRIAL_ACTOR, edits).siblings
+  const after = applyEdits(record, TRIAL_ACTOR, edits).siblings
   if (after.length > SIBLINGS && after.length >= before.length) {
     const message = `the object would have ${after.length} concurrent versions, ${SIBLINGS} are allowed; ${adviceFor(before)}`
     return { code: 'SIBLINGS_FULL', message, details: { used: after.length, allowed: SIBLINGS } }

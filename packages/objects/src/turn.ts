@@ -1,14 +1,15 @@
 // A turn is one execution of an event at the object's coordinator. This file has the state of a turn, and what is derived from it.
 // The phase of a turn says what it is waiting for.
 import {
-  afterSetBack,
   type Caller,
   type ClientResponse,
   type Commit,
+  correctForClockRollback,
   distinctSiblings,
   dotsOfEquals,
   liveSiblings,
   type Millis,
+  mergeTimers,
   type NodeId,
   type ObjectRecord,
   ownQuorum,
@@ -18,10 +19,9 @@ import {
   type Sibling,
   sameDot,
   sha256,
-  uniteTimers,
   unpackLocal,
   unpackTicks,
-  type WrittenResponse
+  type WriteResponse
 } from '@halley/model'
 import { bringsCode } from './budgets/price.ts'
 import type { Spender } from './budgets/spending.ts'
@@ -30,7 +30,7 @@ import type { TimersOptions } from './events/timers.ts'
 import type { Invocation, Outcome } from './invocation.ts'
 import {
   type Answer,
-  type Answered,
+  type AnswerParts,
   type EventContext,
   isForWatcher,
   reportedUsage,
@@ -92,7 +92,7 @@ export function eventContextOf(
   now: Millis
 ): EventContext {
   const { request, caller, options, outcomes } = turn
-  const there = afterSetBack(liveSiblings(record, now), now)
+  const there = correctForClockRollback(liveSiblings(record, now), now)
   const live = distinctSiblings(there).map((sibling) => withTimersOfEquals(sibling, there))
   const incarnations = live.map(({ born }) => born)
   return {
@@ -124,7 +124,7 @@ function withTimersOfEquals(sibling: Sibling, there: readonly Sibling[]): Siblin
   if (there.length < 2) return sibling
   const dots = dotsOfEquals(there, sibling)
   if (dots.length < 2) return sibling
-  const timers = uniteTimers(there.filter(({ dot }) => dots.some((equal) => sameDot(equal, dot))))
+  const timers = mergeTimers(there.filter(({ dot }) => dots.some((equal) => sameDot(equal, dot))))
   return timers.length === 0 ? sibling : { ...sibling, timers }
 }
 
@@ -152,7 +152,7 @@ export function isOwnerWrite({ live, caller, request }: EventContext): boolean {
 /** The client's response; undefined for an event without a client. */
 export function responseOf(
   { request, outcomes, ctx }: Turn,
-  { context, replies = [], dots = [], signed, value }: Answered,
+  { context, replies = [], dots = [], signed, value }: AnswerParts,
   record: ObjectRecord,
   coordinator: NodeId
 ): ClientResponse | undefined {
@@ -176,7 +176,7 @@ function describeVersions(
   record: ObjectRecord,
   { code, over }: PutRequest,
   now: Millis
-): Pick<WrittenResponse, 'code' | 'codeKept' | 'concurrent'> {
+): Pick<WriteResponse, 'code' | 'codeKept' | 'concurrent'> {
   const live = distinctSiblings(liveSiblings(record, now))
   const runs = live.at(-1)?.code?.hash
   const isKept =
@@ -189,18 +189,18 @@ function describeVersions(
 }
 
 /** Whether the event has no client. */
-export function isUnasked({ op }: TurnRequest): boolean {
+export function isBackground({ op }: TurnRequest): boolean {
   return op === 'merge' || op === 'tick' || op === 'select'
 }
 
 /** Whether this replica answers for its own copy alone. */
-export function isAlone(request: TurnRequest): boolean {
+export function isSingleReplica(request: TurnRequest): boolean {
   if (request.op === 'tick') return request.on === 'replica'
   return request.op === 'select' || (request.op === 'get' && request.alone === true)
 }
 
 /** The quorum of a replica that answers for its own copy alone. */
-export const ALONE = { n: 1, r: 1, w: 1 }
+export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 
 /** How many replicas the request has to read. */
 export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {

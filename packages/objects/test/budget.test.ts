@@ -3,10 +3,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/model'
 import { Budget, EASE_MS, HIGHEST_PENALTY } from '../src/budgets/budget.ts'
-import { Ledger, Tally } from '../src/budgets/ledger.ts'
+import { Ledger, SlidingSum } from '../src/budgets/ledger.ts'
 
 /** 600 in a minute: one in 100 ms. */
-const TERMS = { most: 600, perMs: 0.01 }
+const TERMS = { max: 600, perMs: 0.01 }
 const MINUTE = 60_000
 
 /** Runs dry at each of the times, and is full again before the next one. */
@@ -116,8 +116,8 @@ describe('a budget', () => {
       for (let from = 0; from < spent.length; from++) {
         let sum = 0
         for (const { at, amount } of spent.slice(from)) {
-          const most = TERMS.most + TERMS.perMs * (at - (spent[from]?.at ?? 0))
-          assert.ok(sum < most + 1e-6, `${sum} spent before ${at}, when ${most} were allowed`)
+          const max = TERMS.max + TERMS.perMs * (at - (spent[from]?.at ?? 0))
+          assert.ok(sum < max + 1e-6, `${sum} spent before ${at}, when ${max} were allowed`)
           sum += amount
         }
       }
@@ -127,7 +127,7 @@ describe('a budget', () => {
 
 describe('a tally', () => {
   it('sums the minute, and of the one before what still lies within sixty seconds', () => {
-    const tally = new Tally()
+    const tally = new SlidingSum()
     tally.add(60, 10_000)
     tally.add(40, 59_000)
     const read = [59_999, MINUTE, MINUTE + 30_000, 2 * MINUTE, 10 * MINUTE].map((at) => tally.lastMinute(at))

@@ -5,7 +5,7 @@ import { type Caller, encodeValue } from '@halley/model'
 import { record } from '../../model/test/words.ts'
 import type { Debt } from '../src/budgets/debts.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
-import type { Outcome, Yielded } from '../src/invocation.ts'
+import type { Outcome, Succeeded } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../src/options.ts'
 import type { TurnRequest } from '../src/step.ts'
@@ -74,7 +74,7 @@ class Node {
     request: TurnRequest,
     caller: Caller = { id: 'client' },
     micros?: number,
-    more: Pick<Yielded, 'remembered'> = {}
+    more: Pick<Succeeded, 'remembered'> = {}
   ): string {
     const turn = ++this.#turns
     this.effects.length = 0

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_RECORD } from '@halley/model'
 import { record, sibling } from '../../model/test/words.ts'
-import { declines } from '../src/events/direct.ts'
+import { shouldDecline } from '../src/events/direct.ts'
 import { scenario } from './scenario.ts'
 
 describe('get: directly, from the coordinator’s own copy, because it has a second', () => {
   const declined = (text: string): boolean => {
     const held = record(text)
     const object = { record: held, list: [], quorum: { n: 1, r: 1, w: 1 } }
-    return declines(
+    return shouldDecline(
       { op: 'get', key: 'k', alone: true, restriction: 'no-side-effects' },
       object,
       held.siblings,
@@ -97,9 +97,9 @@ describe('get: directly, at a home that is not the coordinator', () => {
   it('is left to the coordinator where this node is no home', () => {
     const request = { op: 'get', key: 'k', restriction: 'no-side-effects' } as const
     const object = { record: EMPTY_RECORD, list: ['B', 'C', 'A'], quorum: { n: 3, r: 2, w: 2 } }
-    assert.equal(declines(request, object, [sibling('a1=x!get')], 'A'), false)
-    assert.equal(declines(request, object, [sibling('a1=x!get')], 'D'), true)
-    assert.equal(declines({ ...request, watching: true }, object, [sibling('a1=x!get')], 'D'), false)
+    assert.equal(shouldDecline(request, object, [sibling('a1=x!get')], 'A'), false)
+    assert.equal(shouldDecline(request, object, [sibling('a1=x!get')], 'D'), true)
+    assert.equal(shouldDecline({ ...request, watching: true }, object, [sibling('a1=x!get')], 'D'), false)
   })
 
   it('is left to the coordinator where quorums do not overlap: there only it sees what it has just written', () => {

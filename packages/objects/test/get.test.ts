@@ -279,10 +279,10 @@ describe('get: the replies of many versions', () => {
     return { object, step }
   }
 
-  const most = Math.floor(RECORD_BYTES / 40) - 128
+  const max = Math.floor(RECORD_BYTES / 40) - 128
 
   it('that take no more than a record together fit into one message', () => {
-    const { object, step: done } = step(most)
+    const { object, step: done } = step(max)
     assert.ok(done.do === 'commit')
     const { context, replies = [] } = done.answer(object, [])
     const response = { ok: true, op: 'get', coordinator: 'A', context, usage: NO_USAGE, replies } as const
@@ -291,10 +291,10 @@ describe('get: the replies of many versions', () => {
   })
 
   it('that take more fail the get, with the counts', () => {
-    const { step: done } = step(most + 1)
+    const { step: done } = step(max + 1)
     assert.ok(done.do === 'fail')
     assert.equal(done.failure.code, 'VALUE_TOO_LARGE')
-    assert.deepEqual(done.failure.details, { used: 40 * (most + 1 + 128), allowed: RECORD_BYTES })
+    assert.deepEqual(done.failure.details, { used: 40 * (max + 1 + 128), allowed: RECORD_BYTES })
   })
 })
 

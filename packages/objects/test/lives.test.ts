@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  amend,
+  applyEdits,
   decodeValue,
   encodeValue,
   NO_USAGE,
@@ -182,7 +182,7 @@ describe('what this replica keeps while two lives stand side by side', () => {
     core.permitted(1, true)
     const written = effects.at(-1)
     assert.ok(written?.type === 'commit')
-    const after = amend(object, actor('a'), written.commit.edits)
+    const after = applyEdits(object, actor('a'), written.commit.edits)
     core.committed(1, after, [])
     get(2, after, written.commit.local ?? null)
     const asked = effects.at(-1)

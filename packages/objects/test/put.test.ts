@@ -245,16 +245,16 @@ describe('put over an active object: the old one decides', () => {
 
 describe('put: how many handlers its code may define', () => {
   const code = (count: number, last = 'x'): string => [...Array(count - 1).fill('x'), last].join('.')
-  const most = code(HANDLERS, 'y'.repeat(HANDLER_CHARACTERS - 2))
+  const max = code(HANDLERS, 'y'.repeat(HANDLER_CHARACTERS - 2))
   const tooLong = code(2, 'y'.repeat(HANDLER_CHARACTERS - 1))
 
   rows([
     {
       it: 'as many as a record may name, with names as long as it may hold',
-      does: `put x!${most}`,
+      does: `put x!${max}`,
       meets: '{}',
       asks: ['put x → accept x'],
-      ends: `permit → commit 1 [x!${most}#new] as 3.2.2`
+      ends: `permit → commit 1 [x!${max}#new] as 3.2.2`
     },
     {
       it: 'one more is refused, whatever onPut decided',

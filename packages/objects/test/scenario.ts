@@ -43,7 +43,7 @@ import {
 } from '../../model/test/words.ts'
 import type { Call, CallResult, Waiting } from '../src/calls.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
-import type { Invocation, Outcome, Yielded } from '../src/invocation.ts'
+import type { Invocation, Outcome, Succeeded } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../src/options.ts'
 import type { TurnRequest } from '../src/step.ts'
@@ -278,7 +278,7 @@ function showEffect(effect: ObjectsEffect): string {
 }
 
 // `later:c=x`: x for the caller with the capability c
-function laterOf(words: readonly string[]): Pick<Yielded, 'replies'> {
+function laterOf(words: readonly string[]): Pick<Succeeded, 'replies'> {
   const replies = words.flatMap((word) => {
     const [, capability, data] = /^later:(\w+)=(\w+)$/.exec(word) ?? []
     return capability === undefined ? [] : [{ capability, data: encodeValue(data) }]

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import {
-  amend,
+  applyEdits,
   type Commit,
   type Edit,
   encodeValue,
@@ -14,7 +14,7 @@ import {
 } from '@halley/model'
 import { actor, life, record, showState } from '../../model/test/words.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
-import type { Invocation, Outcome, TimerAction, Yielded } from '../src/invocation.ts'
+import type { Invocation, Outcome, Succeeded, TimerAction } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS } from '../src/options.ts'
 import type { TurnRequest } from '../src/step.ts'
@@ -31,7 +31,7 @@ interface Round {
   readonly counts: Readonly<Record<string, number>>
 }
 
-type Handler = (invocation: Invocation) => Partial<Yielded> | string
+type Handler = (invocation: Invocation) => Partial<Succeeded> | string
 
 /** Runs one event at 1,000 on what is there. A handler that returns text fails with that code. */
 function round(
@@ -165,7 +165,7 @@ describe('a tick of the object', () => {
 
   it('may clear its own timer', () => {
     const there = timed('{a1} a1=x!timer', [timer('beat', 900, 300)])
-    const clear = (): Partial<Yielded> => ({ timers: [{ type: 'clear', name: 'beat' }] })
+    const clear = (): Partial<Succeeded> => ({ timers: [{ type: 'clear', name: 'beat' }] })
     assert.equal(dues(made(round(PRIMARY, there, clear))), '')
   })
 
@@ -186,7 +186,7 @@ describe('a tick of the object', () => {
     assert.equal(ran.invocations[0]?.timer?.due, 950)
     const edit = made(ran)
     assert.deepEqual(edit.supersedes, [{ actor: actor('b'), counter: 1 }])
-    const after = amend(there, actor('c'), [edit])
+    const after = applyEdits(there, actor('c'), [edit])
     assert.equal(round(PRIMARY, after).commit, undefined, 'the stale one makes it due no more')
   })
 })
@@ -251,7 +251,7 @@ describe('a tick of a replica', () => {
     assert.deepEqual(ran.invocations[0]?.timer?.missed, Math.floor((1_000 - first) / 300))
   })
 
-  const forbidden: [string, Partial<Yielded>][] = [
+  const forbidden: [string, Partial<Succeeded>][] = [
     ['change the object', { state: encodeValue('y') }],
     ['delete the object', { deleteSelf: true }],
     ['set timers', { timers: [{ type: 'set', name: 'a', every: 500, on: 'primary' }] }]

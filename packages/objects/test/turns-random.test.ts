@@ -2,7 +2,7 @@
 // one turn of an object decides at a time, and nothing is left behind.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { amend, encodeValue, NO_USAGE, type ObjectRecord } from '@halley/model'
+import { applyEdits, encodeValue, NO_USAGE, type ObjectRecord } from '@halley/model'
 import fc from 'fast-check'
 import { actor, record, vector } from '../../model/test/words.ts'
 import type { ObjectsEffect } from '../src/effects.ts'
@@ -112,7 +112,7 @@ function answerTo(core: Objects, effect: ObjectsEffect, how: number, object: Obj
     case 'commit': {
       const { edits } = effect.commit
       const before = object.context[actor('a')] ?? 0
-      const after = amend(object, actor('a'), edits)
+      const after = applyEdits(object, actor('a'), edits)
       const made = (after.context[actor('a')] ?? 0) - before
       const dots = Array.from({ length: made }, (_, at) => ({ actor: actor('a'), counter: before + at + 1 }))
       if (bad) core.uncommitted(turn, failure)

@@ -30,8 +30,8 @@ export type ReplicationEffect =
   | { readonly type: 'storage.store'; readonly id: number; readonly store: Store }
   /** Answered by the input `storage.listed`. */
   | { readonly type: 'storage.list'; readonly id: number; readonly listing: Listing }
-  /** The next `most` timers after `after`. Answered by `upcoming`. */
-  | { readonly type: 'storage.wakes'; readonly after?: Wake; readonly most: number }
+  /** The next `max` timers after `after`. Answered by `upcoming`. */
+  | { readonly type: 'storage.wakes'; readonly after?: Wake; readonly max: number }
   | { readonly type: 'storage.remember'; readonly uptime: UptimeRecord }
 
   // ── for this node's operators ──
@@ -88,7 +88,7 @@ export interface Listing {
   readonly regions: readonly Region[]
   readonly after?: Key
   /** The maximum number of keys in the answer. */
-  readonly most: number
+  readonly max: number
   /** Only copies whose last version was deleted or had expired by this time, in seconds since 1970. */
   readonly goneBy?: number
 }

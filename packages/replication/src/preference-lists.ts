@@ -46,7 +46,7 @@ export interface PreferencesOptions {
   readonly preferenceAgeMs: number
 }
 
-type Found = (list: PreferenceList) => void
+type OnList = (list: PreferenceList) => void
 
 /** How often the overlay had changed when a lookup began. */
 interface OverlayVersion {
@@ -61,7 +61,7 @@ interface CachedList extends OverlayVersion {
 }
 
 interface Lookup extends OverlayVersion {
-  readonly waiting: Found[]
+  readonly waiting: OnList[]
 }
 
 /**
@@ -88,7 +88,7 @@ export class PreferenceLists {
    *
    * @param fresh a list older than `preferenceAgeMs` is not good enough: the caller wants to know which nodes exist now
    */
-  find(key: Key, now: Millis, found: Found, fresh = false): void {
+  find(key: Key, now: Millis, found: OnList, fresh = false): void {
     const cached = this.#cache.get(key)
     if (cached === undefined) return this.#locate(key, [found])
     const isOld = now - cached.foundAt > this.#options.preferenceAgeMs
@@ -126,7 +126,7 @@ export class PreferenceLists {
     return { changes: this.#changes, arrivals: this.#arrivals }
   }
 
-  #locate(key: Key, waiting: Found[]): void {
+  #locate(key: Key, waiting: OnList[]): void {
     const lookup = this.#lookups.get(key)
     if (lookup !== undefined) {
       lookup.waiting.push(...waiting)

@@ -12,11 +12,11 @@ function plan(peer: string, ...regions: number[]): ExchangePlan {
 }
 
 /** The turns that are left of the round. */
-function turns(queue: ExchangeQueue, most = 100): string {
+function turns(queue: ExchangeQueue, max = 100): string {
   let peers = ''
   for (let next = queue.next(0, nobody); next !== undefined; next = queue.next(0, nobody)) {
     peers += next.peer
-    if (peers.length === most) break
+    if (peers.length === max) break
   }
   return peers
 }

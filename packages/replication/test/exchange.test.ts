@@ -85,7 +85,7 @@ describe('an exchange', () => {
     assert.ok(moved <= 600 - before + 32, `${moved} copies were read again`)
   })
 
-  for (const [what, requests, least, most] of [
+  for (const [what, requests, min, max] of [
     ['gives way to many requests', 400, 1, 2 * 2 * (1_000 / 25)],
     ['goes on beside a few', 1, 400, 500]
   ] as const)
@@ -105,7 +105,7 @@ describe('an exchange', () => {
         homes.pass(50)
       }
       const moved = homes.keys('B').length - before
-      assert.ok(moved >= least && moved <= most, `${moved} copies in a second`)
+      assert.ok(moved >= min && moved <= max, `${moved} copies in a second`)
     })
 })
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Edit, NodeId, Ranges, Sibling } from '@halley/model'
 import { record, show } from '../../model/test/words.ts'
-import type { Given } from '../src/leases/extra-copies.ts'
+import type { LeaseAnswer } from '../src/leases/extra-copies.ts'
 import { everything, Homes, type HomesOptions } from './homes.ts'
 
 const MINUTE = 60_000
@@ -199,8 +199,8 @@ function placed(names: string): (self: NodeId) => Ranges {
 }
 
 /** B's object gives copies to these nodes, in an event that changes nothing. */
-function give(homes: Homes, nodes: string): readonly Given[] {
-  let given: readonly Given[] = []
+function give(homes: Homes, nodes: string): readonly LeaseAnswer[] {
+  let given: readonly LeaseAnswer[] = []
   const copies = homes.core('B').copies(homes.now)
   copies.give(KEY, [...nodes], (answers) => {
     given = answers

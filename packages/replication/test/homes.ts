@@ -10,16 +10,16 @@
 
 import {
   type Actor,
+  bytesByOwner,
   digestOf,
   encodeMessage,
+  endOfLife,
   type Failure,
-  goneSince,
-  holdingsOf,
-  isApart,
-  isNothing,
+  isEmptyRecord,
   type Key,
   type Message,
   type NodeId,
+  needsMerge,
   type ObjectRecord,
   ownQuorum,
   type Range,
@@ -283,16 +283,16 @@ export class Disk extends PerfectDisk {
   }
 
   put(key: Key, record: ObjectRecord): void {
-    if (isNothing(record)) return
+    if (isEmptyRecord(record)) return
     const n = ownQuorum(record)?.n ?? this.#n
     const index = {
       n,
       digest: digestOf(key, record),
       epoch: 0,
       goneAt:
-        goneSince(record) === undefined ? 0 : Math.max(1, Math.ceil((goneSince(record) as number) / 1_000)),
-      ...(isApart(record, 0) ? { apart: true as const } : {}),
-      held: holdingsOf(record, null)
+        endOfLife(record) === undefined ? 0 : Math.max(1, Math.ceil((endOfLife(record) as number) / 1_000)),
+      ...(needsMerge(record, 0) ? { apart: true as const } : {}),
+      held: bytesByOwner(record, null)
     }
     this.write({ key, record, hints: [], unhints: [], index })
   }

@@ -6,8 +6,8 @@ import {
   decodeValue,
   distinctSiblings,
   encodeValue,
-  isApart,
   type NodeId,
+  needsMerge,
   type ObjectRecord,
   type Sibling
 } from '@halley/model'
@@ -32,7 +32,7 @@ function merging(
       else core.read(++turns, 'k', { everyone: false, maybeNew: false }, now)
     } else if (effect.type === 'reconciled') {
       const { record: base, quorum } = effect.reconciled
-      const edits = isApart(base, now) ? [{ supersedes: dotsOf(base), content: united(base) }] : []
+      const edits = needsMerge(base, now) ? [{ supersedes: dotsOf(base), content: united(base) }] : []
       if (edits.length === 0) core.background(now).merges.merged('k', true)
       else core.write(effect.turn, { key: 'k', base, edits, at: now, quorum }, now)
     } else if (effect.type === 'committed') core.background(now).merges.merged('k', true)

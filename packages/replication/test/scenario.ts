@@ -200,7 +200,7 @@ function showEffect(effect: Exclude<ReplicationEffect, { type: 'missed' }>): str
     case 'storage.remember':
       return `remember ${effect.uptime.seenAt}`
     case 'storage.wakes':
-      return `wakes ${effect.most}${effect.after === undefined ? '' : ` after ${effect.after.due} ${effect.after.key}`}`
+      return `wakes ${effect.max}${effect.after === undefined ? '' : ` after ${effect.after.due} ${effect.after.key}`}`
     case 'timer':
       return `timer ${effect.key} ${effect.on}`
     case 'storage.load':

@@ -74,8 +74,8 @@ class Stage {
     this.timers.stored(key, undefined)
   }
 
-  start(most = 1_000): this {
-    this.#page({ most })
+  start(max = 1_000): this {
+    this.#page({ max })
     return this
   }
 
@@ -101,13 +101,13 @@ class Stage {
     else this.#page(effect)
   }
 
-  #page({ after, most }: { readonly after?: Wake; readonly most: number }): void {
+  #page({ after, max }: { readonly after?: Wake; readonly max: number }): void {
     const behind = [...this.#disk.values()].filter(
       (wake) => after === undefined || compareWakes(wake, after) > 0
     )
-    const wakes = behind.sort(compareWakes).slice(0, most)
+    const wakes = behind.sort(compareWakes).slice(0, max)
     this.pages.push(wakes.length)
-    this.timers.upcoming(wakes, behind.length <= most)
+    this.timers.upcoming(wakes, behind.length <= max)
   }
 }
 
@@ -224,7 +224,7 @@ describe('timers: what is in memory', () => {
     stage.start()
     assert.equal(stage.timers.size, 1_000)
     stage.timers.tick(0)
-    let [most, over] = [0, 0]
+    let [max, over] = [0, 0]
     for (let passed = 0; passed < 12_000; passed += 100) {
       stage.pass(100)
       for (; over < stage.runs.length; over++) {
@@ -232,9 +232,9 @@ describe('timers: what is in memory', () => {
         stage.disarm(key)
         stage.timers.ran(key, true)
       }
-      most = Math.max(most, stage.timers.size)
+      max = Math.max(max, stage.timers.size)
     }
-    assert.ok(most <= 2_000, `${most} in memory`)
+    assert.ok(max <= 2_000, `${max} in memory`)
     assert.equal(new Set(stage.runs.map((tick) => tick.split(' ')[0])).size, 10_000)
     assert.equal(stage.runs.length, 10_000)
   })

@@ -23,7 +23,7 @@ import {
   type NodeId,
   type PutRequest
 } from '@halley/model'
-import { NODE_DEFAULTS, type NodeOptions, recordOnDisk, type Seen } from '@halley/node'
+import { NODE_DEFAULTS, type NodeOptions, recordOnDisk, type WatchCursor } from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import { exactly } from './world/latency.ts'
@@ -80,7 +80,7 @@ export interface Call {
 /** A client that waits for the next state of an object. */
 export interface Watch {
   /** Absent until there is one. */
-  readonly seen?: Seen
+  readonly seen?: WatchCursor
   /** The node crashed before there was one. */
   readonly broken: boolean
   /** The client stops waiting. */
@@ -225,21 +225,21 @@ export function createSimulation({
     lines: () => world.trace.events.map(line),
     ask,
     watch: (node, request, caller, seen) => {
-      const watch: { seen?: Seen; broken: boolean; end(): void } = {
+      const watch: { seen?: WatchCursor; broken: boolean; end(): void } = {
         broken: false,
         end: () => {
           if (id !== undefined) world.unwatch(node, id)
         }
       }
       const watcher = {
-        shown: (next: Seen) => {
+        shown: (next: WatchCursor) => {
           watch.seen = next
         },
         broken: () => {
           watch.broken = true
         }
       }
-      const id = world.watch(node, request, seen as Seen | undefined, watcher, caller)
+      const id = world.watch(node, request, seen as WatchCursor | undefined, watcher, caller)
       watch.broken = id === undefined
       return watch
     },

@@ -16,7 +16,7 @@ export interface Snapshot extends Pick<Engine, 'chunk'> {
 }
 
 /** Runs a task while no commit is in progress. */
-export type Alone = <T>(task: () => Promise<T>) => Promise<T>
+export type RunExclusive = <T>(task: () => Promise<T>) => Promise<T>
 
 export interface Engine {
   /** A copy of the stored bytes. */
@@ -41,7 +41,7 @@ export interface Engine {
    * @param alone runs a task while no commit is in progress
    * @param isClosing whether to give up, because the storage is being closed
    */
-  compact?(alone: Alone, isClosing: () => boolean): Promise<void>
+  compact?(alone: RunExclusive, isClosing: () => boolean): Promise<void>
 
   /** The first entries within the span, in the order of their keys: at most `entries`, and fewer if they exceed `bytes`. */
   chunk(space: Space, span: Span, entries: number, bytes: number): Entry[]

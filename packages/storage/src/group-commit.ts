@@ -9,7 +9,7 @@
 // Any other failure ends all writing until `recover` has succeeded. The kernel reports a failed sync only once. A second attempt could
 // succeed although the data is not on the disk, and would acknowledge writes that are lost.
 import { steadyMs } from '@halley/clock'
-import type { Alone, Engine } from './engine.ts'
+import type { Engine, RunExclusive } from './engine.ts'
 import { messageOf, StorageError } from './errors.ts'
 import { GROUP_MAX_BYTES, QUEUE_MAX_BYTES } from './limits.ts'
 import type { Change } from './port.ts'
@@ -30,7 +30,7 @@ export interface GroupCommit {
   /** Resolves when writing is possible again after a failure. Rejects if the disk still fails. */
   recover(): Promise<void>
   /** Runs a task while no commit is in progress. Writes wait for its end. */
-  readonly alone: Alone
+  readonly alone: RunExclusive
   /** Resolves when no write or task waits or is in progress. */
   idle(): Promise<void>
 }
@@ -102,7 +102,7 @@ export function createGroupCommit(engine: Engine): GroupCommit {
     broken = undefined
   }
 
-  const alone: Alone = (task) =>
+  const alone: RunExclusive = (task) =>
     new Promise((resolve, reject) => {
       tasks.push(() => task().then(resolve, reject))
       running ??= run()

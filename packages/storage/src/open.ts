@@ -22,7 +22,7 @@ import { isBackup, isCopied, stampAsBackup, stampFile } from './folder/stamp.ts'
 import { MAP_BYTES } from './limits.ts'
 import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
-import { tryRoom } from './lmdb/room.ts'
+import { checkFreeSpace } from './lmdb/room.ts'
 import { createLoggedEngine } from './log/logged-engine.ts'
 import { SPACES, type Storage } from './port.ts'
 import { createStorage } from './storage.ts'
@@ -167,7 +167,7 @@ async function createDatabase(
 ): Promise<void> {
   const draft = `${file}.new`
   await removeDraft(file)
-  await tryRoom(draft)
+  await checkFreeSpace(draft)
   const engine = await openEngine(draft, mapSizeBytes)
   try {
     await fill?.(engine)

@@ -37,12 +37,12 @@ export class SortedMap<V> {
     return copied
   }
 
-  /** The first `most` keys within the span, in order. */
-  keys({ after, before }: Span, most = Number.POSITIVE_INFINITY): string[] {
+  /** The first `max` keys within the span, in order. */
+  keys({ after, before }: Span, max = Number.POSITIVE_INFINITY): string[] {
     this.#sorted ??= [...this.#values.keys()].sort()
     const from = after === undefined ? 0 : firstAbove(this.#sorted, toText(after), true)
     const to = before === undefined ? this.#sorted.length : firstAbove(this.#sorted, toText(before), false)
-    return this.#sorted.slice(from, Math.min(to, from + most))
+    return this.#sorted.slice(from, Math.min(to, from + max))
   }
 }
 

@@ -24,8 +24,8 @@ export function createStorage(engine: Engine, actor: string): Storage {
     let left = options.limit ?? Number.POSITIVE_INFINITY
     while (left > 0) {
       assertOpen()
-      const most = Math.min(left, SCAN_CHUNK_ENTRIES)
-      const chunk = engine.chunk(space, { after, before }, most, SCAN_CHUNK_BYTES)
+      const max = Math.min(left, SCAN_CHUNK_ENTRIES)
+      const chunk = engine.chunk(space, { after, before }, max, SCAN_CHUNK_BYTES)
       if (chunk.length === 0) return
       after = chunk.at(-1)!.key
       for (const { key, value: sealed } of chunk) {

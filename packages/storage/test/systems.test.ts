@@ -6,7 +6,7 @@ import { describe, it } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
 import { renameFile } from '../src/folder/files.ts'
 import { type LmdbEngineOptions, openLmdbEngine } from '../src/lmdb/engine.ts'
-import { isNoRoom } from '../src/lmdb/room.ts'
+import { isDiskFull } from '../src/lmdb/room.ts'
 import { createLoggedEngine } from '../src/log/logged-engine.ts'
 import { openLmdbStorage } from '../src/open.ts'
 import { createStorage } from '../src/storage.ts'
@@ -85,12 +85,12 @@ describe('a drive that keeps a commit in its cache', () => {
 
 it('a full disk is recognised by the name of the error, and a used-up quota by its number', () => {
   const errorWith = (code: string, errno: number) => Object.assign(new Error(code), { code, errno })
-  assert.ok(isNoRoom(errorWith('ENOSPC', -4055)), 'Windows')
-  assert.ok(isNoRoom(errorWith('EFBIG', -4036)), 'Windows')
-  assert.ok(isNoRoom(errorWith('ENOSPC', -28)), 'Linux')
-  if (process.platform === 'linux') assert.ok(isNoRoom(errorWith('Unknown system error -122', -122)))
-  assert.ok(!isNoRoom(errorWith('EIO', -5)))
-  assert.ok(!isNoRoom(new Error('other')))
+  assert.ok(isDiskFull(errorWith('ENOSPC', -4055)), 'Windows')
+  assert.ok(isDiskFull(errorWith('EFBIG', -4036)), 'Windows')
+  assert.ok(isDiskFull(errorWith('ENOSPC', -28)), 'Linux')
+  if (process.platform === 'linux') assert.ok(isDiskFull(errorWith('Unknown system error -122', -122)))
+  assert.ok(!isDiskFull(errorWith('EIO', -5)))
+  assert.ok(!isDiskFull(new Error('other')))
 })
 
 describe('a file that a virus scanner has open', () => {

@@ -213,10 +213,10 @@ function objectLimits({
   stateBytes = OBJECT_LIMITS.stateBytes,
   codeBytes = OBJECT_LIMITS.codeBytes
 }: Partial<ObjectLimits>): ObjectLimits {
-  const most = HIGHEST_OBJECT_LIMITS.codeBytes
-  if (Number.isInteger(codeBytes) && codeBytes >= 1 && codeBytes <= most)
+  const max = HIGHEST_OBJECT_LIMITS.codeBytes
+  if (Number.isInteger(codeBytes) && codeBytes >= 1 && codeBytes <= max)
     return { instructions, memoryBytes, stateBytes, codeBytes }
-  throw new RangeError(`the limit codeBytes must be an integer from 1 to ${most}, not ${codeBytes}`)
+  throw new RangeError(`the limit codeBytes must be an integer from 1 to ${max}, not ${codeBytes}`)
 }
 
 function show(duration: string | number): string {

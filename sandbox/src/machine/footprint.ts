@@ -56,7 +56,7 @@ const SHAPE = { count: 32, entries: 48 } as const
 const TEXT = { length: 4, hash: 8, units: 16 } as const
 const BIGINT = { length: 4, limbs: 8 } as const
 const VIEW = { buffer: 12, offset: 16, length: 20, tracks: 24 } as const
-const BUFFER = { length: 0, most: 4, state: 8, bytes: 12 } as const
+const BUFFER = { length: 0, max: 4, state: 8, bytes: 12 } as const
 const ATOMS = 56
 
 const CLASS = { object: 1, array: 2, buffer: 19, uint8Array: 23 } as const
@@ -204,7 +204,7 @@ class Walk {
     if (this.#word(owner + OBJECT.flags) >>> 16 !== CLASS.buffer) throw new Unsupported()
     const buffer = this.#word(owner + OBJECT.first)
     const size = this.#word(buffer + BUFFER.length)
-    this.#word(buffer + BUFFER.most)
+    this.#word(buffer + BUFFER.max)
     this.#word(buffer + BUFFER.state)
     if (offset !== 0 || viewed !== length || size !== length) throw new Unsupported()
     return new Uint8Array(this.#run(this.#word(buffer + BUFFER.bytes), length))

@@ -21,7 +21,7 @@ export function handlerName(type: EventType): string {
 }
 
 /** Events that create the state from the initial data in the code. */
-export const MAKING: ReadonlySet<string> = new Set<EventType>(['load', 'put', 'upgrade'])
+export const CREATING_EVENTS: ReadonlySet<string> = new Set<EventType>(['load', 'put', 'upgrade'])
 
 /** The default decision when the object has no handler for the event. */
 export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
@@ -36,20 +36,25 @@ export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
   upgrade: 'accept'
 }
 
-export interface Verdict {
+export interface HandlerResult {
   readonly decision: Decision
   readonly state: Pointer
   readonly reply: Pointer
 }
 
 /** Pointers to a handler's `this` and first argument. */
-export interface Given {
+export interface HandlerArguments {
   readonly self: Pointer
   readonly first: Pointer
 }
 
 /** Interprets a handler's return value (`answer`): what it decides, and which values are the new state and the reply. */
-export function judge(interpreter: Interpreter, type: EventType, given: Given, answer: Pointer): Verdict {
+export function interpretResult(
+  interpreter: Interpreter,
+  type: EventType,
+  given: HandlerArguments,
+  answer: Pointer
+): HandlerResult {
   const { undefinedValue, nullValue, falseValue } = interpreter
   const is = (pointer: Pointer) => same(interpreter, answer, pointer)
   const { self, first } = given

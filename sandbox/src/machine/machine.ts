@@ -13,7 +13,7 @@ import { digests } from './digests.ts'
 import { disarm } from './exhaustion.ts'
 import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
 import { joinMessages, splitMessages } from './frame.ts'
-import { HANDLERS, handlerName, judge, MAKING, WITHOUT_HANDLER } from './handlers.ts'
+import { CREATING_EVENTS, HANDLERS, handlerName, interpretResult, WITHOUT_HANDLER } from './handlers.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
 import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
@@ -147,7 +147,7 @@ export class Machine {
     if (type === 'load') meter.loaded(program.used)
     const { first, second } = splitMessages(request.frame)
     const { first: event, second: coordinates } = splitMessages(second)
-    const initial = MAKING.has(type)
+    const initial = CREATING_EVENTS.has(type)
     const object = initial ? overlay(program, first, request) : first
     const method = type === 'load' ? undefined : program.methods.get(HANDLERS[type])
     if (method !== undefined)
@@ -216,9 +216,12 @@ export class Machine {
     if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)
     if (settled.state === 'pending') throw new InvocationFailure(pending(handlerName(type)))
     meter.endHandler()
-    const verdict = judge(interpreter, type, running, settled.value)
+    const verdict = interpretResult(interpreter, type, running, settled.value)
     const untouched =
-      words !== undefined && !MAKING.has(type) && verdict.state === self && this.#images.unchanged(words)
+      words !== undefined &&
+      !CREATING_EVENTS.has(type) &&
+      verdict.state === self &&
+      this.#images.unchanged(words)
     const repeatable = asked === 0 && isRepeatable(interpreter, request)
     const part = { ...results(interpreter, meter, verdict, running, untouched), repeatable }
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
@@ -311,8 +314,8 @@ function shortened(limits: Limits): Limits {
   const known = SHORTENED.get(limits)
   if (known !== undefined) return known
   const lower = { ...limits }
-  for (const [name, most] of Object.entries(ATTEMPT.limits) as [keyof typeof ATTEMPT.limits, number][])
-    Object.assign(lower, { [name]: Math.min(most, limits[name]) })
+  for (const [name, max] of Object.entries(ATTEMPT.limits) as [keyof typeof ATTEMPT.limits, number][])
+    Object.assign(lower, { [name]: Math.min(max, limits[name]) })
   SHORTENED.set(limits, lower)
   return lower
 }

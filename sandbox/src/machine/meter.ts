@@ -38,14 +38,14 @@ interface Overheads {
 }
 
 /** The meters have 32 bits. */
-const MOST = 0x7fffffff
+const MAX_INT32 = 0x7fffffff
 
 const OVERHEADS: Overheads = {
   input: {
     instructions: 1_000,
     steps: INPUT.steps,
     stepsPerByte: INPUT.stepsPerByte,
-    memoryBytes: MOST,
+    memoryBytes: MAX_INT32,
     stackBytes: 131_072
   },
   outcome: { instructions: 200, steps: 450_000, stepsPerHeapByte: 4, stackBytes: 131_072 },
@@ -117,7 +117,7 @@ export class InvocationMeter {
     this.#start = this.#before === NOTHING ? base : this.#instance.meters.memory.value
     this.#inputSteps = steps + stepsPerByte * message.length
     // Reading makes no garbage.
-    this.#instance.setWord(this.#collectAt, MOST)
+    this.#instance.setWord(this.#collectAt, MAX_INT32)
     this.#arm(instructions, this.#inputSteps, base + memoryBytes, stackBytes)
   }
 
@@ -196,10 +196,10 @@ export class InvocationMeter {
 
   #arm(instructions: number, steps: number, memoryLimit: number, stackBytes: number): void {
     const { meters, stackPointer } = this.#instance
-    this.#armed = Math.min(MOST, steps)
+    this.#armed = Math.min(MAX_INT32, steps)
     meters.instructions.value = instructions
     meters.steps.value = this.#armed
-    meters.memoryLimit.value = Math.min(MOST, memoryLimit)
+    meters.memoryLimit.value = Math.min(MAX_INT32, memoryLimit)
     meters.stackLimit.value = stackPointer.value - stackBytes
   }
 
@@ -263,7 +263,7 @@ export class InvocationMeter {
     const extra = extraFor(this.#input)
     return {
       instructions,
-      steps: Math.min(MOST, steps + extra),
+      steps: Math.min(MAX_INT32, steps + extra),
       memoryBytes: memoryBytes + extra,
       stackBytes,
       names: HANDLER_NAMES

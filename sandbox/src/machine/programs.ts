@@ -9,7 +9,7 @@ import { loadProgram, type Program, surelyFits } from './program.ts'
 export class Programs {
   readonly #interpreter: Interpreter
   readonly #images: Images
-  readonly #most: number
+  readonly #max: number
   readonly #evicted: (program: Program) => void
   // By the code's hash, most recently used last.
   readonly #programs = new Map<string, Program>()
@@ -21,13 +21,13 @@ export class Programs {
   #loads = 0
 
   /**
-   * @param most the cache's size in bytes; the program in use stays even if it alone exceeds that
+   * @param max the cache's size in bytes; the program in use stays even if it alone exceeds that
    * @param evicted called with each evicted program
    */
-  constructor(interpreter: Interpreter, images: Images, most: number, evicted: (program: Program) => void) {
+  constructor(interpreter: Interpreter, images: Images, max: number, evicted: (program: Program) => void) {
     this.#interpreter = interpreter
     this.#images = images
-    this.#most = most
+    this.#max = max
     this.#evicted = evicted
   }
 
@@ -92,7 +92,7 @@ export class Programs {
 
   #evict(current: string): void {
     for (const [hash, program] of this.#programs) {
-      if (this.#bytes <= this.#most || hash === current) return
+      if (this.#bytes <= this.#max || hash === current) return
       this.#programs.delete(hash)
       this.#bytes -= program.image.bytes
       this.#evicted(program)

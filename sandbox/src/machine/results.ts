@@ -10,7 +10,7 @@ import { MAX_ACTIONS } from './bootstrap.ts'
 import type { Running } from './chains.ts'
 import { invalidValue, notPlain, valueFailure } from './failures.ts'
 import { joinMessages } from './frame.ts'
-import { MAKING, type Verdict } from './handlers.ts'
+import { CREATING_EVENTS, type HandlerResult } from './handlers.ts'
 import { call, type Interpreter, type Pointer, release, serialise } from './interpreter.ts'
 import type { InvocationMeter } from './meter.ts'
 import { InvocationFailure, type MachineRequest } from './outcome.ts'
@@ -23,7 +23,7 @@ import { readTexts } from './running.ts'
 export function results(
   interpreter: Interpreter,
   meter: InvocationMeter,
-  { decision, state, reply }: Verdict,
+  { decision, state, reply }: HandlerResult,
   { request, object, event }: Running,
   untouched: boolean
 ) {
@@ -86,7 +86,7 @@ class Writer {
   /** The encoded state, or empty if it is unchanged. A put or an upgrade always returns a state, if only the code's initial data. */
   state(object: Uint8Array, ofAnyKind: boolean): Uint8Array {
     const bytes = this.#serialised(this.#parts.state)
-    const created = MAKING.has(this.#request.type)
+    const created = CREATING_EVENTS.has(this.#request.type)
     if (sameFirst(object, bytes)) return created ? bytes : NOTHING
     this.#checked(bytes, ['the state'], ofAnyKind)
     try {

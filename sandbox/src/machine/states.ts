@@ -30,7 +30,7 @@ const FINGERPRINTS = 8192
 const NEW = { state: undefined, repeated: false }
 
 export class States {
-  readonly #most: number
+  readonly #max: number
   // Most recently used last.
   readonly #kept = new Map<string, KeptState>()
   readonly #seen = new Set<string>()
@@ -41,11 +41,11 @@ export class States {
   #bytes = 0
 
   /**
-   * @param most the cache's size in bytes
+   * @param max the cache's size in bytes
    * @param builtBytes shorter messages count as small
    */
-  constructor(most: number, builtBytes: number) {
-    this.#most = most
+  constructor(max: number, builtBytes: number) {
+    this.#max = max
     this.#builtBytes = builtBytes
   }
 
@@ -89,7 +89,7 @@ export class States {
     this.#kept.set(print, state)
     this.#bytes += bytesOf(state)
     for (const oldest of this.#kept.keys()) {
-      if (this.#bytes <= this.#most) return
+      if (this.#bytes <= this.#max) return
       this.#drop(oldest)
     }
   }

@@ -17,7 +17,7 @@ import type { MachineReply } from '../machine/outcome.ts'
 import { selfCheck } from '../machine/self-check.ts'
 import { LruCache } from './lru.ts'
 
-interface Rest {
+interface Backoff {
   readonly ms: number
   readonly until: number
 }
@@ -25,8 +25,8 @@ interface Rest {
 export class Attempts {
   readonly #machine: Machine
   readonly #now: () => number
-  readonly #resting = new LruCache<string, Rest>(ATTEMPT.resting, () => 1)
-  #stepsLeft = MOST_STEPS
+  readonly #resting = new LruCache<string, Backoff>(ATTEMPT.resting, () => 1)
+  #stepsLeft = MAX_STEPS
   #filledAt: number
 
   private constructor(machine: Machine, now: () => number) {
@@ -52,7 +52,7 @@ export class Attempts {
     if (source.length > ATTEMPT.limits.sourceBytes) return false
     const now = this.#now()
     this.#stepsLeft = Math.min(
-      MOST_STEPS,
+      MAX_STEPS,
       this.#stepsLeft + ATTEMPT.stepsPerMs * Math.max(0, now - this.#filledAt)
     )
     this.#filledAt = now
@@ -72,10 +72,10 @@ export class Attempts {
     const now = this.#now()
     const before = this.#resting.get(hash)
     const isAgain = before !== undefined && now < before.until + before.ms
-    const ms = isAgain ? Math.min(2 * before.ms, ATTEMPT.mostRestMs) : ATTEMPT.restMs
+    const ms = isAgain ? Math.min(2 * before.ms, ATTEMPT.maxRestMs) : ATTEMPT.restMs
     this.#resting.set(hash, { ms, until: now + ms })
   }
 }
 
 /** The bucket's capacity: one second's worth. */
-const MOST_STEPS = 1_000 * ATTEMPT.stepsPerMs
+const MAX_STEPS = 1_000 * ATTEMPT.stepsPerMs

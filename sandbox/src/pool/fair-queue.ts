@@ -19,12 +19,12 @@ export class FairQueue<T> {
   #next = new Fifo<Line<T>>()
   #newcomers = 0
   #size = 0
-  readonly #most: number
-  readonly #mostPerKey: number
+  readonly #max: number
+  readonly #maxPerKey: number
 
-  constructor(most: number, mostPerKey: number) {
-    this.#most = most
-    this.#mostPerKey = mostPerKey
+  constructor(max: number, maxPerKey: number) {
+    this.#max = max
+    this.#maxPerKey = maxPerKey
   }
 
   get size(): number {
@@ -37,9 +37,9 @@ export class FairQueue<T> {
    * @param regardless ignores the bounds, for items whose number is limited elsewhere
    */
   push(key: string, item: T, regardless = false): boolean {
-    if (this.#size >= this.#most && !regardless) return false
+    if (this.#size >= this.#max && !regardless) return false
     const line = this.#line(key)
-    if (line.items.length >= this.#mostPerKey && !regardless) return false
+    if (line.items.length >= this.#maxPerKey && !regardless) return false
     line.items.push(item)
     this.#size++
     return true

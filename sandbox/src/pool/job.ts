@@ -16,7 +16,7 @@ export interface Job {
 }
 
 /** Runs jobs: the pool's workers, or the caller's own thread. */
-export interface Workplace {
+export interface Executor {
   /**
    * @param answer is called once; a frame in the reply is only valid during the call
    * @param workerId the only worker that can run the job: the one that suspended the handler

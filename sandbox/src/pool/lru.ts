@@ -2,14 +2,14 @@
 
 export class LruCache<K, V> {
   readonly #entries = new Map<K, V>()
-  readonly #most: number
+  readonly #max: number
   readonly #sizeOf: (value: V) => number
   readonly #forgotten: ((value: V) => void) | undefined
   #size = 0
 
   /** @param forgotten called with each evicted value */
-  constructor(most: number, sizeOf: (value: V) => number, forgotten?: (value: V) => void) {
-    this.#most = most
+  constructor(max: number, sizeOf: (value: V) => number, forgotten?: (value: V) => void) {
+    this.#max = max
     this.#sizeOf = sizeOf
     this.#forgotten = forgotten
   }
@@ -37,7 +37,7 @@ export class LruCache<K, V> {
     this.#newest = key
     this.#size += this.#sizeOf(value)
     for (const [oldest, old] of this.#entries) {
-      if (this.#size <= this.#most || oldest === key) return
+      if (this.#size <= this.#max || oldest === key) return
       this.#delete(oldest)
       this.#forgotten?.(old)
     }

@@ -6,10 +6,10 @@
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'
 import type { MachineReply, MachineRequest } from '../machine/outcome.ts'
-import { failed, type Job, type WorkerId, type Workplace } from './job.ts'
+import { type Executor, failed, type Job, type WorkerId } from './job.ts'
 import { Pool } from './pool.ts'
 
-export class OwnThread implements Workplace {
+export class OwnThread implements Executor {
   readonly #workerId: WorkerId = Symbol()
   #machine: Machines | undefined
   /** Runs what needs more stack. */

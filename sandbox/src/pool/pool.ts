@@ -5,13 +5,13 @@
 import { SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineRequest } from '../machine/outcome.ts'
 import { FairQueue } from './fair-queue.ts'
-import { failed, type Job, type WorkerId, type Workplace } from './job.ts'
+import { type Executor, failed, type Job, type WorkerId } from './job.ts'
 import { Slot } from './slot.ts'
 
 /** A job leaves the worker that has its code's image if that worker has this many more microseconds of work than another. */
 const AFFINITY = 500
 
-export class Pool implements Workplace {
+export class Pool implements Executor {
   readonly #queue = new FairQueue<Job>(SANDBOX_LIMITS.queued, SANDBOX_LIMITS.queuedPerKey)
   readonly #createSlots: () => readonly Slot[]
   #slots: readonly Slot[] = []

@@ -7,14 +7,14 @@ import { type FromWorker, failed, type Job, type Start, type WorkerData, type Wo
 import { JobSender, type SentCode } from './jobs.ts'
 import { ReplyReceiver } from './replies.ts'
 import { ringMemory } from './ring.ts'
-import { Watch } from './watch.ts'
+import { Watchdog } from './watchdog.ts'
 
 export interface SlotOwner {
   /** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
   readonly again: (jobs: readonly Job[]) => void
 }
 
-interface Given {
+interface DispatchedJob {
   readonly job: Job
   readonly code: SentCode
   /** The job's estimated duration when it was dispatched. */
@@ -28,7 +28,7 @@ export class Slot {
   readonly ready: Promise<void>
   readonly #module: Promise<WebAssembly.Module>
   readonly #owner: SlotOwner
-  readonly #watch = new Watch(
+  readonly #watch = new Watchdog(
     () => {
       this.#receive()
       return { progress: this.#read, timeoutMs: this.#timeoutMs }
@@ -36,7 +36,7 @@ export class Slot {
     () => this.#stuck()
   )
   // In the order in which the worker runs them: the first is the one that is running.
-  readonly #given = new Fifo<Given>()
+  readonly #given = new Fifo<DispatchedJob>()
   #ahead = 0
   /** Replies that were read. */
   #read = 0
@@ -175,7 +175,7 @@ export class Slot {
     if (this.#given.length === 0) this.#worker.unref()
   }
 
-  #take(): Given | undefined {
+  #take(): DispatchedJob | undefined {
     const given = this.#given.shift()
     this.#ahead = this.#given.length === 0 ? 0 : this.#ahead - (given?.microseconds ?? 0)
     return given

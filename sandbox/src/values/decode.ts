@@ -47,7 +47,7 @@ export class ValueReader {
   readonly #open: boolean[] = []
   #next = 0
   #spent = 0
-  #most = 0
+  #max = 0
   #limit = 0
   #allowed: (() => number) | undefined
   // The path to the current value. It is joined into a string only for an error, since errors are rare.
@@ -80,7 +80,7 @@ export class ValueReader {
    */
   next(path: string, maxBytes = Number.POSITIVE_INFINITY, allowed?: () => number): Value | undefined {
     this.#spent = 0
-    this.#most = maxBytes
+    this.#max = maxBytes
     this.#limit = maxBytes
     this.#allowed = allowed
     this.#path.length = 0
@@ -102,10 +102,10 @@ export class ValueReader {
 
   #spend(bytes: number): void {
     this.#spent += bytes
-    if (this.#spent <= this.#most) return
-    if (this.#allowed === undefined) throw new SizeError(String(this.#path[0]), this.#most, this.#limit)
+    if (this.#spent <= this.#max) return
+    if (this.#allowed === undefined) throw new SizeError(String(this.#path[0]), this.#max, this.#limit)
     this.#limit = this.#allowed()
-    this.#most = 2 * this.#limit
+    this.#max = 2 * this.#limit
     this.#allowed = undefined
     this.#spend(0)
   }

@@ -32,10 +32,10 @@ export interface FunctionCode {
 export function* decode(module: BinaryModule): Sliced<Code> {
   const { bytes, bodies } = module
   // No instruction is shorter than a byte.
-  const most = bodies.reduce((sum, body) => sum + body.end - body.start, 0)
-  const start = new Uint32Array(most)
-  const opcode = new Uint8Array(most)
-  const operand = new Int32Array(most)
+  const max = bodies.reduce((sum, body) => sum + body.end - body.start, 0)
+  const start = new Uint32Array(max)
+  const opcode = new Uint8Array(max)
+  const operand = new Int32Array(max)
   const instruction = newInstruction()
   let count = 0
   const functions: FunctionCode[] = []

@@ -58,13 +58,13 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
   // For each operand on the stack, the local that it was read from. Deeper operands are unknown.
   const operands: number[] = []
   // Stores that are not marked yet, by the local with their address: their least and greatest offset.
-  const open = new Map<number, { readonly least: number; readonly most: number }>()
+  const open = new Map<number, { readonly min: number; readonly max: number }>()
 
   const close = (at: number, local: number) => {
     const offsets = open.get(local)
     if (offsets === undefined) return
     open.delete(local)
-    before.push({ at, local, offset: isCovered(0, offsets.most) ? 0 : offsets.least })
+    before.push({ at, local, offset: isCovered(0, offsets.max) ? 0 : offsets.min })
   }
   const store = (at: number, offset: number, local = UNKNOWN) => {
     if (local === UNKNOWN) {
@@ -73,12 +73,12 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
     }
     const isFramed = local === frame?.local && at > frame.entered && offset + LARGEST_STORE <= frame.size
     if (isFramed) return
-    const { least, most } = open.get(local) ?? { least: offset, most: offset }
-    const joined = { least: Math.min(least, offset), most: Math.max(most, offset) }
-    if (isCovered(joined.least, joined.most)) open.set(local, joined)
+    const { min, max } = open.get(local) ?? { min: offset, max: offset }
+    const joined = { min: Math.min(min, offset), max: Math.max(max, offset) }
+    if (isCovered(joined.min, joined.max)) open.set(local, joined)
     else {
       close(at, local)
-      open.set(local, { least: offset, most: offset })
+      open.set(local, { min: offset, max: offset })
     }
   }
 
@@ -110,8 +110,8 @@ function isStore(opcode: number): boolean {
   return opcode >= OP.i32Store && opcode < OP.i32Store + STORES.length
 }
 
-function isCovered(least: number, most: number): boolean {
-  return most + LARGEST_STORE - least <= MARKS.beyond
+function isCovered(min: number, max: number): boolean {
+  return max + LARGEST_STORE - min <= MARKS.beyond
 }
 
 const LARGEST_STORE = 8

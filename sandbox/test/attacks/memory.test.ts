@@ -55,13 +55,13 @@ if (process.argv.includes('--print')) {
     )
     const [, second, last] = JSON.parse(printed) as Memory[]
     // The first round fills what may be filled: caches of bounded size, and what the engine compiled.
-    for (const [figure, most] of [
+    for (const [figure, max] of [
       ['heapUsed', 4_000_000],
       ['external', 2_000_000],
       ['arrayBuffers', 2_000_000]
     ] as const) {
       const grown = last![figure] - second![figure]
-      assert.ok(grown <= most, `${figure} grew by ${grown} bytes: ${printed}`)
+      assert.ok(grown <= max, `${figure} grew by ${grown} bytes: ${printed}`)
     }
   })
 }

@@ -93,13 +93,13 @@ export class Invariants {
   async #same(invocation: Invocation, problems: string[]): Promise<Outcome> {
     const first = await this.#run(this.#examiner.local, invocation, problems)
     const others = [this.#cold, this.#examiner.local, this.#examiner.local]
-    let least = first.usage.microseconds
+    let min = first.usage.microseconds
     for (const [index, sandbox] of others.entries()) {
       const other = await this.#run(sandbox, invocation, problems)
       if (comparable(other) !== comparable(first)) problems.push(differs(`run ${index + 2}`, first, other))
-      if (index === 0) least = Math.min(least, other.usage.microseconds)
+      if (index === 0) min = Math.min(min, other.usage.microseconds)
     }
-    this.#time(least / 1000, invocation.code, problems)
+    this.#time(min / 1000, invocation.code, problems)
     return first
   }
 

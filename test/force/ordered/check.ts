@@ -52,7 +52,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
   *'nothing else'(answers) {
     const changes = changesOf(answers)
-    const last = answers.reduce((most, { count }) => Math.max(most, count), 0)
+    const last = answers.reduce((max, { count }) => Math.max(max, count), 0)
     for (let count = 1; count <= last; count++)
       if (!changes.has(count)) yield `no client was told that it made change ${count}`
     for (const seen of answers) {

@@ -74,8 +74,8 @@ function* schedule({ names }: Cluster, { forMs, faults }: OrderedSettings, prng:
     if (deck.length === 0) deck = drawFaults(prng, faults, ORDERED_FAULTS)
     const fault = deck.pop()
     if (fault === undefined) break
-    const least = fault.least < 1_000 ? fault.least : prng.pick(LASTS_MS)
-    yield { ...fault, least, most: least + 500 }
+    const min = fault.min < 1_000 ? fault.min : prng.pick(LASTS_MS)
+    yield { ...fault, min, max: min + 500 }
   }
   if (faults?.includes('replace') ?? true) yield* names.map(replacementOf)
 }

@@ -2,7 +2,7 @@
 import type { Connection } from '@libp2p/interface'
 import { PING_PROTOCOL } from '@libp2p/ping'
 import { keyOf, prove } from '../../../packages/network/src/cluster/secret.ts'
-import { MEETING_PROTOCOL } from '../../../packages/network/src/protocol.ts'
+import { HANDSHAKE_PROTOCOL } from '../../../packages/network/src/protocol.ts'
 import { json, odd, rarelyDamaged } from '../odd.ts'
 import type { Host } from '../peers.ts'
 import type { Prepare, Turn } from '../session.ts'
@@ -21,7 +21,7 @@ export const greeting: Prepare = ({ setup }, peers) => ({
     const connection = await dialTo(turn, node, host)
     // A peer may greet again, and say something else.
     for (let count = random.pick([1, 1, 2, 4]); count > 0; count--) {
-      const wire = Wire.over(turn, await streamOn(turn, connection, MEETING_PROTOCOL))
+      const wire = Wire.over(turn, await streamOn(turn, connection, HANDSHAKE_PROTOCOL))
       await meet(turn, wire, { host, connection, side: 0, isOdd: random.chance(0.7) })
     }
     // The node answers this ping only if it has admitted the peer.

@@ -5,7 +5,7 @@
 // free key, and because the target of an item is a SHA-1 hash, which handlers cannot compute.
 import { readFileSync } from 'node:fs'
 import { HalleyError, type HalleyNode, type Value } from 'halley'
-import { type Item, type Items, isGenuine, type Kept } from './item.ts'
+import { type Item, type Items, isAuthentic, type PutResult } from './item.ts'
 
 export class HalleyItems implements Items {
   readonly #node: Pick<HalleyNode, 'get' | 'put'>
@@ -18,12 +18,12 @@ export class HalleyItems implements Items {
   async get(target: Uint8Array): Promise<Item | undefined> {
     const { value, siblings } = await this.#node.get(keyOf(target))
     const values = siblings?.map((sibling) => sibling.value) ?? [value]
-    const items = values.flatMap((one) => itemOf(one) ?? []).filter((item) => isGenuine(item, target))
+    const items = values.flatMap((one) => itemOf(one) ?? []).filter((item) => isAuthentic(item, target))
     if (items.length === 0) return undefined
     return items.reduce((a, b) => ((b.seq ?? 0) > (a.seq ?? 0) ? b : a))
   }
 
-  async put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<Kept> {
+  async put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<PutResult> {
     const value = { ...item, ...(cas === undefined ? {} : { cas }) } as unknown as Value
     try {
       await this.#write(keyOf(target), value)
@@ -45,7 +45,7 @@ export class HalleyItems implements Items {
   }
 
   /** An object refuses without a reason. The reason is found by comparing the put with the stored item. */
-  async #reason(target: Uint8Array, { seq = 0 }: Item, cas: number | bigint | undefined): Promise<Kept> {
+  async #reason(target: Uint8Array, { seq = 0 }: Item, cas: number | bigint | undefined): Promise<PutResult> {
     const stored = await this.get(target)
     if (stored?.seq === undefined) return 'refused'
     if (cas !== undefined && cas !== stored.seq) return 'casMismatch'

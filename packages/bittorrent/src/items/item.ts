@@ -13,14 +13,14 @@ export interface Item {
 }
 
 /** The result of a put. Only `stored` changes the item. */
-export type Kept = 'stored' | 'casMismatch' | 'sequenceOld' | 'refused'
+export type PutResult = 'stored' | 'casMismatch' | 'sequenceOld' | 'refused'
 
 /** A store of items. */
 export interface Items {
   /** The item under the target, with a valid hash and signature; undefined if there is none. */
   get(target: Uint8Array): Promise<Item | undefined>
   /** @param cas for a compare-and-swap: the sequence number that the stored item must have */
-  put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<Kept>
+  put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<PutResult>
 }
 
 export function targetOf({ v, k, salt }: Item): Buffer {
@@ -30,7 +30,7 @@ export function targetOf({ v, k, salt }: Item): Buffer {
 }
 
 /** Whether the item belongs to the target by its hash, and has a valid signature if it is mutable. */
-export function isGenuine(item: Item, target: Uint8Array): boolean {
+export function isAuthentic(item: Item, target: Uint8Array): boolean {
   if (!targetOf(item).equals(target)) return false
   return item.k === undefined || isSigned(item)
 }

@@ -8,18 +8,18 @@ import type { SwarmPeer, Swarms } from '../swarms.ts'
 import { Filters } from './filters.ts'
 import type { ItemAnswers } from './item-answers.ts'
 import { bytesOf, isInteger, type Query } from './krpc.ts'
-import { ANNOUNCEMENTS, ANNOUNCEMENTS_IN_FLIGHT, SAMPLE_LEAST_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
+import { ANNOUNCEMENTS, ANNOUNCEMENTS_IN_FLIGHT, MIN_SAMPLE_MS, SAMPLE_SECONDS, SAMPLES } from './limits.ts'
 import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
 import {
   type Answer,
-  type Asker,
   BAD_TOKEN,
   BUSY,
   NO_HASH,
   NO_TARGET,
-  peersBeside,
+  peersThatFit,
   type Reply,
+  type Requester,
   unavailable
 } from './reply.ts'
 import type { Tokens } from './tokens.ts'
@@ -51,7 +51,7 @@ export class Answers {
     this.#announcements = new RateLimit({ ...ANNOUNCEMENTS, ...options.rates }, options.now)
   }
 
-  to(query: Query, from: Asker, now: number): Answer | Promise<Answer> {
+  to(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
     const { items } = this.#options
     switch (query.method) {
       case 'ping':
@@ -73,13 +73,13 @@ export class Answers {
     }
   }
 
-  #findNode(query: Query, from: Asker): Answer {
+  #findNode(query: Query, from: Requester): Answer {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     return this.#options.nearest.reply(target, query, from.family)
   }
 
-  #getPeers(query: Query, from: Asker, now: number): Answer | Promise<Answer> {
+  #getPeers(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
     const { args } = query
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
@@ -90,7 +90,7 @@ export class Answers {
     const leechersOnly = args.get('noseed') === 1
     const nodes = (near.nodes?.length ?? 0) + (near.nodes6?.length ?? 0)
     const want = {
-      most: peersBeside(nodes, from.family, isScrape),
+      max: peersThatFit(nodes, from.family, isScrape),
       family: from.family,
       ...(leechersOnly ? { seedsFirst: false } : {})
     }
@@ -107,7 +107,7 @@ export class Answers {
     return peers.then((known): Answer => ({ ...near, token, values: valuesOf(known) }), unavailable)
   }
 
-  #announcePeer({ args }: Query, from: Asker, now: number): Answer | Promise<Answer> {
+  #announcePeer({ args }: Query, from: Requester, now: number): Answer | Promise<Answer> {
     const { swarms, tokens, takesLocal, nearest } = this.#options
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
@@ -132,13 +132,13 @@ export class Answers {
       .finally(release)
   }
 
-  #sampleHashes(query: Query, from: Asker, now: number): Answer {
+  #sampleHashes(query: Query, from: Requester, now: number): Answer {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     if (now >= this.#sampledUntil) {
       this.#sample = sampleOf(this.#options.swarms.sample(Number.POSITIVE_INFINITY))
       // If all info-hashes fit into one answer, the sample need not stay the same for a minute.
-      this.#sampledUntil = now + (this.#sample.num > SAMPLES ? SAMPLE_SECONDS * 1_000 : SAMPLE_LEAST_MS)
+      this.#sampledUntil = now + (this.#sample.num > SAMPLES ? SAMPLE_SECONDS * 1_000 : MIN_SAMPLE_MS)
     }
     return { ...this.#options.nearest.reply(target, query, from.family), sample: this.#sample }
   }

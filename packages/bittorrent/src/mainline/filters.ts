@@ -12,11 +12,11 @@ export interface SwarmFilters {
 }
 
 /** Undefined for a swarm without peers. */
-type Made = SwarmFilters | undefined
+type MaybeFilters = SwarmFilters | undefined
 
 interface Cached {
   readonly until: number
-  readonly filters: Made | Promise<Made>
+  readonly filters: MaybeFilters | Promise<MaybeFilters>
 }
 
 export class Filters {
@@ -27,13 +27,18 @@ export class Filters {
     this.#swarms = swarms
   }
 
-  of(infoHash: Uint8Array, asker: PeerAddress, family: Family, now: number): Made | Promise<Made> {
+  of(
+    infoHash: Uint8Array,
+    requester: PeerAddress,
+    family: Family,
+    now: number
+  ): MaybeFilters | Promise<MaybeFilters> {
     const name = family + Buffer.from(infoHash).toString('latin1')
     const cached = this.#cache.get(name)
     if (cached !== undefined && now < cached.until) return cached.filters
     const all =
-      this.#swarms.everybody?.(infoHash, family, FILTER_PEERS) ??
-      this.#swarms.peers(infoHash, asker, { most: FILTER_PEERS, family })
+      this.#swarms.allPeers?.(infoHash, family, FILTER_PEERS) ??
+      this.#swarms.peers(infoHash, requester, { max: FILTER_PEERS, family })
     const filters = all instanceof Promise ? all.then(filtersOf) : filtersOf(all)
     this.#cache.set(name, { filters, until: now + FILTER_MS })
     if (filters instanceof Promise) filters.catch(() => this.#cache.delete(name))
@@ -42,7 +47,7 @@ export class Filters {
 }
 
 /** An IP address counts once, even if several clients share it (BEP 33). */
-function filtersOf(all: readonly SwarmPeer[]): Made {
+function filtersOf(all: readonly SwarmPeer[]): MaybeFilters {
   if (all.length === 0) return undefined
   const seeds = new Set(all.filter(({ seed }) => seed).map(({ ip }) => ip))
   const peers = new Set(all.map(({ ip }) => ip)).difference(seeds)

@@ -9,7 +9,15 @@ import { bytesOf, isBytes, isInteger, type Query } from './krpc.ts'
 import { GETS, ITEM_BYTES, ITEMS_IN_FLIGHT, PUTS, SALT_BYTES } from './limits.ts'
 import type { Nearest } from './nearest.ts'
 import { ID_BYTES } from './node-id.ts'
-import { type Answer, type Asker, BAD_TOKEN, BUSY, NO_TARGET, type Refused, unavailable } from './reply.ts'
+import {
+  type Answer,
+  BAD_TOKEN,
+  BUSY,
+  NO_TARGET,
+  type Refused,
+  type Requester,
+  unavailable
+} from './reply.ts'
 import type { Tokens } from './tokens.ts'
 
 export interface ItemAnswersOptions {
@@ -31,7 +39,7 @@ export class ItemAnswers {
     this.#gets = new RateLimit(GETS, options.now)
   }
 
-  get(query: Query, from: Asker, now: number): Answer | Promise<Answer> {
+  get(query: Query, from: Requester, now: number): Answer | Promise<Answer> {
     const target = bytesOf(query.args, 'target', ID_BYTES)
     if (target === undefined) return NO_TARGET
     const { items, tokens, nearest } = this.#options
@@ -52,7 +60,7 @@ export class ItemAnswers {
       .finally(release)
   }
 
-  put({ args }: Query, from: Asker, now: number): Answer | Promise<Answer> {
+  put({ args }: Query, from: Requester, now: number): Answer | Promise<Answer> {
     const { items, tokens, nearest } = this.#options
     const hasToken = tokens.holds(args.get('token'), from.ip, now)
     const reached = this.#puts.take(from.ip, now, hasToken)

@@ -16,15 +16,15 @@ export const BUCKET_NODES = 8
 /** After this time without a sign of life a node is questionable, and a bucket without changes is refreshed (BEP 5). */
 export const QUIET_MS = 15 * 60_000
 /** Number of unanswered queries in a row that make a node bad. */
-export const FAILURES_MOST = 2
+export const MAX_FAILURES = 2
 /** Time to wait for the answer to one of our queries. */
 export const QUERY_MS = 2_000
 /** Our queries in flight: about 200 bytes each. */
-export const QUERIES_MOST = 2_048
+export const MAX_QUERIES = 2_048
 /** Nodes that one search asks in all. */
 export const SEARCH_NODES = 64
 /** Nodes that one search asks at the same time. */
-export const SEARCH_AT_ONCE = 3
+export const SEARCH_CONCURRENCY = 3
 
 // ── proofs of addresses (proofs.ts, tokens.ts) ──
 
@@ -33,9 +33,9 @@ export const TOKEN_SECRET_MS = 5 * 60_000
 /** How long an answer larger than its query waits for the client to prove its address: a round trip between continents. */
 export const PROOF_MS = 300
 /** Answers that wait for a proof, for all addresses together. */
-export const WAITING_MOST = 2_048
+export const MAX_WAITING = 2_048
 /** Answers that wait for the proof of one address. */
-export const WAITING_OF_ONE = 32
+export const MAX_WAITING_PER_ADDRESS = 32
 /**
  * Answers per second that are sent in full to unproven addresses, because shortening would leave nothing of them: items, samples and
  * filters. Read-only nodes need these, since they cannot prove their addresses. So a forger can direct 1,000 bytes per second at one
@@ -49,7 +49,7 @@ export const PROVEN_MS = 15 * 60_000
 /** Time after which an address that did not prove itself is asked again. */
 export const MUTE_MS = 60_000
 /** Addresses that are remembered as proven, as silent, or for a rate limit: about 100 bytes each. */
-export const ADDRESSES_MOST = 50_000
+export const MAX_ADDRESSES = 50_000
 /** Pings per second to unproven addresses, each of which may have several nodes. A forger can direct that many at others. */
 export const CHALLENGES = { address: 10, all: 500, burst: 1 } as const
 
@@ -76,7 +76,7 @@ export const SAMPLES = 20
 /** Lifetime of a sample, in seconds (BEP 51). */
 export const SAMPLE_SECONDS = 60
 /** Lifetime of a sample that has all info-hashes. It is not 0, because making a sample passes over all cached swarms. */
-export const SAMPLE_LEAST_MS = 1_000
+export const MIN_SAMPLE_MS = 1_000
 /** Peers from which the filters of BEP 33 are made, approximately. With more peers the estimate is useless. */
 export const FILTER_PEERS = 6_000
 /** Lifetime of cached filters. Making those of a large swarm takes 10 ms. */

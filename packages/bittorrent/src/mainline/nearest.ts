@@ -43,7 +43,7 @@ export class Nearest {
   #near(target: Uint8Array, family: Family): Buffer | undefined {
     const table = this.#tables.get(family)
     if (table === undefined) return undefined
-    if (this.#written.size >= TARGETS_MOST || this.#versions() !== this.#version) {
+    if (this.#written.size >= MAX_TARGETS || this.#versions() !== this.#version) {
       this.#written.clear()
       this.#version = this.#versions()
     }
@@ -63,7 +63,7 @@ export class Nearest {
   }
 }
 
-const TARGETS_MOST = 10_000
+const MAX_TARGETS = 10_000
 
 function compactNodes(contacts: readonly Contact[], family: Family): Buffer {
   const bytes = Buffer.alloc(contacts.length * NODE_BYTES[family])

@@ -13,11 +13,11 @@ import {
 import type { BittorrentCounts } from '../counts.ts'
 import type { Answers } from './answers.ts'
 import { encodeError, type KrpcErrorName, type Query, type Response, readMessage } from './krpc.ts'
-import { ADDRESSES_MOST, MUTE_MS, SHORT_BYTES } from './limits.ts'
+import { MAX_ADDRESSES, MUTE_MS, SHORT_BYTES } from './limits.ts'
 import { isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
 import { Queries } from './queries.ts'
-import type { Answer, Asker } from './reply.ts'
+import type { Answer, Requester } from './reply.ts'
 import { encodeWhole, encodeWithin } from './reply.ts'
 import { search } from './search.ts'
 import type { RoutingTable } from './table.ts'
@@ -41,7 +41,7 @@ export class MainlineNode {
   readonly #proofs: Proofs
   readonly #address = new OwnAddress()
   /** Addresses that were pinged, each with the time from which it may be pinged again. */
-  readonly #pinged = new LruMap<string, number>(ADDRESSES_MOST)
+  readonly #pinged = new LruMap<string, number>(MAX_ADDRESSES)
 
   constructor(options: NodeOptions) {
     this.#options = options
@@ -59,7 +59,7 @@ export class MainlineNode {
     return this.#queries.open > 0 || this.#proofs.waiting > 0
   }
 
-  receive(packet: Uint8Array, from: Asker): void {
+  receive(packet: Uint8Array, from: Requester): void {
     const { counts } = this.#options
     const now = this.#options.now()
     const message = readMessage(packet)
@@ -99,11 +99,12 @@ export class MainlineNode {
   /** To be called from time to time: pings questionable nodes, and refreshes buckets without changes. */
   tend(): void {
     const { table, draw, now } = this.#options
-    for (const contact of table.questionable(now(), PINGED_AT_ONCE)) this.#ping(contact, contact.id, now())
+    for (const contact of table.questionable(now(), MAX_CONCURRENT_PINGS))
+      this.#ping(contact, contact.id, now())
     for (const target of table.refreshed(now(), () => draw(20))) this.#search(target, [], () => {})
   }
 
-  #answer(query: Query, from: Asker, bytes: number, now: number): void {
+  #answer(query: Query, from: Requester, bytes: number, now: number): void {
     const { table, answers, counts } = this.#options
     table.asked(query.id, from, now)
     const said = answers.to(query, from, now)
@@ -118,7 +119,7 @@ export class MainlineNode {
   #say(
     said: Answer,
     transaction: Uint8Array,
-    from: Asker,
+    from: Requester,
     bytes: number,
     readOnly: boolean,
     method?: string
@@ -204,7 +205,7 @@ export class MainlineNode {
   }
 }
 
-const PINGED_AT_ONCE = 8
+const MAX_CONCURRENT_PINGS = 8
 
 /** The counter for each answered method. */
 const ANSWERED = {

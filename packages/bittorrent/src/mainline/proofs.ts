@@ -11,15 +11,15 @@ import { LruMap } from '@halley/model'
 import type { Endpoint } from '../addresses.ts'
 import { RateLimit } from '../rates.ts'
 import {
-  ADDRESSES_MOST,
   CHALLENGES,
+  MAX_ADDRESSES,
+  MAX_WAITING,
+  MAX_WAITING_PER_ADDRESS,
   MUTE_MS,
   PROOF_MS,
   PROVEN_MS,
   SHORT_BYTES,
-  UNPROVEN,
-  WAITING_MOST,
-  WAITING_OF_ONE
+  UNPROVEN
 } from './limits.ts'
 
 export interface Delivery {
@@ -51,9 +51,9 @@ export interface ProofsOptions {
 export class Proofs {
   readonly #options: ProofsOptions
   /** Proven addresses, each with the end of its proof. */
-  readonly #proven = new LruMap<string, number>(ADDRESSES_MOST)
+  readonly #proven = new LruMap<string, number>(MAX_ADDRESSES)
   /** Addresses that did not reply, each with the time from which it may be pinged again. */
-  readonly #mute = new LruMap<string, number>(ADDRESSES_MOST)
+  readonly #mute = new LruMap<string, number>(MAX_ADDRESSES)
   /** Answers that wait for a proof, by address, oldest first. */
   readonly #waiting = new Map<string, Waiting>()
   readonly #unproven: RateLimit
@@ -101,13 +101,13 @@ export class Proofs {
 
   #wait(answer: Delivery, now: number): boolean {
     const { ip } = answer.to
-    if (this.#count >= WAITING_MOST || now < (this.#mute.get(ip) ?? 0)) return false
+    if (this.#count >= MAX_WAITING || now < (this.#mute.get(ip) ?? 0)) return false
     const waiting = this.#waiting.get(ip)
     if (waiting === undefined) {
       if (!this.mayChallenge(ip, now)) return false
       this.#waiting.set(ip, { since: now, answers: [answer] })
       this.#options.challenge(answer.to)
-    } else if (waiting.answers.length < WAITING_OF_ONE) waiting.answers.push(answer)
+    } else if (waiting.answers.length < MAX_WAITING_PER_ADDRESS) waiting.answers.push(answer)
     else return false
     this.#count++
     return true

@@ -2,24 +2,24 @@
 // from the address that was asked, and arrives in time.
 import type { Endpoint } from '../addresses.ts'
 import { encodeQuery, type Refusal, type Response } from './krpc.ts'
-import { QUERIES_MOST, QUERY_MS } from './limits.ts'
+import { MAX_QUERIES, QUERY_MS } from './limits.ts'
 
 export type Arguments = Readonly<Record<string, Uint8Array | number | readonly string[]>>
 
 /** Called with the response, or with undefined if an error or no answer came. */
-export type Answered = (response: Response | undefined) => void
+export type OnResponse = (response: Response | undefined) => void
 
-interface Question {
+interface PendingQuery {
   readonly to: Endpoint
   readonly askedAt: number
-  readonly answered: Answered
+  readonly answered: OnResponse
 }
 
 export class Queries {
   readonly #send: (packet: Uint8Array, to: Endpoint) => void
   readonly #draw: (bytes: number) => Uint8Array
   /** By transaction, oldest first. */
-  readonly #open = new Map<string, Question>()
+  readonly #open = new Map<string, PendingQuery>()
 
   constructor(send: (packet: Uint8Array, to: Endpoint) => void, draw: (bytes: number) => Uint8Array) {
     this.#send = send
@@ -31,8 +31,8 @@ export class Queries {
   }
 
   /** Sends a query. If too many are open, `answered` is called at once, as if there was no answer. */
-  ask(to: Endpoint, method: string, args: Arguments, now: number, answered: Answered): void {
-    if (this.#open.size >= QUERIES_MOST) {
+  ask(to: Endpoint, method: string, args: Arguments, now: number, answered: OnResponse): void {
+    if (this.#open.size >= MAX_QUERIES) {
       answered(undefined)
       return
     }

@@ -24,7 +24,7 @@ export interface Reply {
 }
 
 /** The client that sent a query. */
-export interface Asker extends Endpoint {
+export interface Requester extends Endpoint {
   readonly family: Family
 }
 
@@ -115,13 +115,13 @@ export function encodeWhole(transaction: Uint8Array, reply: Reply, ip: Uint8Arra
  * The number of peers that fit into an answer.
  * @param nodes size of the nodes in the answer
  */
-export function peersBeside(nodes: number, family: Family, hasFilters: boolean): number {
+export function peersThatFit(nodes: number, family: Family, hasFilters: boolean): number {
   const room = ANSWER_BYTES - FRAME - nodes - VALUES_FRAME - (hasFilters ? FILTERS : 0)
   return Math.max(0, Math.floor(room / valueBytes(family)))
 }
 
 /**
- * Writes an answer of at most `most` bytes, with the most important parts: the id and the token, then peers, then nodes. Undefined if not
+ * Writes an answer of at most `max` bytes, with the most important parts: the id and the token, then peers, then nodes. Undefined if not
  * even the id fits. proofs.ts says when that is needed.
  */
 export function encodeWithin(
@@ -129,11 +129,11 @@ export function encodeWithin(
   { id, token, nodes, nodes6, values = [] }: Reply,
   ip: Uint8Array,
   family: Family,
-  most: number
+  max: number
 ): Buffer | undefined {
   const bare = encodeReply(transaction, { id, ...(token === undefined ? {} : { token }) })
-  if (bare.length > most) return undefined
-  let room = most - bare.length
+  if (bare.length > max) return undefined
+  let room = max - bare.length
   const told = ip.length + 6 <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
   if (told) room -= ip.length + 6
   const fitting = Math.max(0, Math.floor((room - VALUES_FRAME) / valueBytes(family)))

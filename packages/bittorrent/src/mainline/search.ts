@@ -2,7 +2,7 @@
 // the eight nearest have answered. The number of queries is limited, whatever the nodes answer.
 import { type Endpoint, type Family, isUnicast, readCompact } from '../addresses.ts'
 import { isBytes, type Response } from './krpc.ts'
-import { BUCKET_NODES, SEARCH_AT_ONCE, SEARCH_NODES } from './limits.ts'
+import { BUCKET_NODES, SEARCH_CONCURRENCY, SEARCH_NODES } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
 import { NODE_BYTES } from './reply.ts'
 import { type Contact, compareDistance } from './table.ts'
@@ -58,7 +58,7 @@ export function search({ target, family, contacts, entries = [], ask, done }: Se
   const step = () => {
     const nearest = candidates.slice(0, BUCKET_NODES)
     for (const candidate of nearest) {
-      if (underway >= SEARCH_AT_ONCE || asked >= SEARCH_NODES) break
+      if (underway >= SEARCH_CONCURRENCY || asked >= SEARCH_NODES) break
       if (candidate.asked) continue
       candidate.asked = true
       send(candidate, candidate)
@@ -80,8 +80,8 @@ function contactsOf({ values }: Response, family: Family): Contact[] {
   const nodes = values.get(family === 4 ? 'nodes' : 'nodes6')
   if (!isBytes(nodes)) return []
   const contacts: Contact[] = []
-  const most = Math.min(nodes.length - NODE_BYTES[family], (2 * BUCKET_NODES - 1) * NODE_BYTES[family])
-  for (let at = 0; at <= most; at += NODE_BYTES[family]) {
+  const max = Math.min(nodes.length - NODE_BYTES[family], (2 * BUCKET_NODES - 1) * NODE_BYTES[family])
+  for (let at = 0; at <= max; at += NODE_BYTES[family]) {
     const { ip, port } = readCompact(nodes, at + ID_BYTES, family)
     if (port > 0 && isUnicast(ip))
       contacts.push({ id: Buffer.from(nodes.subarray(at, at + ID_BYTES)), ip, port })

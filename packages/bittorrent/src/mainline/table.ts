@@ -5,7 +5,7 @@
 //   2. The id of a node must belong to its address (BEP 42).
 //   3. A public address has at most one node in the table.
 import { type Endpoint, isLocal } from '../addresses.ts'
-import { BUCKET_NODES, FAILURES_MOST, QUIET_MS } from './limits.ts'
+import { BUCKET_NODES, MAX_FAILURES, QUIET_MS } from './limits.ts'
 import { ID_BYTES, isIdOf } from './node-id.ts'
 
 export interface Contact extends Endpoint {
@@ -104,23 +104,23 @@ export class RoutingTable {
   }
 
   /** The nodes nearest to the target, without bad ones, nearest first. */
-  nearest(target: Uint8Array, most = BUCKET_NODES): Contact[] {
+  nearest(target: Uint8Array, max = BUCKET_NODES): Contact[] {
     const near: Contact[] = []
     const start = this.#indexOf(target)
     // The bucket of the target and all later ones have the nearest nodes. Earlier buckets are farther away, the first one the farthest.
     const later = this.#buckets.slice(start).flatMap(({ entries }) => entries)
     near.push(...sorted(later.filter(isAlive), target))
-    for (let index = start - 1; index >= 0 && near.length < most; index--)
+    for (let index = start - 1; index >= 0 && near.length < max; index--)
       near.push(...sorted(this.#buckets[index]!.entries.filter(isAlive), target))
-    return near.slice(0, most)
+    return near.slice(0, max)
   }
 
   /** Nodes without a recent sign of life, which should be pinged. */
-  questionable(now: number, most: number): Contact[] {
+  questionable(now: number, max: number): Contact[] {
     const quiet = [...this.#known.values()].filter(
       ({ heardAt, failures }) => now - heardAt >= QUIET_MS || failures > 0
     )
-    return quiet.sort((a, b) => a.heardAt - b.heardAt).slice(0, most)
+    return quiet.sort((a, b) => a.heardAt - b.heardAt).slice(0, max)
   }
 
   /**
@@ -170,7 +170,7 @@ export class RoutingTable {
 
 // A bad node is not passed on to others. It stays in its bucket until another node replaces it.
 function isBad({ failures }: Entry): boolean {
-  return failures >= FAILURES_MOST
+  return failures >= MAX_FAILURES
 }
 
 function isAlive(entry: Entry): boolean {

@@ -30,7 +30,7 @@ export class Tokens {
     const made = this.#made.get(ip)
     if (made !== undefined) return made
     const token = hash(this.#secret, ip)
-    if (this.#made.size >= TOKENS_MOST) this.#made.clear()
+    if (this.#made.size >= MAX_TOKENS) this.#made.clear()
     this.#made.set(ip, token)
     return token
   }
@@ -51,7 +51,7 @@ export class Tokens {
   }
 }
 
-const TOKENS_MOST = 10_000
+const MAX_TOKENS = 10_000
 
 function hash(secret: Uint8Array, ip: string): Buffer {
   return createHash('sha256').update(secret).update(ip).digest().subarray(0, TOKEN_BYTES)

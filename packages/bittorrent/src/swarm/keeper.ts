@@ -10,20 +10,20 @@ import { HalleyError, type HalleyNode } from 'halley'
 import { type Family, familyOf } from '../addresses.ts'
 import { BittorrentCounts } from '../counts.ts'
 import { swarmError } from '../errors.ts'
-import type { Announcement, PeerAddress, SwarmCounts, SwarmPeer, Swarms, Wanted } from '../swarms.ts'
+import type { Announcement, PeerAddress, PeerQuery, SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
 import {
   BUSY_WAITS_MS,
   CACHED_PEERS,
-  COMPLETIONS_MOST,
   COUNTS_MS,
+  MAX_COMPLETIONS,
+  MAX_SWARMS,
   SILENT_MS,
-  SWARMS_MOST,
   VIEW_MS,
   VIEW_STALE_MS
 } from './limits.ts'
 import { ObjectReads } from './reads.ts'
 import { knownPeer, mark, recordOf, type View } from './record.ts'
-import { Swarm, type SwarmObject, summed } from './swarm.ts'
+import { Swarm, type SwarmObject, sumCounts } from './swarm.ts'
 import { type Batch, Writes } from './writes.ts'
 
 export interface KeeperOptions {
@@ -95,33 +95,34 @@ export class SwarmKeeper implements Swarms {
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   peers(
     infoHash: Uint8Array,
-    asker: PeerAddress,
-    want: Wanted
+    requester: PeerAddress,
+    want: PeerQuery
   ): readonly SwarmPeer[] | Promise<readonly SwarmPeer[]> {
     const swarm = this.#swarm(infoHash, want.family)
     const age = this.#now() - swarm.root.viewedAt
-    if (age > VIEW_STALE_MS) return this.#reads.refresh(swarm, asker.ip).then(() => swarm.pick(asker, want))
+    if (age > VIEW_STALE_MS)
+      return this.#reads.refresh(swarm, requester.ip).then(() => swarm.pick(requester, want))
     // This client gets the cached peers, so a failure of the refresh does not concern it. Once the view is stale, clients get the error.
-    if (age > VIEW_MS) this.#reads.refresh(swarm, asker.ip).catch(() => {})
-    return swarm.pick(asker, want)
+    if (age > VIEW_MS) this.#reads.refresh(swarm, requester.ip).catch(() => {})
+    return swarm.pick(requester, want)
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
   async scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts> {
     const swarms = ([4, 6] as const).map((family) => this.#swarm(infoHash, family))
     await Promise.all(swarms.map((swarm) => this.#reads.refreshAll(swarm, VIEW_MS, COUNTS_MS, ip)))
-    return summed(swarms.map(({ counts }) => counts))
+    return sumCounts(swarms.map(({ counts }) => counts))
   }
 
   /** @throws BittorrentError SWARM_BUSY, SWARM_UNREACHABLE, SWARM_REFUSED */
-  async everybody(infoHash: Uint8Array, family: Family, most: number): Promise<readonly SwarmPeer[]> {
+  async allPeers(infoHash: Uint8Array, family: Family, max: number): Promise<readonly SwarmPeer[]> {
     const swarm = this.#swarm(infoHash, family)
     await this.#reads.refresh(swarm)
     if (swarm.cached === 0) return []
     const all = new Map<string, SwarmPeer>()
     for (const object of swarm.objects()) {
-      if (all.size >= most) break
-      for (const peer of await this.#reads.everybody(object)) all.set(peer.name, peer)
+      if (all.size >= max) break
+      for (const peer of await this.#reads.allPeers(object)) all.set(peer.name, peer)
     }
     return [...all.values()]
   }
@@ -131,11 +132,11 @@ export class SwarmKeeper implements Swarms {
     return this.#swarm(infoHash, family).counts
   }
 
-  sample(most: number): readonly Uint8Array[] {
+  sample(max: number): readonly Uint8Array[] {
     const hashes = new Map<string, Uint8Array>()
     const now = this.#now()
     for (const [name, { infoHash, cached, usedAt }] of this.#swarms) {
-      if (hashes.size >= most) break
+      if (hashes.size >= max) break
       if (cached > 0 && now - usedAt < SILENT_MS) hashes.set(name.slice(1), infoHash)
     }
     return [...hashes.values()]
@@ -246,7 +247,7 @@ export class SwarmKeeper implements Swarms {
   /** Drops the least recently used swarms from the cache. Announcements in progress are not affected. */
   #makeRoom(): void {
     for (const [name, swarm] of this.#swarms) {
-      if (this.#swarms.size <= SWARMS_MOST && this.#cached <= CACHED_PEERS) return
+      if (this.#swarms.size <= MAX_SWARMS && this.#cached <= CACHED_PEERS) return
       this.#swarms.delete(name)
       this.#cached -= swarm.counted
     }
@@ -274,7 +275,7 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
 // these: it knows peers only by their addresses, and objects of earlier versions count every report.
 class Completions {
   /** Time of the last report, by each name of the client. */
-  readonly #said = new LruMap<string, number>(COMPLETIONS_MOST)
+  readonly #said = new LruMap<string, number>(MAX_COMPLETIONS)
 
   /** @returns whether this is the first report of the client, by any of its names */
   hear(names: readonly string[], now: number): boolean {

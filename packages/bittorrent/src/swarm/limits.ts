@@ -8,16 +8,16 @@ export const GATHER_MS = [100, 400, 1_000, 1_000, 1_000] as const
 /** Announcements in one put. 250 of them use two thirds of an object's instructions if it already has 900 peers. */
 export const BATCH_PEERS = 250
 /** Puts in progress. Even an overloaded node accepts sixteen requests, and commits them together. */
-export const PUTS_AT_ONCE = 16
+export const MAX_CONCURRENT_PUTS = 16
 /** Backoff of a put that the node refuses as BUSY, in milliseconds. After the last try its announcements fail. */
 export const BUSY_WAITS_MS = [100, 200, 400, 800, 1_600]
 /** Pending announcements, for all swarms: about 200 bytes each, and five seconds of what a gateway accepts. */
-export const PENDING_MOST = 50_000
+export const MAX_PENDING = 50_000
 
 /** Time after which an object drops a peer that does not announce itself. */
 export const SILENT_MS = 45 * 60_000
 /** Completed downloads that are remembered for that time, so that each is counted once: about 200 bytes each. */
-export const COMPLETIONS_MOST = 50_000
+export const MAX_COMPLETIONS = 50_000
 
 /** A view older than this is still served, but the object is read again in the background. */
 export const VIEW_MS = 1_000
@@ -35,12 +35,12 @@ export const OFFERED_PEERS = 1_000
 export const COUNTS_MS = 30_000
 
 /** Reads of objects in progress, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with SWARM_BUSY. */
-export const READS_MOST = 640
+export const MAX_READS = 640
 /** Swarms in the cache, counted separately for IPv4 and IPv6. The least recently used are dropped. */
-export const SWARMS_MOST = 50_000
+export const MAX_SWARMS = 50_000
 /** Peers in the cache, for all swarms: about 200 bytes each. */
 export const CACHED_PEERS = 200_000
 /** How many times a swarm can split. On the last level there are 16^4 objects with 450 peers each, which is about 30 million peers. */
-export const LEVELS_MOST = 4
+export const MAX_LEVELS = 4
 /** Number of objects into which a full one splits. */
-export const BRANCHES_MOST = 16
+export const MAX_BRANCHES = 16

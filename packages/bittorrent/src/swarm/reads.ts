@@ -5,7 +5,7 @@ import { Shares } from '@halley/network'
 import type { HalleyNode } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { BittorrentError, swarmError } from '../errors.ts'
-import { FAILED_MS, READS_MOST, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
+import { FAILED_MS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
 import { type KnownPeer, NOTHING, readView, unite, type View } from './record.ts'
 import type { Swarm, SwarmObject } from './swarm.ts'
 
@@ -13,7 +13,7 @@ export class ObjectReads {
   readonly #node: Pick<HalleyNode, 'get'>
   readonly #now: () => number
   readonly #update: (object: SwarmObject, view: View, askedAt: number) => void
-  readonly #inFlight = new Shares(READS_MOST)
+  readonly #inFlight = new Shares(MAX_READS)
 
   constructor(
     node: Pick<HalleyNode, 'get'>,
@@ -71,7 +71,7 @@ export class ObjectReads {
     const release = this.#inFlight.tryTake(ip === undefined ? [] : [holderOf(ip)])
     if (release === undefined)
       throw new BittorrentError('SWARM_BUSY', 'too many swarms are being looked up; try again later', {
-        allowed: READS_MOST
+        allowed: MAX_READS
       })
     const askedAt = this.#now()
     object.askedAt = askedAt
@@ -89,7 +89,7 @@ export class ObjectReads {
   }
 
   /** All peers of an object. An object of an earlier version, or of somebody else, answers only some. */
-  async everybody(object: SwarmObject): Promise<readonly KnownPeer[]> {
+  async allPeers(object: SwarmObject): Promise<readonly KnownPeer[]> {
     const { seeds, leechers } = await this.#view(object, true)
     return [...seeds, ...leechers]
   }

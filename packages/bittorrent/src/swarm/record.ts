@@ -2,7 +2,7 @@
 import { type Coordinate, isPlainObject, type Value } from '@halley/model'
 import { COMPACT_BYTES, compactOf, type Family, readCompact } from '../addresses.ts'
 import type { PeerAddress, SwarmPeer } from '../swarms.ts'
-import { BRANCHES_MOST } from './limits.ts'
+import { MAX_BRANCHES } from './limits.ts'
 
 export interface KnownPeer extends SwarmPeer {
   /** Address and port in compact form. */
@@ -93,7 +93,7 @@ export function readView(value: Value | undefined, family: Family): View | undef
   if (!isPlainObject(value)) return undefined
   const { seeds, leechers, counts, completed = 0, branches = 0 } = value as Readonly<Record<string, Value>>
   if (!isPeers(seeds, family) || !isPeers(leechers, family) || !isCount(completed)) return undefined
-  if (!isCount(branches) || branches > BRANCHES_MOST || branches === 1) return undefined
+  if (!isCount(branches) || branches > MAX_BRANCHES || branches === 1) return undefined
   const [allSeeds, allLeechers] = Array.isArray(counts)
     ? counts
     : [seeds, leechers].map(({ length }) => length / COMPACT_BYTES[family])

@@ -7,8 +7,8 @@
 //   bittorrent/4/<info-hash>  ─►  …/0 … …/15  ─►  …/7/0 … …/7/15
 //          level 0                  level 1             level 2
 import type { Family } from '../addresses.ts'
-import type { PeerAddress, SwarmCounts, SwarmPeer, Wanted } from '../swarms.ts'
-import { GATHER_MS, LEVELS_MOST, OFFERED_PEERS } from './limits.ts'
+import type { PeerAddress, PeerQuery, SwarmCounts, SwarmPeer } from '../swarms.ts'
+import { GATHER_MS, MAX_LEVELS, OFFERED_PEERS } from './limits.ts'
 import { type KnownPeer, NOTHING, type View } from './record.ts'
 import { Outbox } from './writes.ts'
 
@@ -94,7 +94,7 @@ export class Swarm {
   /** Stores the answer of an object. @param askedAt when the read began */
   update(object: SwarmObject, view: View, askedAt: number): void {
     object.view = view
-    const count = object.level < LEVELS_MOST ? view.branches : 0
+    const count = object.level < MAX_LEVELS ? view.branches : 0
     if (object.branches.length !== count)
       object.branches = Array.from(
         { length: count },
@@ -104,7 +104,7 @@ export class Swarm {
     const views = [...this.objects()].map((each) => each.view)
     this.#seeds = inTurn(views.map(({ seeds }) => seeds))
     this.#leechers = inTurn(views.map(({ leechers }) => leechers))
-    this.counts = summed(views.map(({ counts }) => counts))
+    this.counts = sumCounts(views.map(({ counts }) => counts))
   }
 
   /** Records that a peer came or went, once that is durable. */
@@ -114,15 +114,15 @@ export class Swarm {
   }
 
   /** Chooses peers for a client. Three quarters are the nearest ones. The others were announced here recently, or are random. */
-  pick(asker: PeerAddress, { most, seedsFirst }: Wanted): SwarmPeer[] {
+  pick(requester: PeerAddress, { max, seedsFirst }: PeerQuery): SwarmPeer[] {
     const picked: SwarmPeer[] = []
     const take = (peer: KnownPeer, upTo: number) => {
-      if (picked.length >= upTo || (peer.port === asker.port && peer.ip === asker.ip)) return
+      if (picked.length >= upTo || (peer.port === requester.port && peer.ip === requester.ip)) return
       if (!this.#recent.has(peer.name)) picked.push(peer)
     }
     const [first, second] =
       seedsFirst === false ? [this.#leechers, this.#seeds] : [this.#seeds, this.#leechers]
-    const near = Math.ceil(most * NEAR_SHARE)
+    const near = Math.ceil(max * NEAR_SHARE)
     // A client that does not say what it needs gets both seeds and leechers.
     const isMixed = seedsFirst === undefined
     let at = 0
@@ -133,18 +133,18 @@ export class Swarm {
     let then = isMixed ? Math.min(at, second.length) : 0
     for (; then < second.length && picked.length < near; then++) take(second[then] as KnownPeer, near)
     for (const { peer, gone } of this.#recent.values()) {
-      if (picked.length >= most) break
-      if (!gone && !(peer.port === asker.port && peer.ip === asker.ip)) picked.push(peer)
+      if (picked.length >= max) break
+      if (!gone && !(peer.port === requester.port && peer.ip === requester.ip)) picked.push(peer)
     }
-    takeRandom(first, at, take, most, () => picked.length)
-    takeRandom(second, then, take, most, () => picked.length)
+    takeRandom(first, at, take, max, () => picked.length)
+    takeRandom(second, then, take, max, () => picked.length)
     return picked
   }
 }
 
 const NEAR_SHARE = 0.75
 
-export function summed(all: readonly SwarmCounts[]): SwarmCounts {
+export function sumCounts(all: readonly SwarmCounts[]): SwarmCounts {
   const sum = { seeds: 0, leechers: 0, completed: 0 }
   for (const { seeds, leechers, completed } of all) {
     sum.seeds += seeds
@@ -159,14 +159,14 @@ function takeRandom(
   peers: readonly KnownPeer[],
   from: number,
   take: (peer: KnownPeer, upTo: number) => void,
-  most: number,
+  max: number,
   count: () => number
 ): void {
   const left = peers.length - from
   const drawn = Math.min(left, Math.ceil(peers.length / 4))
   const skip = left - drawn + Math.floor(Math.random() * drawn)
-  for (let at = 0; at < left && count() < most; at++)
-    take(peers[from + ((skip + at) % left)] as KnownPeer, most)
+  for (let at = 0; at < left && count() < max; at++)
+    take(peers[from + ((skip + at) % left)] as KnownPeer, max)
 }
 
 /** Merges lists that are ordered by distance: the first of each list, then the second of each, and so on, which is nearly in order, too. */

@@ -6,7 +6,7 @@
 //
 //   add ─► batch ─(enough time, or 250 announcements)─► queue ─(at most 16 at once)─► put ─► the announcements resolve
 import { BittorrentError } from '../errors.ts'
-import { BATCH_PEERS, PENDING_MOST, PUTS_AT_ONCE } from './limits.ts'
+import { BATCH_PEERS, MAX_CONCURRENT_PUTS, MAX_PENDING } from './limits.ts'
 
 /** The announcements of one put. A peer occurs once, with its latest announcement. */
 export class Batch {
@@ -79,7 +79,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
       batches.push(batch)
     }
     if (!batch.peers.has(name)) {
-      if (this.#pending >= PENDING_MOST) throw busy()
+      if (this.#pending >= MAX_PENDING) throw busy()
       this.#pending++
     }
     batch.peers.set(name, record)
@@ -106,7 +106,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
   }
 
   #next(): void {
-    while (this.#putting < PUTS_AT_ONCE) {
+    while (this.#putting < MAX_CONCURRENT_PUTS) {
       const to = this.#queue.shift()
       if (to === undefined) return
       this.#putting++
@@ -133,7 +133,7 @@ export class Writes<To extends { readonly outbox: Outbox }> {
 }
 
 function busy(): BittorrentError {
-  return new BittorrentError('SWARM_BUSY', `${PENDING_MOST} announcements are pending; try again later`, {
-    allowed: PENDING_MOST
+  return new BittorrentError('SWARM_BUSY', `${MAX_PENDING} announcements are pending; try again later`, {
+    allowed: MAX_PENDING
   })
 }

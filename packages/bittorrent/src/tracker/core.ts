@@ -7,14 +7,14 @@ import { BittorrentCounts } from '../counts.ts'
 import { BittorrentError } from '../errors.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
 import type { SwarmCounts, SwarmPeer, Swarms } from '../swarms.ts'
-import { ASKS, IN_FLIGHT_MOST, PEER_IDS_MOST, PEERS_DEFAULT, PEERS_MOST } from './limits.ts'
+import { MAX_IN_FLIGHT, MAX_PEER_IDS, MAX_PEERS, PEERS_DEFAULT, REQUEST_RATES } from './limits.ts'
 
 /** A store of swarms with cached counts, since the answer to each announcement has the counts of the swarm. */
 export interface CountedSwarms extends Swarms {
   counts(infoHash: Uint8Array, family: 4 | 6): SwarmCounts
 }
 
-export interface Asked {
+export interface AnnounceRequest {
   readonly infoHash: Uint8Array
   /** 20 bytes that the client chose for itself. */
   readonly peerId?: Uint8Array
@@ -24,12 +24,12 @@ export interface Asked {
   /** Bytes that the client still has to download; absent if it does not say. */
   readonly left?: number | bigint
   /** Number of peers that the client wants; if absent or negative, PEERS_DEFAULT. */
-  readonly most?: number
+  readonly max?: number
   /** Round-trip time to the client, if it was measured. */
   readonly rttMs?: number
 }
 
-export interface Told {
+export interface AnnounceResponse {
   readonly peers: readonly SwarmPeer[]
   readonly counts: SwarmCounts
 }
@@ -40,9 +40,9 @@ export class TrackerCore {
   readonly #asks: RateLimit
   readonly #now: () => number
   /** Ids of the peers that announced themselves here, by swarm and address. Clients that want the format of BEP 3 need them. */
-  readonly #peerIds = new LruMap<string, Uint8Array>(PEER_IDS_MOST)
+  readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
   readonly counts: BittorrentCounts
-  readonly #inFlight = new Shares(IN_FLIGHT_MOST)
+  readonly #inFlight = new Shares(MAX_IN_FLIGHT)
 
   /**
    * @param takesLocal whether a peer at this private address is accepted (private-peers.ts)
@@ -58,7 +58,7 @@ export class TrackerCore {
   ) {
     this.#swarms = swarms
     this.#takesLocal = takesLocal
-    this.#asks = new RateLimit({ ...ASKS, ...rates }, now())
+    this.#asks = new RateLimit({ ...REQUEST_RATES, ...rates }, now())
     this.#now = now
     this.counts = counts
   }
@@ -67,8 +67,8 @@ export class TrackerCore {
    * Resolves when the announcement is durable. A client with port 0 accepts no connections. It gets peers, but is not announced to them.
    * @throws BittorrentError TRACKER_REFUSED, SWARM_BUSY, SWARM_REFUSED, SWARM_UNREACHABLE
    */
-  async announce(peer: Endpoint, asked: Asked): Promise<Told> {
-    const { infoHash, event, left, most = -1 } = asked
+  async announce(peer: Endpoint, asked: AnnounceRequest): Promise<AnnounceResponse> {
+    const { infoHash, event, left, max = -1 } = asked
     if (!isUnicast(peer.ip) || (isLocal(peer.ip) && !this.#takesLocal(peer.ip)))
       throw refused('address is private')
     const leave = this.#enter(peer.ip)
@@ -76,8 +76,8 @@ export class TrackerCore {
       const family = familyOf(peer.ip)
       const seed = left !== undefined && BigInt(left) === 0n
       if (peer.port > 0) await this.#keep(peer, asked, seed)
-      const wanted = most < 0 ? PEERS_DEFAULT : Math.min(most, PEERS_MOST[family])
-      const want = { most: wanted, family, seedsFirst: !seed }
+      const wanted = max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS[family])
+      const want = { max: wanted, family, seedsFirst: !seed }
       const peers = event === 'stopped' ? [] : await this.#swarms.peers(infoHash, peer, want)
       return { peers, counts: this.#swarms.counts(infoHash, family) }
     } finally {
@@ -92,7 +92,7 @@ export class TrackerCore {
 
   async #keep(
     peer: Endpoint,
-    { infoHash, peerId, key, left, event, rttMs }: Asked,
+    { infoHash, peerId, key, left, event, rttMs }: AnnounceRequest,
     seed: boolean
   ): Promise<void> {
     if (peerId !== undefined) this.#peerIds.set(nameOf(infoHash, peer), peerId)

@@ -1,10 +1,10 @@
 // Parses the query of an HTTP announce or scrape (BEP 3, 48). URLSearchParams cannot do it, because info-hashes are percent-encoded bytes
 // and not text. Clients write queries in different ways, so a query is refused only if its meaning is unclear.
 import { BittorrentError } from '../errors.ts'
-import type { Asked } from './core.ts'
-import { SCRAPES_MOST } from './limits.ts'
+import type { AnnounceRequest } from './core.ts'
+import { MAX_SCRAPES } from './limits.ts'
 
-export interface HttpAnnouncement extends Asked {
+export interface HttpAnnouncement extends AnnounceRequest {
   readonly port: number
   /** Whether the client wants peers in compact form (BEP 23). */
   readonly compact: boolean
@@ -26,7 +26,7 @@ export function parseAnnounce(query: string): HttpAnnouncement {
   const key = last('key')
   const port = wholeOf(last('port'), 'port')
   const left = wholeOf(last('left'), 'left')
-  const most = wholeOf(last('numwant'), 'numwant')
+  const max = wholeOf(last('numwant'), 'numwant')
   const event = EVENTS.find((one) => one === last('event'))
   if (port === undefined || port < 0n || port > 65_535n) throw refused('port is not 0 to 65535')
   return {
@@ -37,7 +37,7 @@ export function parseAnnounce(query: string): HttpAnnouncement {
     ids: last('no_peer_id') !== '1',
     ...(key ? { key: key.toLowerCase() } : {}),
     ...(left === undefined ? {} : { left }),
-    ...(most === undefined || most < 0n ? {} : { most: Number(most) }),
+    ...(max === undefined || max < 0n ? {} : { max: Number(max) }),
     ...(event === undefined ? {} : { event })
   }
 }
@@ -46,7 +46,7 @@ export function parseAnnounce(query: string): HttpAnnouncement {
 export function parseScrape(query: string): Uint8Array[] {
   const hashes = parametersOf(query).get('info_hash') ?? []
   if (hashes.length === 0) throw refused('info_hash is missing: this tracker does not list all swarms')
-  if (hashes.length > SCRAPES_MOST) throw refused(`at most ${SCRAPES_MOST} swarms at once`)
+  if (hashes.length > MAX_SCRAPES) throw refused(`at most ${MAX_SCRAPES} swarms at once`)
   return hashes.map((text) => hashOf(text, 'info_hash'))
 }
 

@@ -5,23 +5,23 @@ import { Shares } from '@halley/network'
 import { canonicalIp, compactOf, familyOf, holderOf, ipBytes } from '../addresses.ts'
 import { type Encodable, encode } from '../bencode.ts'
 import { BittorrentError } from '../errors.ts'
-import type { Told, TrackerCore } from './core.ts'
+import type { AnnounceResponse, TrackerCore } from './core.ts'
 import { type HttpAnnouncement, parseAnnounce, parseScrape } from './http-query.ts'
 import {
   CHECK_MS,
-  CONNECTIONS_MOST,
   HEADER_BYTES,
   HEADERS_MS,
   IDLE_MS,
   INTERVAL_SECONDS,
-  LEAST_SECONDS,
+  MAX_CONNECTIONS,
+  MIN_SECONDS,
   REQUEST_MS,
   STALLED_MS
 } from './limits.ts'
 import type { Proxies } from './proxies.ts'
 
 /** Creates the server, which does not listen yet. @param connections how many may be open */
-export function httpTracker(core: TrackerCore, proxies: Proxies, connections = CONNECTIONS_MOST): Server {
+export function httpTracker(core: TrackerCore, proxies: Proxies, connections = MAX_CONNECTIONS): Server {
   const server = createServer(
     {
       maxHeaderSize: HEADER_BYTES,
@@ -41,9 +41,9 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = C
         return
       }
       if (socket.remoteAddress === undefined) return void response.destroy()
-      const asker = canonicalIp(socket.remoteAddress)
+      const requester = canonicalIp(socket.remoteAddress)
       const answer = async () => {
-        const ip = proxies.clientOf(asker, [headers['x-forwarded-for'] ?? []].flat().join(','))
+        const ip = proxies.clientOf(requester, [headers['x-forwarded-for'] ?? []].flat().join(','))
         return path === '/announce' ? announce(core, ip, query) : scrape(core, ip, query)
       }
       answer()
@@ -69,15 +69,15 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = C
   return server
 }
 
-type Said = Readonly<Record<string, Encodable>>
+type ResponseBody = Readonly<Record<string, Encodable>>
 
-async function announce(core: TrackerCore, ip: string, query: string): Promise<Said> {
+async function announce(core: TrackerCore, ip: string, query: string): Promise<ResponseBody> {
   const asked = parseAnnounce(query)
   const told = await core.announce({ ip, port: asked.port }, asked)
   const { seeds, leechers, completed } = told.counts
   return {
     interval: INTERVAL_SECONDS,
-    'min interval': LEAST_SECONDS,
+    'min interval': MIN_SECONDS,
     complete: seeds,
     incomplete: leechers,
     downloaded: completed,
@@ -94,9 +94,9 @@ async function announce(core: TrackerCore, ip: string, query: string): Promise<S
  */
 function listed(
   core: TrackerCore,
-  { peers }: Told,
+  { peers }: AnnounceResponse,
   { infoHash, compact, ids }: HttpAnnouncement
-): Said | undefined {
+): ResponseBody | undefined {
   if (compact) return undefined
   if (!ids) return { peers: peers.map(({ ip, port }) => ({ ip, port })) }
   const list = peers.flatMap((peer) => {
@@ -107,22 +107,22 @@ function listed(
 }
 
 /** The peers in compact form. They are all of the family that the client used for its request. */
-function packed({ peers }: Told, ip: string): Said {
+function packed({ peers }: AnnounceResponse, ip: string): ResponseBody {
   const all = Buffer.concat(peers.map((peer) => compactOf(peer)))
   return familyOf(ip) === 4 ? { peers: all } : { peers: Buffer.alloc(0), peers6: all }
 }
 
-async function scrape(core: TrackerCore, ip: string, query: string): Promise<Said> {
+async function scrape(core: TrackerCore, ip: string, query: string): Promise<ResponseBody> {
   const hashes = parseScrape(query)
   const all = await core.scrape(ip, hashes)
   const files = all.map(({ seeds, leechers, completed }, at) => [
     Buffer.from(hashes[at]!).toString('latin1'),
     { complete: seeds, downloaded: completed, incomplete: leechers }
   ])
-  return { files: Object.fromEntries(files), flags: { min_request_interval: LEAST_SECONDS } }
+  return { files: Object.fromEntries(files), flags: { min_request_interval: MIN_SECONDS } }
 }
 
-function failureOf(core: TrackerCore, error: unknown): Said {
+function failureOf(core: TrackerCore, error: unknown): ResponseBody {
   const isPassing = error instanceof BittorrentError && /^SWARM_(BUSY|UNREACHABLE)$/.test(error.code)
   // `retry in` is in minutes (BEP 31).
   return { 'failure reason': core.reasonOf(error), ...(isPassing ? { 'retry in': '1' } : {}) }

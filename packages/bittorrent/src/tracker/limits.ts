@@ -3,23 +3,23 @@
 /** Seconds between the announcements of a peer. The object of a swarm drops a peer that is silent for one and a half times as long. */
 export const INTERVAL_SECONDS = 1_800
 /** Shortest time between two announcements that clients are asked to keep, in seconds. */
-export const LEAST_SECONDS = 60
+export const MIN_SECONDS = 60
 
 /** Peers in an answer if the client does not ask for a number (BEP 3). */
 export const PEERS_DEFAULT = 50
 /** Largest number of peers in an answer, by family: as many as fit into a UDP packet after 20 bytes of header (BEP 15). */
-export const PEERS_MOST = { 4: 200, 6: 78 } as const
+export const MAX_PEERS = { 4: 200, 6: 78 } as const
 
 /** Largest number of swarms in a scrape: as many as fit into a UDP packet (BEP 15). The HTTP tracker has the same limit. */
-export const SCRAPES_MOST = 74
+export const MAX_SCRAPES = 74
 
 /** Announcements and scraped swarms per second: from one address, and from all; 10 seconds' worth may come at once. */
-export const ASKS = { address: 50, all: 50_000, burst: 10 } as const
+export const REQUEST_RATES = { address: 50, all: 50_000, burst: 10 } as const
 /** Requests in progress: as many as one gateway accepts in two seconds. */
-export const IN_FLIGHT_MOST = 20_000
+export const MAX_IN_FLIGHT = 20_000
 
 /** Peer ids that are remembered: about 200 bytes each. */
-export const PEER_IDS_MOST = 50_000
+export const MAX_PEER_IDS = 50_000
 
 /** Lifetime of a connection id (BEP 15). */
 export const CONNECTION_MS = 120_000
@@ -29,7 +29,7 @@ export const ROUND_TRIP_MS = 2_000
 /** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */
 export const HEADER_BYTES = 8_192
 /** Open connections of one HTTP tracker. */
-export const CONNECTIONS_MOST = 10_000
+export const MAX_CONNECTIONS = 10_000
 /** Time for a client to send all headers. */
 export const HEADERS_MS = 10_000
 /** Time for a client to send the whole request. */

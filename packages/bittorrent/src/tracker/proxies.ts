@@ -14,9 +14,9 @@ export class Proxies {
     for (const text of named) {
       const [, address = '', bits] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? []
       const family = isIP(address)
-      const most = family === 4 ? 32 : 128
-      const prefix = Number(bits ?? most)
-      if (family === 0 || prefix > most)
+      const max = family === 4 ? 32 : 128
+      const prefix = Number(bits ?? max)
+      if (family === 0 || prefix > max)
         throw new BittorrentError('ADDRESS_INVALID', `"${text}" is neither an address nor a range`, {
           address: text
         })

@@ -3,8 +3,8 @@
 import { type Endpoint, familyOf, writeCompact } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { CONNECTION_ID_BYTES, type ConnectionIds } from './connection-ids.ts'
-import type { Asked, Told, TrackerCore } from './core.ts'
-import { INTERVAL_SECONDS, ROUND_TRIP_MS, SCRAPES_MOST } from './limits.ts'
+import type { AnnounceRequest, AnnounceResponse, TrackerCore } from './core.ts'
+import { INTERVAL_SECONDS, MAX_SCRAPES, ROUND_TRIP_MS } from './limits.ts'
 
 const PROTOCOL = 0x41727101980n
 const CONNECT = 0
@@ -65,11 +65,11 @@ export class UdpTracker {
   // has only proven the address that it sends from.
   async #announce(packet: Buffer, { ip }: Endpoint, age: number, transaction: Uint8Array): Promise<Buffer> {
     const event = EVENTS[packet.readUInt32BE(80)]
-    const asked: Asked = {
+    const asked: AnnounceRequest = {
       infoHash: Uint8Array.prototype.slice.call(packet, 16, 36),
       peerId: Uint8Array.prototype.slice.call(packet, 36, 56),
       left: packet.readBigUInt64BE(64),
-      most: packet.readInt32BE(92),
+      max: packet.readInt32BE(92),
       ...(packet.readUInt32BE(88) === 0 ? {} : { key: packet.toString('hex', 88, 92) }),
       ...(event === undefined ? {} : { event }),
       ...(event === 'started' && age <= ROUND_TRIP_MS ? { rttMs: age } : {})
@@ -79,7 +79,7 @@ export class UdpTracker {
   }
 
   async #scrape(packet: Buffer, { ip }: Endpoint, transaction: Uint8Array): Promise<Buffer> {
-    const count = Math.min(SCRAPES_MOST, Math.floor((packet.length - HEAD_BYTES) / HASH_BYTES))
+    const count = Math.min(MAX_SCRAPES, Math.floor((packet.length - HEAD_BYTES) / HASH_BYTES))
     const hashes = Array.from({ length: count }, (_, at) => {
       const begin = HEAD_BYTES + at * HASH_BYTES
       return Uint8Array.prototype.slice.call(packet, begin, begin + HASH_BYTES)
@@ -95,7 +95,7 @@ export class UdpTracker {
   }
 }
 
-function announced({ peers, counts }: Told, width: number, transaction: Uint8Array): Buffer {
+function announced({ peers, counts }: AnnounceResponse, width: number, transaction: Uint8Array): Buffer {
   const packet = Buffer.alloc(20 + peers.length * width)
   packet.writeUInt32BE(ANNOUNCE)
   packet.set(transaction, 4)

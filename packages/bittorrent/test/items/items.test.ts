@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { createTestNetwork } from '@halley/testing'
 import { encode } from '../../src/bencode.ts'
 import { HalleyItems } from '../../src/items/halley-items.ts'
-import { type Item, isGenuine, isSigned, targetOf } from '../../src/items/item.ts'
+import { type Item, isAuthentic, isSigned, targetOf } from '../../src/items/item.ts'
 
 function keyPair(): { k: Uint8Array; key: KeyObject } {
   const { privateKey, publicKey } = generateKeyPairSync('ed25519')
@@ -67,7 +67,7 @@ test('an item that one gateway stores is found through another', async () => {
     assert.equal(await there!.put(targetOf(item), item), 'stored')
     const found = await there!.get(targetOf(item))
     assert.deepEqual(Buffer.from(found!.v), item.v)
-    assert.ok(isGenuine(found!, targetOf(item)))
+    assert.ok(isAuthentic(found!, targetOf(item)))
   }
 })
 

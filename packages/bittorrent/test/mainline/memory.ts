@@ -1,5 +1,5 @@
 // In-memory stores of swarms and items, which behave like the real ones behind a gateway.
-import type { Item, Items, Kept } from '../../src/items/item.ts'
+import type { Item, Items, PutResult } from '../../src/items/item.ts'
 import type { PeerAddress, SwarmPeer, Swarms } from '../../src/swarms.ts'
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex')
@@ -16,9 +16,9 @@ export class MemorySwarms implements Swarms {
     this.#swarms.set(hex(infoHash), swarm.set(`${ip} ${port}`, { ip, port, seed: what.seed === true }))
   }
 
-  peers(infoHash: Uint8Array, _asker: PeerAddress, { most, family }: { most: number; family: 4 | 6 }) {
+  peers(infoHash: Uint8Array, _asker: PeerAddress, { max, family }: { max: number; family: 4 | 6 }) {
     const all = [...(this.#swarms.get(hex(infoHash))?.values() ?? [])]
-    const found = all.filter(({ ip }) => ip.includes(':') === (family === 6)).slice(0, most)
+    const found = all.filter(({ ip }) => ip.includes(':') === (family === 6)).slice(0, max)
     return this.late ? Promise.resolve(found) : found
   }
 
@@ -28,8 +28,8 @@ export class MemorySwarms implements Swarms {
     return { seeds, leechers: all.length - seeds, completed: 0 }
   }
 
-  sample(most: number) {
-    return [...this.#swarms.keys()].slice(0, most).map((name) => Buffer.from(name, 'hex'))
+  sample(max: number) {
+    return [...this.#swarms.keys()].slice(0, max).map((name) => Buffer.from(name, 'hex'))
   }
 }
 
@@ -40,7 +40,7 @@ export class MemoryItems implements Items {
     return this.#items.get(hex(target))
   }
 
-  async put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<Kept> {
+  async put(target: Uint8Array, item: Item, cas?: number | bigint): Promise<PutResult> {
     const stored = this.#items.get(hex(target))
     if (stored?.seq !== undefined && cas !== undefined && cas !== stored.seq) return 'casMismatch'
     if (stored?.seq !== undefined && item.seq! < stored.seq) return 'sequenceOld'

@@ -71,7 +71,7 @@ test('a non-zero implied_port replaces port by the port that the packet came fro
     const args = { implied_port: implied, info_hash: HASH, port: implied === 0 ? 8_000 : 0, token: r.token }
     await wired.ask('announce_peer', args, '127.0.0.4', port)
   }
-  const peers = wired.swarms.peers(HASH, { ip: '', port: 0 }, { most: 9, family: 4 }) as readonly SwarmPeer[]
+  const peers = wired.swarms.peers(HASH, { ip: '', port: 0 }, { max: 9, family: 4 }) as readonly SwarmPeer[]
   assert.deepEqual(
     peers.map(({ port }) => port),
     [7_000, 7_001, 8_000]

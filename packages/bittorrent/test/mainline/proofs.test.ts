@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CHALLENGES, MUTE_MS, PROOF_MS, PROVEN_MS, WAITING_OF_ONE } from '../../src/mainline/limits.ts'
+import {
+  CHALLENGES,
+  MAX_WAITING_PER_ADDRESS,
+  MUTE_MS,
+  PROOF_MS,
+  PROVEN_MS
+} from '../../src/mainline/limits.ts'
 import { Proofs } from '../../src/mainline/proofs.ts'
 
 function setUp() {
@@ -57,11 +63,11 @@ test('a read-only client is not pinged', () => {
 
 test('the waiting answers per address and the pings per second are limited', () => {
   const { proofs, sent, challenged, deliver } = setUp()
-  for (let count = 0; count < 2 * WAITING_OF_ONE; count++) deliver('1.1.1.1', 500, 0)
-  assert.equal(sent.length, WAITING_OF_ONE)
+  for (let count = 0; count < 2 * MAX_WAITING_PER_ADDRESS; count++) deliver('1.1.1.1', 500, 0)
+  assert.equal(sent.length, MAX_WAITING_PER_ADDRESS)
   for (let count = 0; count < 2 * CHALLENGES.all; count++) deliver(`2.2.${count >> 8}.${count & 255}`, 500, 0)
   assert.equal(challenged.length, CHALLENGES.all)
-  assert.equal(proofs.waiting, WAITING_OF_ONE + CHALLENGES.all - 1)
+  assert.equal(proofs.waiting, MAX_WAITING_PER_ADDRESS + CHALLENGES.all - 1)
   proofs.expire(PROOF_MS)
   assert.equal(proofs.waiting, 0)
 })

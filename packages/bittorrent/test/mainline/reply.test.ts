@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { compactOf } from '../../src/addresses.ts'
 import { decode } from '../../src/bencode.ts'
 import { ANSWER_BYTES } from '../../src/mainline/limits.ts'
-import { encodeWhole, NODE_BYTES, peersBeside } from '../../src/mainline/reply.ts'
+import { encodeWhole, NODE_BYTES, peersThatFit } from '../../src/mainline/reply.ts'
 import { plain } from './wired.ts'
 
 const bytes = (length: number) => Buffer.alloc(length, 7)
@@ -47,7 +47,7 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', () =
           assert.equal(r[family === 4 ? 'nodes' : 'nodes6']!.length, own * NODE_BYTES[family])
         if (more !== 'nothing') return
         const all = (nodes ?? 0) * NODE_BYTES[4] + (nodes6 ?? 0) * NODE_BYTES[6]
-        const fitting = Math.min(peers, peersBeside(all, family, false))
+        const fitting = Math.min(peers, peersThatFit(all, family, false))
         if (transaction <= 8) assert.ok((r.values?.length ?? 0) >= fitting, 'as many as were asked for')
       }
     ),

@@ -46,7 +46,7 @@ async function foreign(bootstrap: readonly string[]): Promise<ForeignNode> {
 }
 
 const peersIn = (swarms: MemorySwarms) =>
-  swarms.peers(HASH, { ip: '', port: 0 }, { most: 100, family: 4 }) as readonly object[]
+  swarms.peers(HASH, { ip: '', port: 0 }, { max: 100, family: 4 }) as readonly object[]
 test('an announced peer is found by clients at other addresses', async () => {
   const { address } = await gateway()
   const seeder = await raw(address)

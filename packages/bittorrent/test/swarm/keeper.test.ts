@@ -3,9 +3,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HalleyError, type PutOptions, type Value } from 'halley'
 import { SwarmKeeper } from '../../src/swarm/keeper.ts'
-import { PENDING_MOST, SWARMS_MOST } from '../../src/swarm/limits.ts'
+import { MAX_PENDING, MAX_SWARMS } from '../../src/swarm/limits.ts'
 
-const ASKER = { ip: '192.0.2.99', port: 1 }
+const REQUESTER = { ip: '192.0.2.99', port: 1 }
 const peer = (at: number) => ({ ip: `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`, port: 6881 })
 const hash = (at: number) => {
   const infoHash = Buffer.alloc(20)
@@ -99,7 +99,7 @@ test('keeper: a completed download that could not be stored counts when it is re
 
 test('keeper: ages go by the monotonic clock, and records by the wall clock', async () => {
   const { keeper, gets, time, puts } = node({ get: () => said(3) })
-  const ask = () => keeper.peers(hash(1), ASKER, { most: 10, family: 4 })
+  const ask = () => keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })
   await ask()
   time.wall -= 8 * 3_600_000
   assert.ok(Array.isArray(ask()))
@@ -164,7 +164,7 @@ test('keeper: announcements that a full object refuses go to its branches', asyn
 
 test('keeper: the cache is refreshed after one second, and no longer answers after five', async () => {
   const { keeper, gets, time } = node({ get: () => said(3) })
-  const ask = () => keeper.peers(hash(1), ASKER, { most: 10, family: 4 })
+  const ask = () => keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })
   const asked = await Promise.all([ask(), ask(), ask()])
   assert.deepEqual(
     asked.map(({ length }) => length),
@@ -186,7 +186,7 @@ test('keeper: an answer that has no peers is refused', async () => {
   odd.push({ ...(said(1) as object), branches: 1_000_000 }, { ...(said(1) as object), completed: -1 })
   for (const value of odd) {
     const { keeper } = node({ get: () => value })
-    await assert.rejects(async () => keeper.peers(hash(1), ASKER, { most: 10, family: 4 }), {
+    await assert.rejects(async () => keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 }), {
       code: 'SWARM_REFUSED'
     })
   }
@@ -196,14 +196,14 @@ test('keeper: the number of waiting announcements and the size of the cache are 
   const hung = Promise.withResolvers<void>()
   const { keeper } = node({ put: () => hung.promise })
   const all: Promise<unknown>[] = []
-  for (let at = 0; at < PENDING_MOST; at++) all.push(keeper.announce(hash(at & 7), peer(at), {}))
+  for (let at = 0; at < MAX_PENDING; at++) all.push(keeper.announce(hash(at & 7), peer(at), {}))
   await assert.rejects(keeper.announce(hash(9), peer(0), {}), { code: 'SWARM_BUSY' })
   hung.resolve()
   await Promise.all(all)
   await keeper.announce(hash(9), peer(0), {})
   const idle = node({ get: () => said(1) })
-  for (let at = 0; at < SWARMS_MOST + 100; at++) idle.keeper.counts(hash(at), 4)
-  await idle.keeper.peers(hash(SWARMS_MOST + 99), ASKER, { most: 1, family: 4 })
+  for (let at = 0; at < MAX_SWARMS + 100; at++) idle.keeper.counts(hash(at), 4)
+  await idle.keeper.peers(hash(MAX_SWARMS + 99), REQUESTER, { max: 1, family: 4 })
   assert.equal(idle.keeper.sample(10).length, 1)
 })
 
@@ -215,7 +215,7 @@ test('keeper: if a refresh fails, the cache answers for five seconds, and then c
       return said(3)
     }
   })
-  const ask = async () => keeper.peers(hash(1), ASKER, { most: 10, family: 4 })
+  const ask = async () => keeper.peers(hash(1), REQUESTER, { max: 10, family: 4 })
   await ask()
   fails = true
   time.now += 4_000

@@ -11,7 +11,7 @@ import type { PeerAddress, SwarmPeer } from '../../src/swarms.ts'
 const code = await readFile(new URL('../../src/swarm/swarm.aso.js', import.meta.url), 'utf8')
 const HASH = Buffer.alloc(20, 7)
 const KEY = `bittorrent/4/${HASH.toString('hex')}`
-const ASKER = { ip: '10.255.255.255', port: 1 }
+const REQUESTER = { ip: '10.255.255.255', port: 1 }
 
 const peer = (at: number) => ({ ip: `10.${at >> 16}.${(at >> 8) & 255}.${at & 255}`, port: 6881 })
 const keeperOf = (node: TestNode, network: { readonly time: number }) =>
@@ -24,7 +24,7 @@ test('swarm object: a peer announced at one gateway is offered by another until 
   const [here, there] = gateways(network)
   await here!.announce(HASH, peer(1), { event: 'started', seed: true })
   await there!.announce(HASH, peer(2), {})
-  const seen = await gateways(network)[2]!.peers(HASH, ASKER, { most: 10, family: 4 })
+  const seen = await gateways(network)[2]!.peers(HASH, REQUESTER, { max: 10, family: 4 })
   assert.deepEqual(
     seen.map(({ ip, seed }) => [ip, seed]),
     [
@@ -32,12 +32,12 @@ test('swarm object: a peer announced at one gateway is offered by another until 
       ['10.0.0.2', false]
     ]
   )
-  assert.deepEqual(await there!.peers(HASH, peer(2), { most: 10, family: 6 }), [])
+  assert.deepEqual(await there!.peers(HASH, peer(2), { max: 10, family: 6 }), [])
   await there!.announce(HASH, peer(2), { event: 'completed' })
   await network.advance('2s')
   assert.deepEqual(await here!.scrape(HASH), { seeds: 2, leechers: 0, completed: 1 })
   await here!.announce(HASH, peer(2), { event: 'stopped' })
-  const left = await gateways(network)[3]!.peers(HASH, ASKER, { most: 10, family: 4 })
+  const left = await gateways(network)[3]!.peers(HASH, REQUESTER, { max: 10, family: 4 })
   assert.deepEqual(names(left), names([peer(1)]))
 })
 
@@ -47,20 +47,20 @@ test('swarm object: a request for all peers gets more than a client is offered',
   await Promise.all(
     Array.from({ length: 400 }, (_, at) => here!.announce(HASH, peer(at), { seed: at < 300 }))
   )
-  const all = await there!.everybody(HASH, 4, 6_000)
+  const all = await there!.allPeers(HASH, 4, 6_000)
   assert.deepEqual([all.length, all.filter(({ seed }) => seed).length], [400, 300])
-  assert.deepEqual(await there!.everybody(HASH, 6, 6_000), [])
+  assert.deepEqual(await there!.allPeers(HASH, 6, 6_000), [])
 })
 
 test('swarm object: the gateway that took an announcement offers the peer at once', async () => {
   await using network = await createTestNetwork()
   const [here] = gateways(network)
-  assert.deepEqual(await here!.peers(HASH, ASKER, { most: 10, family: 4 }), [])
+  assert.deepEqual(await here!.peers(HASH, REQUESTER, { max: 10, family: 4 }), [])
   await here!.announce(HASH, peer(1), {})
-  const cached = here!.peers(HASH, ASKER, { most: 10, family: 4 })
+  const cached = here!.peers(HASH, REQUESTER, { max: 10, family: 4 })
   assert.ok(Array.isArray(cached), 'answered from the cache')
   assert.deepEqual(names(cached), names([peer(1)]))
-  assert.deepEqual(await here!.peers(HASH, peer(1), { most: 10, family: 4 }), [], 'nobody is offered itself')
+  assert.deepEqual(await here!.peers(HASH, peer(1), { max: 10, family: 4 }), [], 'nobody is offered itself')
 })
 
 test('swarm object: concurrent announcements at several gateways are all kept', async () => {
@@ -103,11 +103,11 @@ test('swarm object: offers the nearest peers, seeds first if wanted, and some ra
   )
   const gatewayOf = ({ ip }: SwarmPeer) => Number(ip.split('.')[3]) % 4
   for (const [at, keeper] of gateways(network).entries()) {
-    const offered = await keeper.peers(HASH, ASKER, { most: 20, family: 4, seedsFirst: true })
+    const offered = await keeper.peers(HASH, REQUESTER, { max: 20, family: 4, seedsFirst: true })
     assert.equal(offered.length, 20)
     assert.ok(offered.every(({ seed }) => seed))
     assert.deepEqual(new Set(offered.slice(0, 15).map(gatewayOf)), new Set([at]))
-    const leechers = await keeper.peers(HASH, ASKER, { most: 60, family: 4, seedsFirst: false })
+    const leechers = await keeper.peers(HASH, REQUESTER, { max: 60, family: 4, seedsFirst: false })
     assert.ok(leechers.every(({ seed }) => !seed))
     assert.deepEqual(new Set(leechers.slice(0, 45).map(gatewayOf)), new Set([at]))
     assert.ok(new Set(leechers.slice(45).map(gatewayOf)).size > 1, 'others than neighbours are among them')
@@ -159,7 +159,7 @@ test('swarm object: drops a peer after 45 minutes without an announcement, and d
   await network.advance('40m')
   await here!.announce(HASH, peer(2), {})
   await network.advance('30m')
-  assert.deepEqual(names(await here!.peers(HASH, ASKER, { most: 10, family: 4 })), names([peer(2)]))
+  assert.deepEqual(names(await here!.peers(HASH, REQUESTER, { max: 10, family: 4 })), names([peer(2)]))
   await network.advance('2h')
   assert.equal((await network.nodes[0]!.get(KEY)).found, false)
 })
@@ -224,7 +224,10 @@ test('swarm object: objects and gateways of the earlier version work together wi
     await there.announce(HASH, peer(3), { event: 'stopped' })
     await network.advance('2s')
     assert.deepEqual(await there.scrape(HASH), { seeds: 2, leechers: 0, completed: 2 })
-    assert.deepEqual(names(await there.peers(HASH, ASKER, { most: 9, family: 4 })), names([peer(1), peer(2)]))
+    assert.deepEqual(
+      names(await there.peers(HASH, REQUESTER, { max: 9, family: 4 })),
+      names([peer(1), peer(2)])
+    )
   }
 })
 
@@ -271,8 +274,8 @@ for (const { family, count, below } of SIZES) {
       completed: 0
     })
     const third = gateways(network)[2]!
-    assert.ok((await third.everybody(HASH, family, 6_000)).length >= 6_000)
-    const offered = await third.peers(HASH, ASKER, { most: 200, family, seedsFirst: true })
+    assert.ok((await third.allPeers(HASH, family, 6_000)).length >= 6_000)
+    const offered = await third.peers(HASH, REQUESTER, { max: 200, family, seedsFirst: true })
     assert.equal(new Set(names(offered)).size, 200)
     assert.ok(network.replicas(`bittorrent/${family}/${HASH.toString('hex')}${below}`).length > 0)
     // Who parts is gone from all objects.

@@ -57,8 +57,8 @@ export class UdpClient implements AsyncDisposable {
     return (await this.ask(protocol, 0, new Uint8Array())).rest
   }
 
-  announce(id: Uint8Array, infoHash: Uint8Array, port: number, { event = 0, left = 1, most = -1 } = {}) {
-    return this.ask(id, 1, announceBytes(infoHash, port, { event, left, most }))
+  announce(id: Uint8Array, infoHash: Uint8Array, port: number, { event = 0, left = 1, max = -1 } = {}) {
+    return this.ask(id, 1, announceBytes(infoHash, port, { event, left, max }))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -69,13 +69,13 @@ export class UdpClient implements AsyncDisposable {
 function announceBytes(
   infoHash: Uint8Array,
   port: number,
-  { event, left, most }: { event: number; left: number; most: number }
+  { event, left, max }: { event: number; left: number; max: number }
 ): Buffer {
   const rest = Buffer.alloc(82)
   rest.set(infoHash)
   rest.writeBigUInt64BE(BigInt(left), 48)
   rest.writeUInt32BE(event, 64)
-  rest.writeInt32BE(most, 76)
+  rest.writeInt32BE(max, 76)
   rest.writeUInt16BE(port, 80)
   return rest
 }

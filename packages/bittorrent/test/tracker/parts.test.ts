@@ -17,13 +17,13 @@ const STILL = () => 0
 const FROM = { ip: '192.0.2.7', port: 6881 }
 const HASH = new Uint8Array(20).fill(3)
 
-function announcement(id: Uint8Array, { event = 0, most = -1, port = 7001 } = {}): Buffer {
+function announcement(id: Uint8Array, { event = 0, max = -1, port = 7001 } = {}): Buffer {
   const packet = Buffer.alloc(98)
   packet.set(id)
   packet.writeUInt32BE(1, 8)
   packet.set(HASH, 16)
   packet.writeUInt32BE(event, 80)
-  packet.writeInt32BE(most, 92)
+  packet.writeInt32BE(max, 92)
   packet.writeUInt16BE(port, 96)
   return packet
 }
@@ -66,10 +66,10 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
   const id = ids.make(FROM, 1_000_000)
   const ask = (more: object, at = 1_000_080) => tracker.receive(announcement(id, more), FROM, at)
   await ask({ event: 2 })
-  await ask({ event: 2, most: 1_000 }, 1_030_000)
-  await ask({ event: 1, most: 0 })
+  await ask({ event: 2, max: 1_000 }, 1_030_000)
+  await ask({ event: 1, max: 0 })
   await ask({ event: 3 })
-  await ask({ event: 77, most: 5 })
+  await ask({ event: 77, max: 5 })
   assert.deepEqual(
     announced.map(({ event, seed, rttMs, port }) => [event, seed, rttMs, port]),
     [
@@ -81,7 +81,7 @@ test('udp tracker: passes on the event, the wanted number of peers, and the roun
     ]
   )
   assert.deepEqual(
-    wanted.map(({ most, seedsFirst }) => [most, seedsFirst]),
+    wanted.map(({ max, seedsFirst }) => [max, seedsFirst]),
     [
       [50, false],
       [200, false],

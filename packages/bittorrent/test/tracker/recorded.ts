@@ -1,10 +1,10 @@
 // A fake store of swarms that records its calls.
-import type { Announcement, PeerAddress, Wanted } from '../../src/swarms.ts'
+import type { Announcement, PeerAddress, PeerQuery } from '../../src/swarms.ts'
 import type { CountedSwarms } from '../../src/tracker/core.ts'
 
 export function recorded() {
   const announced: (PeerAddress & Announcement)[] = []
-  const wanted: Wanted[] = []
+  const wanted: PeerQuery[] = []
   const swarms: CountedSwarms = {
     announce: async (_, peer, what) => void announced.push({ ...peer, ...what }),
     peers: (_, __, want) => {

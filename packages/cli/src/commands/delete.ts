@@ -1,7 +1,7 @@
 // halley delete KEY: deletes an object, unless its onDelete refuses.
 import type { Usage } from '@halley/model'
 import type { Command } from 'commander'
-import { checkContext, type Given, jsonArgument, keyArgument, tokenArgument } from '../arguments.ts'
+import { checkContext, jsonArgument, keyArgument, type OptionValue, tokenArgument } from '../arguments.ts'
 import { matchQuery, payloadQuery } from '../ask.ts'
 import { askObject } from '../objects.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
@@ -9,7 +9,7 @@ import { aligned, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 interface DeleteCommand extends ObjectOptions {
-  readonly payload?: Given
+  readonly payload?: OptionValue
   readonly context?: string
   readonly ifMatch?: string
 }

@@ -11,7 +11,7 @@ import { type Narrator, narratorFor } from '../demo/narrator.ts'
 import { tellStory } from '../demo/story.ts'
 import { readText } from '../files.ts'
 import { withFlags } from '../flags.ts'
-import { example, wholeOption, withJson } from '../options.ts'
+import { example, integerOption, withJson } from '../options.ts'
 import { type StopRequest, stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -28,7 +28,7 @@ export function addDemo(program: Command, terminal: Terminal): void {
   const command = program
     .command('demo')
     .description('Start a local network, and show how an object runs in it and survives the loss of a node.')
-    .addOption(wholeOption('--nodes <count>', 'number of nodes', [4, 20]).default(5))
+    .addOption(integerOption('--nodes <count>', 'number of nodes', [4, 20]).default(5))
     .option('--once', 'stop the network after the demonstration')
     .action((options: DemoCommand) => demo(options, terminal))
   withFlags(command, { placement: NODE_OPTIONS.placement })

@@ -1,5 +1,5 @@
 // halley deploy KEY FILE: gives an object new code, and keeps its state.
-import { bareText } from '@halley/model'
+import { trimPasted } from '@halley/model'
 import type { Command } from 'commander'
 import { keyArgument, pinArgument } from '../arguments.ts'
 import { readCode } from '../files.ts'
@@ -26,7 +26,7 @@ export function addDeploy(program: Command, terminal: Terminal): void {
     .option('--dry-run', 'change nothing, and show the state that the object would have')
     .option('--pin <hash>', 'deploy only over this code, as inspect shows it', pinArgument)
     .option('--update', 'deploy only over an existing object')
-    .option('--signature <text>', 'signature of the code by an operator, as sign prints it', bareText)
+    .option('--signature <text>', 'signature of the code by an operator, as sign prints it', trimPasted)
     .action(async (key: string, file: string, options: DeployCommand) => {
       const { dryRun = false, signature, pin, update } = options
       const code = await readCode(file)

@@ -48,8 +48,8 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   const versions = savedCode(file, end.signal)
   const first = await versions.next()
   // The simulator is loaded only here, so that the other commands start faster.
-  const { Session, WORDS } = await import('../dev/session.ts')
-  const prompt = new Prompt(terminal, WORDS)
+  const { Session, COMMAND_NAMES } = await import('../dev/session.ts')
+  const prompt = new Prompt(terminal, COMMAND_NAMES)
   const tell = (text: string): void => prompt.tell(text)
   const key = basename(file).replace(/(?:\.aso)?\.\w+$/, '') || 'object'
   const session = new Session({

@@ -1,7 +1,7 @@
 // halley export FILE: writes all objects of the network to a file, one per line.
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
-import { type Checkpoint, Collector, type Found } from '../exports/collect.ts'
+import { type Checkpoint, Collector, type ExportTotals } from '../exports/collect.ts'
 import { type Output, openOutput, resumeOutput } from '../exports/write.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { plural } from '../print.ts'
@@ -49,7 +49,7 @@ async function exportTo(
   file: string,
   options: ExportCommand,
   terminal: Terminal
-): Promise<Found & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
+): Promise<ExportTotals & { readonly doubts: readonly string[]; readonly aside: string | undefined }> {
   const collector = new Collector(new Retries(options, terminal), options.ordered)
   let output: Output | undefined
   try {

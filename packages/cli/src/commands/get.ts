@@ -1,7 +1,7 @@
 // halley get KEY: prints the answer of an object, or all its concurrent versions.
 import { parseDuration, type Usage } from '@halley/model'
 import type { Command } from 'commander'
-import { durationArgument, type Given, jsonArgument, keyArgument, pinArgument } from '../arguments.ts'
+import { durationArgument, jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'
 import { payloadQuery, type Reply } from '../ask.ts'
 import { askObject } from '../objects.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
@@ -9,7 +9,7 @@ import { aligned, columns, printable, quoted, showUsage, versionRow } from '../p
 import type { Terminal } from '../terminal.ts'
 
 interface GetCommand extends ObjectOptions {
-  readonly payload?: Given
+  readonly payload?: OptionValue
   readonly wait?: string
   readonly pin?: string
 }
@@ -47,7 +47,7 @@ export function addGet(program: Command, terminal: Terminal): void {
   )
 }
 
-function getQuery(payload?: Given, wait?: string): string {
+function getQuery(payload?: OptionValue, wait?: string): string {
   const query = [
     ...(payload === undefined ? [] : [payloadQuery(payload.value)]),
     ...(wait === undefined ? [] : [`wait=${wait}`])

@@ -1,5 +1,5 @@
 // halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
-import type { Quorum, Spent, Timer, VersionSummary } from '@halley/model'
+import type { BudgetUsage, Quorum, Timer, VersionSummary } from '@halley/model'
 import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { askObject } from '../objects.ts'
@@ -16,7 +16,7 @@ export interface Inspected {
     readonly versions?: readonly string[]
   }[]
   readonly quorum: Quorum
-  readonly spent: Spent
+  readonly spent: BudgetUsage
   /** Of an ordered object. */
   readonly revision?: number
   readonly coordinator: string
@@ -83,7 +83,7 @@ function show(
 }
 
 function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spent' | 'limits'>) {
-  const budget = (limit: string, { spent: used, allowed }: Spent['bytes']) => ({ limit, used, allowed })
+  const budget = (limit: string, { spent: used, allowed }: BudgetUsage['bytes']) => ({ limit, used, allowed })
   const { operations, storage } = spent
   return [
     ...versions.map(({ stateBytes, codeHash }) => ({
@@ -111,18 +111,18 @@ function showHeld({ role, versions }: Inspected['replicas'][number]): string {
   return versions.length === 0 ? 'holds nothing' : versions.join(', ')
 }
 
-function showBudget({ spent, allowed, penalty, waitMs }: Spent['bytes'], unit: string): string {
+function showBudget({ spent, allowed, penalty, waitMs }: BudgetUsage['bytes'], unit: string): string {
   const less =
     penalty === 1 ? '' : ` (reduced to ${penalty === 2 ? 'a half' : `1/${penalty}`}, because it was exceeded)`
   const wait = waitMs === 0 ? '' : `; refused for another ${Math.ceil(waitMs / 1_000)} s`
   return `${grouped(spent)} of ${grouped(allowed)} ${unit} in the last minute${less}${wait}`
 }
 
-function showCalls({ operations, ownerOperations }: Spent): string {
+function showCalls({ operations, ownerOperations }: BudgetUsage): string {
   return `${grouped(operations.left)} of ${grouped(operations.allowed)}, of its owner ${grouped(ownerOperations.left)} of ${grouped(ownerOperations.allowed)}`
 }
 
-function showStorage({ objectBytes, ownerBytes, allowed }: Spent['storage']): string {
+function showStorage({ objectBytes, ownerBytes, allowed }: BudgetUsage['storage']): string {
   return `${grouped(objectBytes)} bytes; all objects of its owner there ${grouped(ownerBytes)} of ${grouped(allowed)}`
 }
 

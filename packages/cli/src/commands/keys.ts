@@ -5,7 +5,7 @@ import { keyArgument } from '../arguments.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
 import { grouped, plural, printableLine, quoted } from '../print.ts'
 import { Retries, resumable } from '../retries.ts'
-import { isRead, type Terminal } from '../terminal.ts'
+import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface KeysCommand extends ObjectOptions {
   readonly after?: string
@@ -38,7 +38,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
         )) {
           if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
           for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
-          if (!(await isRead())) return
+          if (!(await outputDrained())) return
           listed += page.keys.length
           unread.push(...page.unread)
           isWhole = page.next === undefined
@@ -74,10 +74,10 @@ export async function* keyPages(
   retries: Retries,
   prefix = '',
   after = '',
-  most = Number.POSITIVE_INFINITY,
+  max = Number.POSITIVE_INFINITY,
   isOrdered = false
 ): AsyncGenerator<KeysPage> {
-  let [next, left]: [string | undefined, number] = [after, most]
+  let [next, left]: [string | undefined, number] = [after, max]
   while (next !== undefined && left > 0) {
     const query = new URLSearchParams({ prefix, after: next, limit: String(Math.min(left, PAGE)) })
     const { body } = await retries.ask({

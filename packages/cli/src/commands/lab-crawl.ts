@@ -5,7 +5,7 @@ import type * as Lab from '@halley/lab'
 import type { Command } from 'commander'
 import manifest from '../../package.json' with { type: 'json' }
 import { CliError } from '../errors.ts'
-import { example, wholeOption, withJson } from '../options.ts'
+import { example, integerOption, withJson } from '../options.ts'
 import { columns, plural, printableLine } from '../print.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
@@ -34,8 +34,8 @@ export function addCrawl(lab: Command, terminal: Terminal): void {
     )
     .option('--bootstrap <multiaddr...>', 'nodes of a libp2p kad-dht where the crawl begins')
     .option('--mainline <host:port>', 'a node of the BitTorrent DHT where the crawl begins')
-    .addOption(wholeOption('--rate <nodes>', 'most nodes visited per second', [1, 1_000], RATE))
-    .addOption(wholeOption('--limit <nodes>', 'nodes visited altogether, at most', [1, 1_000_000], LIMIT))
+    .addOption(integerOption('--rate <nodes>', 'most nodes visited per second', [1, 1_000], RATE))
+    .addOption(integerOption('--limit <nodes>', 'nodes visited altogether, at most', [1, 1_000_000], LIMIT))
     .option('--protocol <name>', 'the protocol of the kad-dht (default: that of the first node)')
     .option(
       '--contact <text>',

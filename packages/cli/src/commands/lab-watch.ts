@@ -21,7 +21,7 @@ interface WatchCommand extends NodeOptions {
 
 const MONITOR = fileURLToPath(new URL('../../../../examples/lifetimes/lifetimes.aso.js', import.meta.url))
 /** The object collects its replicas' observations after this many probes. */
-const LOOKS = 6
+const PROBES_PER_COLLECTION = 6
 
 /** The start and end of an unbroken period in which a node was seen, in milliseconds since 1970. */
 type Period = readonly [first: number, last: number]
@@ -98,7 +98,7 @@ function isCollected(value: unknown): value is Record<string, readonly Period[]>
 }
 
 async function put(retries: Retries, key: string, everyMs: number): Promise<void> {
-  const value = { everyMs, collectMs: LOOKS * everyMs }
+  const value = { everyMs, collectMs: PROBES_PER_COLLECTION * everyMs }
   const body = { code: await readText(MONITOR), value }
   // The object may already exist, if a response was lost.
   await retries
@@ -157,7 +157,7 @@ function show(
   out: string | undefined
 ): string {
   const again = `halley lab watch ${keys.map(quoted).join(' ')} --every ${everyMs}ms`
-  const collects = showDuration(LOOKS * everyMs)
+  const collects = showDuration(PROBES_PER_COLLECTION * everyMs)
   const started =
     made === 0
       ? []

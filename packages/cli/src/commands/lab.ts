@@ -3,10 +3,10 @@ import { stat } from 'node:fs/promises'
 import { basename, extname, join } from 'node:path'
 import type * as Lab from '@halley/lab'
 import { type Command, CommanderError, Option } from 'commander'
-import { wholeArgument } from '../arguments.ts'
+import { integerArgument } from '../arguments.ts'
 import { CliError } from '../errors.ts'
 import { readText } from '../files.ts'
-import { example, wholeOption, withJson } from '../options.ts'
+import { example, integerOption, withJson } from '../options.ts'
 import { columns, plural, printableLine } from '../print.ts'
 import { stopRequest } from '../stop-request.ts'
 import { isStream } from '../streams.ts'
@@ -56,7 +56,7 @@ function addRun(lab: Command, terminal: Terminal): void {
     )
     .option('--replace', 'replace the results in that folder, and measure again')
     .addOption(
-      wholeOption('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
+      integerOption('--threads <count>', 'simulated runs at the same time', [1, 256], 'the number of cores')
     )
     .action(async (typed: string | undefined, options: RunCommand) => {
       if (typed === undefined)
@@ -124,17 +124,17 @@ function addWhy(lab: Command, terminal: Terminal): void {
     .argument(
       '[number]',
       'the line of the lookup in lookups.jsonl (default: the first one that failed)',
-      (text) => wholeArgument(text, 1, 1e12)
+      (text) => integerArgument(text, 1, 1e12)
     )
     .action(async (folder: string, number: number | undefined, { json }: JsonOption) => {
       const lab = await import('@halley/lab')
       // Ctrl-C simply ends the process, since this command writes nothing.
       const story = await lab
-        .storyOf(folder, number, (share) => terminal.status?.(bar(share)))
+        .traceOf(folder, number, (share) => terminal.status?.(bar(share)))
         .finally(() => terminal.status?.(''))
       if (story === undefined)
         terminal.out(json === true ? 'null' : 'No lookup failed. Name one by its line in lookups.jsonl.')
-      else terminal.out(json === true ? JSON.stringify(story) : lab.tell(story))
+      else terminal.out(json === true ? JSON.stringify(story) : lab.explainLookup(story))
     })
   example(withJson(command), 'halley lab why results', 'halley lab why results 12')
 }
@@ -259,14 +259,14 @@ function showStudy(
   ])
   return [
     experiment.title,
-    columns(variants.length > MOST_COLUMNS ? transposed(table) : table),
+    columns(variants.length > MAX_COLUMNS ? transposed(table) : table),
     ...(expected.length > 0 ? ['', 'Expectations', columns(expected)] : []),
     '',
     `Open ${join(folder, 'report.html')}`
   ].join('\n')
 }
 
-const MOST_COLUMNS = 4
+const MAX_COLUMNS = 4
 
 function transposed(rows: readonly (readonly string[])[]): string[][] {
   return (rows[0] ?? []).map((_, column) => rows.map((row) => row[column] ?? ''))

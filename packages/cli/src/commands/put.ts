@@ -1,14 +1,14 @@
 // halley put KEY: stores a value, the code of an object, or both.
 
-import { bareText, parseJson, toJson, type Usage } from '@halley/model'
+import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
 import type { Command } from 'commander'
 import { Option } from 'commander'
 import {
   checkContext,
   durationArgument,
-  type Given,
   jsonArgument,
   keyArgument,
+  type OptionValue,
   pinArgument,
   type QuorumArguments,
   tokenArgument
@@ -23,7 +23,7 @@ import type { Terminal } from '../terminal.ts'
 
 interface PutCommand extends ObjectOptions, QuorumArguments {
   readonly code?: string
-  readonly value?: Given
+  readonly value?: OptionValue
   readonly valueFile?: string
   readonly context?: string
   readonly ttl?: string
@@ -63,7 +63,7 @@ export function addPut(program: Command, terminal: Terminal): void {
         .argParser(tokenArgument)
         .conflicts('ifAbsent')
     )
-    .option('--signature <text>', 'signature of the code by an operator, as sign prints it', bareText)
+    .option('--signature <text>', 'signature of the code by an operator, as sign prints it', trimPasted)
     .action(async (key: string, options: PutCommand) => {
       if (options.code === undefined && options.value === undefined && options.valueFile === undefined) {
         command.error('error: nothing to put: give --code FILE, --value JSON or --value-file FILE')

@@ -15,7 +15,7 @@ interface RepairCommand extends NodeOptions {
 }
 
 /** The interval at which progress is polled. */
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 
 export function addRepair(program: Command, terminal: Terminal): void {
   const command = program
@@ -37,7 +37,7 @@ export function addRepair(program: Command, terminal: Terminal): void {
 }
 
 async function untilWhole(target: Target, json: boolean, terminal: Terminal): Promise<void> {
-  for (let said = ''; ; await setTimeout(LOOK_MS)) {
+  for (let said = ''; ; await setTimeout(POLL_MS)) {
     const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
     const { copies, summary } = body as unknown as HealthView
     const says = json ? JSON.stringify(copies) : summary

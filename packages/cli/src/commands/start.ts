@@ -2,7 +2,7 @@
 import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { type Command, Option } from 'commander'
 import {
-  collected,
+  collectValues,
   type HostPort,
   hostPortArgument,
   originsArgument,
@@ -18,7 +18,7 @@ import {
 } from '../bittorrent.ts'
 import { readSecret } from '../files.ts'
 import { millisArgument, readFlags, readLimits, withFlags } from '../flags.ts'
-import { LOG_FORMS, type LogForm } from '../log-line.ts'
+import { LOG_FORMATS, type LogFormat } from '../log-line.ts'
 import { example, withJson } from '../options.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
@@ -36,7 +36,7 @@ interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly tlsKey?: string
   readonly secretFile?: string[]
   readonly secretOptional?: boolean
-  readonly log?: LogForm
+  readonly log?: LogFormat
   readonly drain?: number
   readonly json?: boolean
   readonly lifeline?: boolean
@@ -67,7 +67,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     .option(
       '--http-host <name>',
       'host name that HTTP clients may use for this node, besides its addresses and localhost; repeatable (default: none)',
-      collected
+      collectValues
     )
     .addOption(
       new Option(
@@ -99,7 +99,7 @@ export function addStart(program: Command, terminal: Terminal): void {
       new Option(
         '--log <form>',
         'format of the log on standard error, one line for each event (default: text, or json with --json)'
-      ).choices(LOG_FORMS)
+      ).choices(LOG_FORMATS)
     )
     .option(
       '--drain <duration>',

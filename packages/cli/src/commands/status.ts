@@ -73,7 +73,7 @@ function show(
   return aligned([
     ['node', id],
     ['HTTP', url],
-    ['', http?.open ? OPEN : undefined],
+    ['', http?.open ? NO_TOKENS_WARNING : undefined],
     ['', http && http.refused > 0 ? refusedClients(http) : undefined],
     ...addresses.map((address, at) => [at === 0 ? 'listens on' : '', address] as const),
     ...(reach === undefined ? [] : showReach(reach, addresses)),
@@ -98,7 +98,7 @@ function show(
 }
 
 /** The warning about a gateway without tokens that other machines reach. */
-export const OPEN = 'everybody who reaches this address may use it: start the node with --tokens'
+export const NO_TOKENS_WARNING = 'everybody who reaches this address may use it: start the node with --tokens'
 
 function refusedClients({
   refused,

@@ -4,7 +4,7 @@ import { EVENTS, runEvent, sharesOf, type Trial, trialJson, warningsAbout } from
 import { LIMIT_OPTIONS, sandboxLimits, type Value } from '@halley/model'
 import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type Given, jsonArgument } from '../arguments.ts'
+import { jsonArgument, type OptionValue } from '../arguments.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readCode } from '../files.ts'
@@ -15,9 +15,9 @@ import { savedCode } from '../trial/saved-code.ts'
 import { failure, show } from '../trial/show.ts'
 
 interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
-  readonly payload?: Given
-  readonly incoming?: Given
-  readonly previous?: Given
+  readonly payload?: OptionValue
+  readonly incoming?: OptionValue
+  readonly previous?: OptionValue
   readonly watch?: boolean
   readonly json?: boolean
 }

@@ -3,7 +3,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import type { Command } from 'commander'
-import { type Given, jsonArgument, keyArgument, pinArgument } from '../arguments.ts'
+import { jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'
 import { download, isMisaddressed, isTimeout, objectPath, payloadQuery } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
@@ -11,13 +11,13 @@ import { isNotText, linesOf } from '../lines.ts'
 import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes, withOrdered } from '../options.ts'
 import { printableLine } from '../print.ts'
 import { isTransient } from '../retries.ts'
-import { isRead, type Terminal } from '../terminal.ts'
+import { outputDrained, type Terminal } from '../terminal.ts'
 
 interface WatchCommand {
   readonly node: Nodes
   readonly token?: string
   readonly json?: boolean
-  readonly payload?: Given
+  readonly payload?: OptionValue
   readonly pin?: string
   readonly ordered?: boolean
 }
@@ -72,7 +72,7 @@ async function watch(
         lastEvent = id ?? lastEvent
         const change: Change = JSON.parse(data)
         terminal.out(show(change, json))
-        if (!(await isRead())) return
+        if (!(await outputDrained())) return
         if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
         // Another node may be on the larger side of a split. It has to send the state even if that is unchanged, to end the error.
         lastEvent = undefined

@@ -29,7 +29,7 @@ const HELP = [
 ] as const
 
 /** The command names, for completion. */
-export const WORDS: readonly string[] = HELP.map(([usage]) => usage.split(' ')[0] as string)
+export const COMMAND_NAMES: readonly string[] = HELP.map(([usage]) => usage.split(' ')[0] as string)
 
 /** A long wait is split into this many steps, and new log lines are printed after each. */
 const STEPS = 100

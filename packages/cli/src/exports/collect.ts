@@ -12,7 +12,7 @@ import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
 import type { Output } from './write.ts'
 
-export interface Found {
+export interface ExportTotals {
   readonly objects: number
   /** Nodes that did not answer. */
   readonly silent: readonly string[]
@@ -21,7 +21,7 @@ export interface Found {
 }
 
 /** All that a resumed export needs besides the objects in its file. */
-export interface Checkpoint extends Omit<Found, 'objects'> {
+export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   /** When the export began, by the node's clock. */
   readonly at: number
   /** The next page. Absent: only the check is left. */
@@ -37,7 +37,7 @@ interface Line {
   readonly versions?: readonly { readonly w?: number }[]
 }
 
-interface Page extends Omit<Found, 'objects'> {
+interface Page extends Omit<ExportTotals, 'objects'> {
   readonly objects: readonly Line[]
   readonly ordered?: true
   readonly next?: string
@@ -75,7 +75,10 @@ export class Collector {
   }
 
   /** Writes the export. `doubts` lists the reasons why objects may be missing. */
-  async collect(output: Output, from?: Checkpoint): Promise<Found & { readonly doubts: readonly string[] }> {
+  async collect(
+    output: Output,
+    from?: Checkpoint
+  ): Promise<ExportTotals & { readonly doubts: readonly string[] }> {
     const status = await this.#retries.ask({ method: 'GET', path: '/v1/status' })
     // The first release reports no programs.
     const { programs }: Partial<Status> = status.body

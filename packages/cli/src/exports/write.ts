@@ -7,8 +7,8 @@ import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { CliError } from '../errors.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { behindLinks, bytesOf, isStandardOutput, isStream, unwritable } from '../streams.ts'
-import { isRead, type Terminal } from '../terminal.ts'
+import { bytesOf, isStandardOutput, isStream, resolveLinks, unwritable } from '../streams.ts'
+import { outputDrained, type Terminal } from '../terminal.ts'
 
 export interface Output {
   write(lines: readonly object[], checkpoint?: object): Promise<void>
@@ -25,7 +25,7 @@ const PRIVATE = 0o600
 export async function openOutput(file: string, terminal: Terminal): Promise<Output> {
   if (isStandardOutput(file)) return printed(terminal)
   if (await isStream(file)) return streamed(await open(file, 'a', PRIVATE))
-  const target = await behindLinks(file)
+  const target = await resolveLinks(file)
   if (existsSync(target) && (await stat(target)).isDirectory())
     throw unwritable(file, new Error('it is a folder'))
   // An earlier one may be a link, or readable by others.
@@ -42,7 +42,7 @@ export async function resumeOutput(
   file: string,
   found: (object: object) => void
 ): Promise<{ readonly output: Output; readonly checkpoint: object }> {
-  const target = await behindLinks(file)
+  const target = await resolveLinks(file)
   const part = partOf(target)
   let length = 0
   try {
@@ -65,7 +65,7 @@ function printed(terminal: Terminal): Output {
   return {
     async write(lines) {
       if (lines.length > 0) terminal.out(textOf(lines).slice(0, -1))
-      if (await isRead()) return
+      if (await outputDrained()) return
       const error: NodeJS.ErrnoException | null = process.stdout.errored
       throw unwritable(
         'the standard output',

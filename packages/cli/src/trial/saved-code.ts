@@ -4,7 +4,7 @@ import { basename, dirname, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { CliError } from '../errors.ts'
 import { readCode } from '../files.ts'
-import { behindLinks, isStream } from '../streams.ts'
+import { isStream, resolveLinks } from '../streams.ts'
 
 /** Editors write a file in several steps. This many milliseconds after the first one, the file is complete. */
 const SETTLED_MS = 30
@@ -19,7 +19,7 @@ export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerato
   const first = await readCode(file).catch(asResult)
   if (first instanceof CliError && first.code !== 'CODE_INVALID') throw first
   // A pipe has only one version, which `readCode` keeps.
-  const saves = savesOf((await isStream(file)) ? file : await behindLinks(file), end)
+  const saves = savesOf((await isStream(file)) ? file : await resolveLinks(file), end)
   try {
     let last: string | undefined
     while (end?.aborted !== true) {

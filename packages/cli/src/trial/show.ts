@@ -1,7 +1,7 @@
 // Formats the result of `halley try` as text: the decision, both states, the calls and actions of the handler, and what it
 // used of each limit.
 
-import type { Answered, Share, Warning } from '@halley/console'
+import type { AnsweredCall, Share, Warning } from '@halley/console'
 import { toJson, type Value } from '@halley/model'
 import type { Failed, Finished } from '@halley/sandbox'
 import type { HalleyError } from 'halley'
@@ -9,9 +9,9 @@ import { CliError } from '../errors.ts'
 import { aligned, grouped, nearestLimit, printableLine } from '../print.ts'
 import { showWarning } from './warnings.ts'
 
-export interface Tried {
+export interface TrialResult {
   readonly outcome: Finished
-  readonly calls: readonly Answered[]
+  readonly calls: readonly AnsweredCall[]
   readonly shares: readonly Share[]
   readonly warnings: readonly Warning[]
   readonly wallClockMs: number
@@ -20,7 +20,7 @@ export interface Tried {
 export function show(
   file: string,
   event: string,
-  { outcome, calls, shares, warnings, wallClockMs }: Tried
+  { outcome, calls, shares, warnings, wallClockMs }: TrialResult
 ): string {
   const { decision, state, stateChanged, local, reply, actions, handlers, usage } = outcome
   const handler = event === 'select' ? 'selectReplicas' : `on${event[0]?.toUpperCase()}${event.slice(1)}`
@@ -72,7 +72,7 @@ function asked({ type, ...rest }: Finished['actions'][number]): string {
   return Object.keys(rest).length === 0 ? type : `${type} ${text(rest)}`
 }
 
-function called({ call, result }: Answered): string {
+function called({ call, result }: AnsweredCall): string {
   const { id: _, type, key, ...rest } = call
   const more = Object.keys(rest).length === 0 ? '' : `, ${text(rest)}`
   const answer = result.ok

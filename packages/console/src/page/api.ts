@@ -22,7 +22,7 @@ export class ApiError extends Error {
   }
 }
 
-interface Sent {
+interface RequestParts {
   readonly headers?: Readonly<Record<string, string>>
   /** JSON text, because `JSON.stringify` would round large numbers that the user typed. */
   readonly json?: string
@@ -55,7 +55,11 @@ export function watch(name: string, signal: AbortSignal): AsyncIterable<unknown>
 }
 
 /** @throws ApiError */
-export async function ask(method: string, path: string, { headers, json }: Sent = {}): Promise<Answer> {
+export async function ask(
+  method: string,
+  path: string,
+  { headers, json }: RequestParts = {}
+): Promise<Answer> {
   const response = await fetch(NODE + path, {
     method,
     headers: {

@@ -54,7 +54,7 @@ export function drawChart(
         width: place.clientWidth,
         height: HEIGHT,
         cursor: { sync: { key: 'hour' }, drag: { x: false, y: false }, points: { size: 6 } },
-        scales: { y: { range: (_, __, most) => [0, Math.max(most * 1.1, 0.001)] } },
+        scales: { y: { range: (_, __, max) => [0, Math.max(max * 1.1, 0.001)] } },
         axes: [
           { ...axis, space: 70, values: (_, times) => times.map(timeOf) },
           {

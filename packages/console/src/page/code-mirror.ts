@@ -45,7 +45,7 @@ export function createEditor(place: HTMLElement, text: string, { label, onChange
       basicSetup,
       javascript(),
       syntaxHighlighting(COLOURS),
-      LOOK,
+      THEME,
       EditorView.lineWrapping,
       EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
       editing
@@ -69,7 +69,7 @@ function markOf({ state: { doc } }: EditorView, { line, column = 1, message }: F
 }
 
 /** Uses the page's colours, which follow light and dark mode. */
-const LOOK = EditorView.theme({
+const THEME = EditorView.theme({
   '&': { backgroundColor: 'var(--card)', color: 'var(--text)', fontSize: '13px' },
   '&.cm-focused': { outline: '2px solid var(--accent)', outlineOffset: '-2px' },
   '.cm-content': { caretColor: 'var(--text)', fontFamily: 'var(--mono)' },

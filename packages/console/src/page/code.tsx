@@ -4,15 +4,15 @@
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
 import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath } from './api.ts'
-import { Courier } from './courier.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 import { Card, Dialog, Difference, KeyName, Meter, OrderedBox, Problem, Value } from './parts.tsx'
 import { bytes, jsonText, printable } from './text.ts'
+import { WorkerClient } from './worker-client.ts'
 
 /** Runs events in a web worker of this page (worker/trials.ts). */
-const sandbox = new Courier<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
+const sandbox = new WorkerClient<Omit<TrialRequest, 'id'>, TrialAnswer>(TRIALS)
 
 let limits: Promise<TrialRequest['limits']> | undefined
 

@@ -25,7 +25,7 @@ interface Member {
   readonly relayed?: boolean
 }
 
-interface Seen {
+interface NetworkState {
   readonly status: Json
   readonly members: readonly Member[]
 }
@@ -177,7 +177,7 @@ function useChosenKey(access: Access, chosen: string): string {
   return chosen === '' ? (value ?? '') : chosen
 }
 
-async function loadNodes(): Promise<Seen> {
+async function loadNodes(): Promise<NetworkState> {
   const [{ body: status }, { body }] = await Promise.all([ask('GET', '/v1/status'), ask('GET', '/v1/peers')])
   const peers = new Map<string, Json>(body.peers.map((peer: Json) => [peer.id, peer]))
   if (status.placement === 'ring') {

@@ -19,7 +19,7 @@ interface Version {
   readonly code?: string
 }
 
-interface Shown {
+interface ObjectState {
   /** As `GET …/inspect` answers it. */
   readonly inspection: Json
   readonly context: string | undefined
@@ -30,7 +30,7 @@ interface Shown {
 }
 
 /** The polling interval for an object with `onGet`. Other objects are watched. */
-const LOOK_MS = 2_000
+const POLL_MS = 2_000
 
 /** Changes that are kept while the page is open. */
 const CHANGES = 50
@@ -112,7 +112,7 @@ export function ObjectView({ name, access }: { readonly name: string; readonly a
 }
 
 /** @throws ApiError NOT_FOUND if there is no object */
-async function load(name: string, access: Access): Promise<Shown> {
+async function load(name: string, access: Access): Promise<ObjectState> {
   // An inspection would create the groups in a cluster that has none.
   if (isOrdered(name) && may(access, 'operate') && (await exportOf(name)) === undefined)
     throw new ApiError({ code: 'NOT_FOUND', message: 'there is no object' })
@@ -130,7 +130,7 @@ async function load(name: string, access: Access): Promise<Shown> {
 }
 
 /** Loads the object again when it changes. */
-function useChanges(name: string, shown: Shown | undefined, reload: () => Promise<void>): void {
+function useChanges(name: string, shown: ObjectState | undefined, reload: () => Promise<void>): void {
   const isWatched = shown === undefined ? undefined : !shown.handlers.includes('onGet')
   useEffect(() => {
     if (isWatched === undefined) return
@@ -141,7 +141,7 @@ function useChanges(name: string, shown: Shown | undefined, reload: () => Promis
         isLoading = true
         await reload()
         isLoading = false
-      }, LOOK_MS)
+      }, POLL_MS)
       return () => clearInterval(timer)
     }
     const ended = new AbortController()
@@ -216,7 +216,7 @@ function Missing({ name, access, reload }: Part) {
   )
 }
 
-function Actions({ name, shown, access, reload }: Part & { readonly shown: Shown }) {
+function Actions({ name, shown, access, reload }: Part & { readonly shown: ObjectState }) {
   const [open, setOpen] = useState<'put' | 'delete'>()
   const [error, setError] = useState<ApiError>()
   if (!may(access, 'write')) return null
@@ -324,7 +324,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
   )
 }
 
-function Versions(props: Part & { readonly shown: Shown; readonly versions: readonly Version[] }) {
+function Versions(props: Part & { readonly shown: ObjectState; readonly versions: readonly Version[] }) {
   const { name, shown, versions, access, reload } = props
   const [merging, setMerging] = useState<string>()
   if (versions.length === 1)
@@ -493,7 +493,7 @@ function Budgets({ spent }: { readonly spent: Json }) {
 }
 
 function Log({ name }: { readonly name: string }) {
-  const { value } = useLoaded(() => ask('GET', objectPath(name, '/logs')), [name], LOOK_MS)
+  const { value } = useLoaded(() => ask('GET', objectPath(name, '/logs')), [name], POLL_MS)
   const lines: readonly Json[] = value?.body.lines ?? []
   return (
     <Card title="Log at this node">

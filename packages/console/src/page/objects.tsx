@@ -182,16 +182,16 @@ function byKey(one: Listed, other: Listed): number {
   return Number(a > b) - Number(a < b)
 }
 
-async function listKeys(isOrdered: boolean, prefix: string, most: number): Promise<Keys> {
+async function listKeys(isOrdered: boolean, prefix: string, max: number): Promise<Keys> {
   const found: Keys = { keys: [], unread: [] }
   let next: string | undefined = ''
   let keys = found.keys
   let unread = found.unread
-  while (next !== undefined && keys.length < most) {
+  while (next !== undefined && keys.length < max) {
     const query = new URLSearchParams({
       prefix,
       after: next,
-      limit: String(Math.min(1_000, most - keys.length))
+      limit: String(Math.min(1_000, max - keys.length))
     })
     const { body } = await ask('GET', `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`)
     keys = [...keys, ...body.keys.map((listed: Listed) => ({ ...listed, key: keyIn(isOrdered, listed.key) }))]

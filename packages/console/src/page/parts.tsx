@@ -1,5 +1,5 @@
 // UI components shared by the console's sections.
-import type { Drawn } from '@halley/drawing'
+import type { SvgElement } from '@halley/drawing'
 import { type ComponentChildren, createContext, Fragment, h, type VNode } from 'preact'
 import { useContext, useEffect, useRef } from 'preact/hooks'
 import type { ApiError } from './api.ts'
@@ -139,7 +139,7 @@ export function Meter(props: {
 }
 
 /** A drawing as elements of the page. */
-export function Drawing({ drawn }: { readonly drawn: Drawn }): VNode {
+export function Drawing({ drawn }: { readonly drawn: SvgElement }): VNode {
   return h(
     drawn.name,
     drawn.attributes,

@@ -3,10 +3,10 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 import type { ApiError, Json } from './api.ts'
-import { Courier } from './courier.ts'
 import { Editor } from './editor.tsx'
 import { Card, OrderedBox, Problem, Value } from './parts.tsx'
 import { duration, jsonText } from './text.ts'
+import { WorkerClient } from './worker-client.ts'
 
 const OBJECT = `// A list that everybody may add to, on both sides of a split network.
 export default {
@@ -52,7 +52,7 @@ const ORDERED_STORY: readonly Step[] = [
 /** The pause between two steps, so that the user can read. */
 const READING_MS = 1_400
 
-interface Happened {
+interface HistoryEntry {
   readonly ms: number
   readonly text: string
   readonly answer: PlayAnswer
@@ -60,16 +60,16 @@ interface Happened {
 
 export function Play() {
   const [world, setWorld] = useState<World>()
-  const [happened, setHappened] = useState<readonly Happened[]>([])
+  const [happened, setHappened] = useState<readonly HistoryEntry[]>([])
   const [busy, setBusy] = useState(false)
   const [fault, setFault] = useState<PlayAnswer['error']>()
   const [code, setCode] = useState(OBJECT)
   const [value, setValue] = useState(putOf(0))
   const puts = useRef(0)
-  const courier = useRef<Courier<Step, PlayAnswer>>(undefined)
+  const workerClient = useRef<WorkerClient<Step, PlayAnswer>>(undefined)
 
   const take = useCallback(async (step: Step) => {
-    const answer = await courier.current?.ask(step, ({ world }) => setWorld(world))
+    const answer = await workerClient.current?.ask(step, ({ world }) => setWorld(world))
     if (answer === undefined) return
     setWorld(answer.world)
     // The worker itself has failed.
@@ -86,11 +86,11 @@ export function Play() {
     setBusy(false)
   }
   useEffect(() => {
-    const made = new Courier<Step, PlayAnswer>(WORLD)
-    courier.current = made
+    const made = new WorkerClient<Step, PlayAnswer>(WORLD)
+    workerClient.current = made
     void take({ do: 'begin', code: OBJECT })
     return () => {
-      courier.current = undefined
+      workerClient.current = undefined
       made.end()
     }
   }, [take])

@@ -7,7 +7,7 @@ import type { Call, CallResult, Failed, Finished, Invocation, Sandbox } from '@h
 /** Id of the single node. */
 export const NODE = 'try'
 
-export interface Answered {
+export interface AnsweredCall {
   readonly call: Call
   readonly result: CallResult
 }
@@ -15,12 +15,16 @@ export interface Answered {
 export interface Ended {
   readonly outcome: Finished | Failed
   /** The calls of the handler, in order. */
-  readonly calls: readonly Answered[]
+  readonly calls: readonly AnsweredCall[]
 }
 
 /** @param signed the code may address other keys, as if an operator had signed it */
-export async function runToItsEnd(sandbox: Sandbox, invocation: Invocation, signed: boolean): Promise<Ended> {
-  const calls: Answered[] = []
+export async function runToCompletion(
+  sandbox: Sandbox,
+  invocation: Invocation,
+  signed: boolean
+): Promise<Ended> {
+  const calls: AnsweredCall[] = []
   const others = new Map<string, Value>()
   let outcome = await sandbox.invoke(invocation)
   while (outcome.ok && outcome.chain !== undefined) {

@@ -22,7 +22,7 @@ import type {
   Sandbox,
   SandboxEvent
 } from '@halley/sandbox'
-import { type Answered, type Ended, NODE, runToItsEnd } from './network.ts'
+import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
 import { runOrdered, trialRefusal } from './ordered.ts'
 import type { Warning } from './warnings.ts'
 
@@ -74,7 +74,7 @@ export async function runEvent(
   const invoke = (invocation: Pick<Invocation, 'event' | 'state'>) =>
     trial.ordered === true
       ? runOrdered(sandbox, { ...common, ...invocation })
-      : runToItsEnd(sandbox, { ...common, ...invocation }, trial.signed === true)
+      : runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true)
   if (event === 'put') return invoke({ ...given, event: eventOf('put', trial, payload) })
   const loaded = await invoke({ ...given, event: eventOf('load', trial, undefined) })
   if (event === 'load' || !loaded.outcome.ok) return loaded
@@ -128,7 +128,7 @@ export function sharesOf(outcome: Finished | Failed, code: string, limits: Objec
 /** A trial's result, as JSON. */
 export function trialJson(
   { decision, state, local, reply, actions, handlers, usage }: Finished,
-  calls: readonly Answered[],
+  calls: readonly AnsweredCall[],
   limits: Limits
 ): object {
   return {

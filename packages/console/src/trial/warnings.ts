@@ -23,7 +23,7 @@ export interface Warning {
   readonly column?: number
 }
 
-interface Found {
+interface Finding {
   readonly message: string
   readonly at?: Node | undefined
 }
@@ -86,7 +86,7 @@ const HANDLERS = [
 ]
 
 /** Functions whose names look like that of a handler, but are not. */
-function misnamed({ syntax, members }: Module, handlers: readonly string[]): Found[] {
+function misnamed({ syntax, members }: Module, handlers: readonly string[]): Finding[] {
   const functions = [...members]
     .filter(([, member]) => isFunction(syntax.resolve(member)))
     .map(([name]) => name)
@@ -104,7 +104,7 @@ function misnamed({ syntax, members }: Module, handlers: readonly string[]): Fou
 }
 
 /** Changes that handlers make to variables of the module, or of a function that ran while the module was loaded. */
-function forgottenChanges(module: Module): Found[] {
+function forgottenChanges(module: Module): Finding[] {
   const { syntax } = module
   const running = runByHandlers(module)
   const isRunning = (node: Node | undefined) => node !== undefined && running.has(idOf(node))
@@ -176,7 +176,7 @@ function isState(module: Module, owner: Node | undefined): boolean {
   )
 }
 
-function arrowsWithThis({ syntax, members }: Module): Found[] {
+function arrowsWithThis({ syntax, members }: Module): Finding[] {
   return [...members].flatMap(([name, member]) => {
     const arrow = syntax.resolve(member)
     if (arrow.name !== 'ArrowFunction') return []
@@ -187,7 +187,7 @@ function arrowsWithThis({ syntax, members }: Module): Found[] {
 }
 
 /** An onGet that changes the object, by itself or through the object's own methods, and never checks whether it runs for a watcher. */
-function changingGet(module: Module): Found[] {
+function changingGet(module: Module): Finding[] {
   const { syntax, members } = module
   const isWord = (node: Node, word: string) =>
     node.firstChild === null && syntax.text(node).replace(/['"]/g, '') === word
@@ -224,7 +224,7 @@ const CHANGING_GET =
   'onGet changes the object without looking at caller.watching: a watcher gets the answer, but the change is discarded. If the answer uses something up, refuse watchers'
 
 /** `null` refuses in the other handlers, but lets a delete through. */
-function nullFromDelete({ syntax, members }: Module): Found[] {
+function nullFromDelete({ syntax, members }: Module): Finding[] {
   const member = members.get('onDelete')
   if (member === undefined) return []
   const handler = syntax.resolve(member)
@@ -241,7 +241,7 @@ function nullFromDelete({ syntax, members }: Module): Found[] {
 }
 
 /** Instances with private fields that go into the state, which keeps only public data. */
-function privateFields(module: Module): Found[] {
+function privateFields(module: Module): Finding[] {
   const { syntax, members } = module
   const data = [...members.values()]
     .map((member) => syntax.resolve(member))
@@ -259,7 +259,7 @@ function privateFields(module: Module): Found[] {
   })
 }
 
-function localeArguments({ syntax }: Module): Found[] {
+function localeArguments({ syntax }: Module): Finding[] {
   return [...descendants(syntax.root)].flatMap((node) => {
     const method = syntax.methodCall(node)?.method ?? ''
     const own = method === 'localeCompare' ? 1 : /^toLocale(?:Date|Time)?String$/.test(method) ? 0 : undefined

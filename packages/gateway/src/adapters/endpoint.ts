@@ -1,11 +1,11 @@
 // What the three adapters of one listening address share.
 import type { ServerResponse } from 'node:http'
-import type { Gate } from '../admission/admit.ts'
+import type { AdmissionRules } from '../admission/admit.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'
 import type { Metrics } from '../monitoring/metrics.ts'
 import type { RouteTable } from '../routes/table.ts'
 
-export interface Endpoint extends Gate {
+export interface Endpoint extends AdmissionRules {
   readonly routes: RouteTable
   readonly metrics: Pick<Metrics, 'answered'>
   /** Generates an id for a request. */

@@ -10,7 +10,7 @@ import type { CheckPage, SetHeader } from './foreign-pages.ts'
 import type { Credential, Right, Tokens } from './tokens.ts'
 
 /** The rules of one listening address. */
-export interface Gate {
+export interface AdmissionRules {
   readonly isStopping: () => boolean
   readonly checkPage: CheckPage
   /** The current tokens. Undefined if clients need none. */
@@ -21,7 +21,7 @@ export interface Gate {
 }
 
 /** An HTTP request whose headers have not been checked yet. */
-interface Unchecked {
+interface UncheckedRequest {
   readonly request: IncomingMessage
   readonly response: ServerResponse
   /** The client's address. Behind a proxy it has to be parsed from X-Forwarded-For. */
@@ -37,10 +37,10 @@ interface Unchecked {
  * @throws the reason for a refusal
  */
 export function admit(
-  gate: Gate,
+  gate: AdmissionRules,
   about: RouteDescription | undefined,
   credential: Credential,
-  http?: Unchecked
+  http?: UncheckedRequest
 ): Answer | undefined {
   const { tokens, connections } = gate
   const needed = about?.right ?? 'none'
@@ -61,7 +61,7 @@ export function admit(
 }
 
 /** @throws GatewayError ADMIN_ONLY */
-export function checkPublic({ isPublic }: Gate, needed: Right | 'none'): void {
+export function checkPublic({ isPublic }: AdmissionRules, needed: Right | 'none'): void {
   if (isPublic && (needed === 'monitor' || needed === 'operate'))
     throw new GatewayError('ADMIN_ONLY', 'this address serves only objects; ask the one of --http-admin')
 }
@@ -69,7 +69,7 @@ export function checkPublic({ isPublic }: Gate, needed: Right | 'none'): void {
 /** Keeps an HTTP connection open only while its token is valid, and ends a request that loses its right before it is answered. */
 function bindToToken(
   connections: Connections,
-  { request, response, setHeader }: Unchecked,
+  { request, response, setHeader }: UncheckedRequest,
   needed: Right | 'none',
   credential: Credential,
   tokens: () => Tokens
@@ -107,7 +107,7 @@ function idleRecheck(
  */
 function takeSeat(
   connections: Connections,
-  { request, ip, setHeader }: Unchecked,
+  { request, ip, setHeader }: UncheckedRequest,
   needed: Right | 'none'
 ): void {
   const connection = connections.of(request.socket)

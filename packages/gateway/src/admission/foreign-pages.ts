@@ -22,7 +22,7 @@
 // None of this keeps out other programs, which can send any header. Tokens do (tokens.ts).
 import type { IncomingMessage } from 'node:http'
 import { isIPv4, type Socket } from 'node:net'
-import { bareText } from '@halley/model'
+import { trimPasted } from '@halley/model'
 import type { Answer } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 import type { RouteDescription } from '../routes/description.ts'
@@ -120,7 +120,7 @@ function allowOrigin(
 }
 
 function nameInOption(text: string): string | undefined {
-  return normalizeHost(bareText(text).replace(/^https?:\/\/([^/]*)\/?$/i, '$1'))
+  return normalizeHost(trimPasted(text).replace(/^https?:\/\/([^/]*)\/?$/i, '$1'))
 }
 
 function isOwnName(

@@ -20,7 +20,7 @@ import { HalleyError } from 'halley'
 import { clientAddress, type IsProxy } from '../admission/proxies.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import { greatest, Holdings } from './holdings.ts'
+import { BySource, maxBy } from './by-source.ts'
 import type { Incidents } from './incidents.ts'
 import { type Stranger, Strangers } from './strangers.ts'
 
@@ -63,8 +63,8 @@ export class Connections {
   readonly #options: ConnectionOptions
   readonly #all = new Set<Connection>()
   readonly #bySocket = new WeakMap<Socket, Connection>()
-  readonly #seated = new Holdings<Connection>()
-  readonly #lobby = new Holdings<Connection>()
+  readonly #seated = new BySource<Connection>()
+  readonly #lobby = new BySource<Connection>()
   readonly #strangers = new Strangers<Connection>((connection, why) => this.drop(connection, why))
   #hasLoggedFull = false
 
@@ -161,7 +161,7 @@ export class Connections {
     const largest = this.#seated.largest()
     // With a difference of only one, two sources would keep taking the seat from each other.
     if (largest.size > this.#seated.countOf(connection.source) + 1) {
-      const leastBusy = greatest(largest, ({ requests }) => -requests) as Connection
+      const leastBusy = maxBy(largest, ({ requests }) => -requests) as Connection
       this.drop(leastBusy, `it has ${largest.size} of ${allowed} connections, and another address needs one`)
       this.seatIfFree(connection)
       return
@@ -180,7 +180,7 @@ export class Connections {
   seatIfFree(connection: Connection): boolean {
     if (connection.isSeated || connection.isClosed) return true
     if (!this.#hasSeat()) {
-      const idle = greatest(this.#all, ({ isSeated, requests, lastMs }) =>
+      const idle = maxBy(this.#all, ({ isSeated, requests, lastMs }) =>
         isSeated && requests === 0 ? -lastMs : Number.NEGATIVE_INFINITY
       ) as Connection
       if (!idle.isSeated || idle.requests > 0 || steadyMs() - idle.lastMs < GATEWAY_LIMITS.idleMs)
@@ -202,8 +202,8 @@ export class Connections {
     connection.bytes += bytes
     memory.add(connection.source, bytes)
     while (bytes > 0 && memory.isExceeded) {
-      const [source] = greatest(memory.held, ([, held]) => held) ?? []
-      const largest = greatest(this.#all, (each) => (each.source === source ? each.bytes : 0)) as Connection
+      const [source] = maxBy(memory.held, ([, held]) => held) ?? []
+      const largest = maxBy(this.#all, (each) => (each.source === source ? each.bytes : 0)) as Connection
       this.drop(largest, 'its requests and unread answers hold more than its share of the memory')
     }
   }
@@ -287,7 +287,7 @@ export class Connections {
     return this.#seated.size < this.#options.counts.allowed
   }
 
-  #placeOf({ isSeated }: Connection): Holdings<Connection> {
+  #placeOf({ isSeated }: Connection): BySource<Connection> {
     return isSeated ? this.#seated : this.#lobby
   }
 }

@@ -1,7 +1,7 @@
 // Charges the bodies of HTTP requests and answers to their connection (connections.ts), and exposes the connection limits as metrics.
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import type { Figure } from '../monitoring/metrics.ts'
+import type { ExternalMetric } from '../monitoring/metrics.ts'
 import type { ConnectionOptions, Connections } from './connections.ts'
 
 export function chargeMemory(app: FastifyInstance, connections: Connections): void {
@@ -29,11 +29,11 @@ export function chargeMemory(app: FastifyInstance, connections: Connections): vo
   })
 }
 
-export function connectionFigures({
+export function connectionMetrics({
   counts,
   errors,
   drops
-}: Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>): readonly Figure[] {
+}: Pick<ConnectionOptions, 'counts' | 'errors' | 'drops'>): readonly ExternalMetric[] {
   return [
     {
       name: 'http_connections',

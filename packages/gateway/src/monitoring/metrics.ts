@@ -7,7 +7,7 @@ import manifest from '../../package.json' with { type: 'json' }
 import type { LastHour } from './last-hour.ts'
 
 /** A metric from another part of the process. It is exposed as `halley_NAME`, or `halley_NAME_total` for a counter. */
-export interface Figure {
+export interface ExternalMetric {
   readonly name: string
   readonly help: string
   /** A counter starts at 0 and only increases. */
@@ -23,7 +23,7 @@ export interface Metrics {
   /** Records an error answer. */
   failed(code: string): void
   /** Registers more metrics. */
-  show(figures: readonly Figure[]): void
+  show(figures: readonly ExternalMetric[]): void
 }
 
 /** @param hour also records each answer */
@@ -311,8 +311,8 @@ function addHints(figures: Figures, node: HalleyNode): void {
     'how full the room for hints is, 0 to 1: that of all nodes together, or that of the node with the most, whichever is fuller',
     () => {
       const { copies, allowed, kept } = node.hints()
-      const most = kept[0]?.copies ?? 0
-      return Math.max(copies / allowed.copies, most / allowed.copiesOfOneHome)
+      const max = kept[0]?.copies ?? 0
+      return Math.max(copies / allowed.copies, max / allowed.copiesOfOneHome)
     }
   )
 }

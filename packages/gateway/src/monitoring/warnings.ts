@@ -5,7 +5,7 @@ import type { HalleyNode } from 'halley'
 import type { Certificate } from '../admission/certificate.ts'
 import type { Reloaded } from '../admission/reloaded.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import type { Figure } from './metrics.ts'
+import type { ExternalMetric } from './metrics.ts'
 
 type Current = () => Certificate | undefined
 
@@ -65,7 +65,7 @@ function expiryWarning(certificate: Certificate | undefined): string | undefined
   return `the TLS certificate ${leftMs > 0 ? 'expires' : 'expired'} on ${at}; replace the file of --tls-cert, which needs no restart`
 }
 
-export function expiryFigure(certificate: Current): Figure {
+export function expiryMetric(certificate: Current): ExternalMetric {
   return {
     name: 'tls_certificate_expiry_timestamp_seconds',
     help: 'when the certificate of `--tls-cert` expires, in seconds since 1970; 0 without one',

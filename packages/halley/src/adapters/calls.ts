@@ -27,7 +27,7 @@ export function callOf(action: Waiting['actions'][number]): Call {
 }
 
 /** @param whereabouts the addresses of nodes, if known */
-export function resultOf(result: CallResult, whereabouts?: () => Whereabouts): SandboxResult {
+export function resultOf(result: CallResult, whereabouts?: () => NodeAddresses): SandboxResult {
   const { id } = result
   if (result.ok) return { id, ok: true, ...answerOf(result.answer, whereabouts) }
   const { code, message } = result.failure
@@ -35,7 +35,7 @@ export function resultOf(result: CallResult, whereabouts?: () => Whereabouts): S
 }
 
 // Without a value the promise is resolved with undefined.
-function answerOf(answer: CallAnswer, whereabouts: (() => Whereabouts) | undefined): { value?: Value } {
+function answerOf(answer: CallAnswer, whereabouts: (() => NodeAddresses) | undefined): { value?: Value } {
   if ('absent' in answer) return {}
   if ('value' in answer) return { value: decodeValue(answer.value, 'the answer') }
   if ('nodes' in answer) return { value: describeNodes(answer.nodes, whereabouts) }
@@ -53,13 +53,13 @@ function nodeAnswer(answer: NodeAnswer): Value {
  * IP addresses of nodes by their ids, as this node reaches them. Handlers get them with the nodes, so that an object can choose nodes that
  * do not fail together.
  */
-export type Whereabouts = ReadonlyMap<string, string>
+export type NodeAddresses = ReadonlyMap<string, string>
 
 /** @param own this node; its address is empty if it is unknown */
-export function whereaboutsOf(
+export function nodeAddressesOf(
   peers: readonly PeerView[],
   own: { readonly id: string; readonly address: string }
-): Whereabouts {
+): NodeAddresses {
   const known = peers.flatMap(({ id, addresses }): [string, string][] => {
     // The address of a relay is not that of the node behind it.
     const own = addresses.filter((multiaddr) => !multiaddr.includes('/p2p-circuit'))
@@ -70,7 +70,7 @@ export function whereaboutsOf(
 }
 
 /** Nodes as handlers see them. */
-export function describeNodes(ids: readonly string[], whereabouts: (() => Whereabouts) | undefined): Value {
+export function describeNodes(ids: readonly string[], whereabouts: (() => NodeAddresses) | undefined): Value {
   const known = whereabouts?.()
   return ids.map((id): Value => {
     const address = known?.get(id)

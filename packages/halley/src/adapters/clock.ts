@@ -35,7 +35,7 @@ export class Alarm {
   }
 
   /** The next deadline may have changed. */
-  look(): void {
+  check(): void {
     if (this.#lookup !== undefined) return
     this.#lookupSince = steadyNow()
     this.#lookup = setImmediate(() => {
@@ -88,7 +88,7 @@ const LATE_MS = 20
 /**
  * Detects that the process was paused: it was stopped or swapped out, or its machine was paused.
  *
- * When the process resumes, the first event may be a message and not the timer. So `look` is called before each input as well.
+ * When the process resumes, the first event may be a message and not the timer. So `check` is called before each input as well.
  */
 export class PauseDetector {
   readonly #resumed: () => void
@@ -100,10 +100,10 @@ export class PauseDetector {
   /** @param resumed called when the process resumes */
   constructor(resumed: () => void) {
     this.#resumed = resumed
-    this.stop = every(HEARTBEAT_MS, () => this.look())
+    this.stop = every(HEARTBEAT_MS, () => this.check())
   }
 
-  look(): void {
+  check(): void {
     const [steady, wall] = [steadyMs(), wallMs()]
     // While a machine sleeps, the monotonic clock may stop, too.
     const passed = Math.max(steady - this.#steadyAt, wall - this.#wallAt)

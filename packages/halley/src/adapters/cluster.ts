@@ -1,8 +1,8 @@
 // The node's cluster settings: the operator's options, and the stored cluster id. packages/network/src/cluster decides who belongs to the
 // cluster.
 import { decodeMessage, EMPTY_RECORD, encodeMessage, type Membership, ModelError } from '@halley/model'
-import { isName, type Kept, NAME_CHARACTERS, NO_ID, SECRETS_AT_MOST } from '@halley/network'
-import { type Beginnings, type NodeOptions, standingOf } from '@halley/node'
+import { isName, MAX_SECRETS, NAME_CHARACTERS, NO_ID, type StoredCluster } from '@halley/network'
+import { type Beginnings, type NodeOptions, ringStatusOf } from '@halley/node'
 import { type Storage, StorageError } from '@halley/storage'
 import { HalleyError } from '../errors.ts'
 import type { CreateNodeOptions } from '../options.ts'
@@ -35,7 +35,7 @@ export interface ClusterInit {
   /** The stored membership of the ring. */
   readonly known: Membership | undefined
   /** Called with what the node knows of its cluster, at the start and after each change. */
-  readonly onKept: (kept: Kept) => void
+  readonly onKept: (kept: StoredCluster) => void
   /** Called if the disk refuses to store that. The node keeps running. */
   readonly onFailure: () => void
 }
@@ -57,7 +57,7 @@ export async function clusterOptions({
   const { n, r, w } = chosen.quorum
   const members = (known?.members ?? []).flatMap(({ id }) => (id === self ? [] : id))
   const others = new Set([...book.nodes.keys(), ...members])
-  const keep = async (kept: Kept): Promise<void> => {
+  const keep = async (kept: StoredCluster): Promise<void> => {
     onKept(kept)
     try {
       const value = new TextEncoder().encode(JSON.stringify(kept))
@@ -68,7 +68,7 @@ export async function clusterOptions({
     }
   }
   // A node that has left its ring, and is started without one, may join any cluster.
-  const hasLeft = chosen.placement === 'xor' && standingOf(known, self) === 'left'
+  const hasLeft = chosen.placement === 'xor' && ringStatusOf(known, self) === 'left'
   const kept = (hasLeft ? undefined : read(storage)) ?? unknownCluster(!hasLeft && others.size > 0)
   // Stored before the address book gets its first entry: from then on, a folder without this note counts as one of the first release.
   await keep(kept)
@@ -88,7 +88,11 @@ export async function clusterOptions({
  * A node that has never shared its id made it up itself, whichever version it ran then. If it was told to join others, it did so only
  * because they were out of reach, and their cluster has a founder already.
  */
-export function beginningsOf({ id, maker, isShared }: Kept, self: string, isJoining: boolean): Beginnings {
+export function beginningsOf(
+  { id, maker, isShared }: StoredCluster,
+  self: string,
+  isJoining: boolean
+): Beginnings {
   if (isShared) return { founder: maker, isAlone: false }
   return { founder: id === undefined || isJoining ? undefined : self, isAlone: true }
 }
@@ -101,12 +105,12 @@ export async function forgetMaker(storage: Storage, self: string): Promise<void>
 }
 
 /** A folder of the first release has addresses of other nodes, but no cluster id. */
-function unknownCluster(isOfFirstRelease: boolean): Kept {
+function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
   return isOfFirstRelease ? { id: NO_ID, former: [], isShared: true } : { former: [], isShared: false }
 }
 
 /** Undefined if nothing is stored, or if it is damaged. */
-function read(storage: Storage): Kept | undefined {
+function read(storage: Storage): StoredCluster | undefined {
   try {
     const bytes = storage.read('meta', KEY)
     return bytes === undefined ? undefined : JSON.parse(new TextDecoder().decode(bytes))
@@ -124,8 +128,7 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
   // Untyped JavaScript programs may pass a single secret instead of a list.
   const texts = [secrets].flat().map(bareSecret)
   if (texts.includes('')) throw invalid('the secret is empty')
-  if (texts.length > SECRETS_AT_MOST)
-    throw invalid(`${texts.length} secrets; at most ${SECRETS_AT_MOST} are allowed`)
+  if (texts.length > MAX_SECRETS) throw invalid(`${texts.length} secrets; at most ${MAX_SECRETS} are allowed`)
   if (secretOptional && texts.length === 0) throw invalid('a secret that is optional has to be given, too')
   return { ...(name === undefined ? {} : { name }), secrets: texts, secretOptional }
 }

@@ -17,7 +17,7 @@ const KEY_PREFIX = `debt${SEPARATOR}`
 const KEYS_END = 'debt\u0001'
 
 /** Executes `storage.owe`. If the disk refuses, the debts are forgiven at the next start, and `onUnwritten` is called. */
-export function owe(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
+export function storeDebts(storage: Storage, debts: readonly Debt[], onUnwritten: () => void): void {
   storage.write(debts.map(changeOf)).catch((error: unknown) => {
     if (!(error instanceof StorageError)) throw error
     onUnwritten()
@@ -25,7 +25,7 @@ export function owe(storage: Storage, debts: readonly Debt[], onUnwritten: () =>
 }
 
 /** The debts that an earlier run has stored. */
-export function owed(storage: Storage, onCorrupt: () => void): Input {
+export function loadDebts(storage: Storage, onCorrupt: () => void): Input {
   const debts: Debt[] = []
   for (const { key, value } of storage.scan('meta', {
     after: bytesOf(KEY_PREFIX),

@@ -1,7 +1,7 @@
 // Prepares a database that is a backup, or a copy of a data folder. The node may have continued after the copy was taken. Replicated
 // records catch up from the other homes, but nothing brings the replica-local state (`local`) up to date, so handlers begin without it.
 import {
-  holdingsOf,
+  bytesByOwner,
   indexKey,
   indexValue,
   keyFromBytes,
@@ -10,14 +10,14 @@ import {
   withoutState
 } from '@halley/model'
 import { type Change, type Storage, StorageError } from '@halley/storage'
-import type { Said } from '../health/watch.ts'
+import type { UntimedEvent } from '../health/event-monitor.ts'
 import { readCopy } from './disk.ts'
 
 /** Changes in one write. */
 const BATCH = 1_000
 
 /** Removes `local` from all objects, and logs that. Idempotent, so the process may end at any time. */
-export async function dropLocals(storage: Storage, say: (event: Said) => void): Promise<void> {
+export async function dropLocals(storage: Storage, say: (event: UntimedEvent) => void): Promise<void> {
   const changes: Change[] = []
   let objects = 0
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) =>
@@ -52,7 +52,7 @@ function recounted(storage: Storage, name: Uint8Array, local: Uint8Array): Chang
     const value = storage.read('index', key)
     const entry = value && readIndexEntry(key, value)
     if (entry === undefined) return []
-    return [{ space: 'index', key, value: indexValue({ ...entry, held: holdingsOf(record, local) }) }]
+    return [{ space: 'index', key, value: indexValue({ ...entry, held: bytesByOwner(record, local) }) }]
   } catch (error) {
     // A damaged copy is reported and replaced when it is first read.
     if (error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE'))

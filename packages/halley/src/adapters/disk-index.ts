@@ -55,7 +55,7 @@ export function list(storage: Storage, { id, listing }: List): Input {
   return { type: 'storage.listed', id, page: scanPage(storage, listing) }
 }
 
-function scanPage(storage: Storage, { n, regions, after, most, goneBy }: List['listing']): Page {
+function scanPage(storage: Storage, { n, regions, after, max, goneBy }: List['listing']): Page {
   const resumeAfter = after === undefined ? undefined : indexKey(n, after)
   const keys: IndexEntry[] = []
   let left = MAX_SCANNED
@@ -67,7 +67,7 @@ function scanPage(storage: Storage, { n, regions, after, most, goneBy }: List['l
       const entry = readIndexEntry(key, value)
       if (entry === undefined) continue
       if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
-      if (keys.length >= most || --left <= 0) return { keys, more: entry.key }
+      if (keys.length >= max || --left <= 0) return { keys, more: entry.key }
     }
   }
   return { keys }

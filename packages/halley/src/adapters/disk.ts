@@ -19,7 +19,7 @@ import type { Effect, Input } from '@halley/node'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import { recentCopies } from '../caches/recent-copies.ts'
 import type { Counters } from '../counters.ts'
-import { owed } from './debts.ts'
+import { loadDebts } from './debts.ts'
 import { list, markOf, noteN } from './disk-index.ts'
 
 type Store = Extract<Effect, { type: 'storage.store' }>['store']
@@ -29,8 +29,8 @@ type UptimeRecord = Extract<Effect, { type: 'storage.remember' }>['uptime']
 /** Answers `storage.load`. @param fresh reads the disk even if the copy is in the cache */
 export function load(storage: Storage, key: Key, fresh = false): Input {
   const recent = recentCopies(storage)
-  const known = fresh ? undefined : recent.get(key)
-  if (known !== undefined) return { type: 'storage.loaded', key, copy: known }
+  const cached = fresh ? undefined : recent.get(key)
+  if (cached !== undefined) return { type: 'storage.loaded', key, copy: cached }
   try {
     const name = keyBytes(key)
     const bytes = storage.read('record', name)
@@ -51,8 +51,8 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
 
 // Most databases have no `local` at all. Then no load has to look for it.
 function hasLocals(storage: Storage): boolean {
-  const known = locals.get(storage)
-  if (known !== undefined) return known
+  const cached = locals.get(storage)
+  if (cached !== undefined) return cached
   const has = storage.count('local') > 0
   locals.set(storage, has)
   return has
@@ -152,7 +152,7 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
 }
 
 /** Executes `storage.remember`. A refusal is ignored: a disk that refuses this refuses requests as well, which report it. */
-export function remember(storage: Storage, uptime: UptimeRecord): void {
+export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
   const value = new Uint8Array(16)
   const view = new DataView(value.buffer)
   view.setFloat64(0, uptime.since)
@@ -171,7 +171,7 @@ const UPTIME = new TextEncoder().encode('attendance')
 const ABSENCE = new TextEncoder().encode('absence')
 
 /** Without these entries a database is refused: it could issue dots twice, or answer for writes that it has missed. */
-export const VITAL_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, ABSENCE]
+export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, ABSENCE]
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
@@ -226,16 +226,22 @@ function failureOf(error: unknown): Failure {
 }
 
 export type Read = Extract<Effect, { type: 'storage.load' | 'storage.list' | 'storage.wakes' }>
-type Wakes = Pick<Extract<Effect, { type: 'storage.wakes' }>, 'after' | 'most'>
+type Wakes = Pick<Extract<Effect, { type: 'storage.wakes' }>, 'after' | 'max'>
 
 /** Timers that the node gets at the start. */
 const FIRST_PAGE = 1_000
 
 /** What the node has to know before it serves requests: hints, debts and the next timers. */
-export function* known({ storage, counters }: { storage: Storage; counters: Counters }): Iterable<Input> {
+export function* startupInputs({
+  storage,
+  counters
+}: {
+  storage: Storage
+  counters: Counters
+}): Iterable<Input> {
   yield* hintsOf(storage, () => counters.add('corruptHints'))
-  yield owed(storage, () => counters.add('corruptDebts'))
-  yield upcoming(storage, { most: FIRST_PAGE })
+  yield loadDebts(storage, () => counters.add('corruptDebts'))
+  yield upcoming(storage, { max: FIRST_PAGE })
 }
 
 /** Answers effects that read the storage. */
@@ -251,9 +257,9 @@ export function read(storage: Storage, effect: Read): Input {
 }
 
 // The next timers. Corrupt entries are skipped.
-function upcoming(storage: Storage, { after, most }: Wakes): Input {
+function upcoming(storage: Storage, { after, max }: Wakes): Input {
   const where = after === undefined ? {} : { after: wakeKey(after) }
-  const entries = [...storage.scan('timer', { ...where, limit: most, onCorrupt: () => {} })]
+  const entries = [...storage.scan('timer', { ...where, limit: max, onCorrupt: () => {} })]
   const wakes = entries.map(({ key }) => readWake(key)).filter((wake) => wake !== undefined)
-  return { type: 'storage.upcoming', wakes, last: entries.length < most }
+  return { type: 'storage.upcoming', wakes, last: entries.length < max }
 }

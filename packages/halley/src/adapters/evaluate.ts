@@ -20,8 +20,8 @@ import {
   NO_LOCAL,
   type Outcome,
   type Resumption,
-  runsAgain,
-  type Waiting
+  type Waiting,
+  willBeRerun
 } from '@halley/objects'
 import type {
   CallResult,
@@ -34,7 +34,7 @@ import type { GetCache } from '../caches/get-cache.ts'
 import { type Counters, countInvocation } from '../counters.ts'
 import type { Logs } from '../logs.ts'
 import type { Operators } from '../operators.ts'
-import { callOf, describeNodes, resultOf, type Whereabouts, whereaboutsOf } from './calls.ts'
+import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
 import { outcomeOf, refused, usageOf } from './outcomes.ts'
 
 /** What handlers may know about the node that runs them. */
@@ -46,7 +46,7 @@ export interface NodeFacts {
   /** Whose code may address other keys. Absent: nobody's. */
   readonly operators?: Operators | undefined
   /** The addresses of other nodes. Absent: unknown. */
-  readonly whereabouts?: (() => Whereabouts) | undefined
+  readonly whereabouts?: (() => NodeAddresses) | undefined
   /** Stores what handlers log. Absent: nothing is stored. */
   readonly logs?: Logs | undefined
   /** The cache of gets. Absent: every handler runs. */
@@ -75,14 +75,14 @@ export function run(
   const asked = effect.type === 'sandbox.invoke' ? effect.invocation : effect.resumption
   const coordinates = node.peers.coordinates.own
   const id = network.self
-  const whereabouts = (): Whereabouts => whereaboutsOf(network.peers(), { id, address })
+  const whereabouts = (): NodeAddresses => nodeAddressesOf(network.peers(), { id, address })
   const invocation = 'chain' in asked ? asked.invocation : asked
   const { event } = invocation
   const since = steadyMs()
   const answer = (outcome: Outcome | Waiting): Input => {
     counters.timings.add('handler', event, steadyMs() - since)
     if (!('chain' in outcome)) {
-      const code = outcome.ok || runsAgain(invocation, outcome) ? undefined : outcome.failure.code
+      const code = outcome.ok || willBeRerun(invocation, outcome) ? undefined : outcome.failure.code
       countInvocation(counters, event, code)
       counters.add('instructions', outcome.usage.instructions)
     }
@@ -173,7 +173,7 @@ function translateOutcome(
     return 'chain' in waits ? waits : logRefusal(invocation, node, waits)
   }
   const translated = outcomeOf(outcome, invocation)
-  if (runsAgain(invocation, translated)) return translated
+  if (willBeRerun(invocation, translated)) return translated
   // Only an ordered object gets here with `local` withheld. The log is all that the author of a timer sees of this.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })

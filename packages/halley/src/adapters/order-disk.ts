@@ -2,7 +2,7 @@
 // notes that they do not know but keep them, so a node can be rolled back and upgraded again without losing its seats.
 import { type Effect, type Input, type OrderChange, type OrderDisk, withoutSeats } from '@halley/node'
 import { type Change, type Storage, StorageError } from '@halley/storage'
-import type { Said } from '../health/watch.ts'
+import type { UntimedEvent } from '../health/event-monitor.ts'
 
 const PREFIX = 'order/'
 
@@ -10,7 +10,7 @@ const PREFIX = 'order/'
 const DAMAGED = new Uint8Array(0)
 
 /** Entries that a scan reads at a time. Most scans want only the first few. */
-const SCANNED = { first: 8, most: 512 }
+const SCANNED = { first: 8, max: 512 }
 
 export function orderDisk(storage: Storage): OrderDisk {
   return {
@@ -27,7 +27,7 @@ export function orderDisk(storage: Storage): OrderDisk {
       for (
         let [after, limit] = [keyOf(span.after), SCANNED.first];
         ;
-        limit = Math.min(4 * limit, SCANNED.most)
+        limit = Math.min(4 * limit, SCANNED.max)
       ) {
         const damaged: Uint8Array[] = []
         let count = 0
@@ -79,7 +79,7 @@ export async function dropSeats(storage: Storage): Promise<number> {
 }
 
 /** The line for the log. */
-export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.foreign' }): Said {
+export function orderEvent(effect: Effect & { type: 'order.damaged' | 'order.foreign' }): UntimedEvent {
   if (effect.type === 'order.damaged')
     return {
       level: 'error',

@@ -12,7 +12,7 @@ import {
   type Usage,
   VALUE_BYTES
 } from '@halley/model'
-import type { Invocation, LateReply, Outcome, TimerAction, Yielded } from '@halley/objects'
+import type { Invocation, LateReply, Outcome, Succeeded, TimerAction } from '@halley/objects'
 import type { Action, Failed, Finished } from '@halley/sandbox'
 
 /** The outcome with encoded values, or a failure if one cannot be encoded. */
@@ -28,7 +28,7 @@ export function outcomeOf(outcome: Finished | Failed, invocation: Invocation): O
   }
 }
 
-function yieldedBy(outcome: Finished, usage: Usage, given: Invocation): Yielded {
+function yieldedBy(outcome: Finished, usage: Usage, given: Invocation): Succeeded {
   // The sandbox has checked the node's limits. The answer to a write travels in a field that does not grow with them.
   const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
   const { decision, stateChanged, localChanged, handlers, reply, actions } = outcome

@@ -1,13 +1,13 @@
 // Logs the faults of peers. A peer can cause thousands a second, so the log gets one line in ten seconds, with the number of suppressed
 // ones.
 import type { NetworkEvents } from '@halley/network'
-import type { Said } from '../health/watch.ts'
+import type { UntimedEvent } from '../health/event-monitor.ts'
 
 const QUIET_MS = 10_000
 
 /** @param now the monotonic clock */
 export function faultLog(
-  say: (said: Said) => void,
+  say: (said: UntimedEvent) => void,
   now: () => number
 ): NonNullable<NetworkEvents['onFault']> {
   let quietUntil = Number.NEGATIVE_INFINITY

@@ -2,7 +2,7 @@
 import { steadyMs } from '@halley/clock'
 import { MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
 import type { Network } from '@halley/network'
-import { type Input, type Node, type NodeOptions, standingOf } from '@halley/node'
+import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/node'
 import type { MemberView, RingView } from '../api.ts'
 import { HalleyError } from '../errors.ts'
 import type { CreateNodeOptions } from '../options.ts'
@@ -12,14 +12,14 @@ import { OWN_VERSION, versionOf } from '../versions.ts'
  * @param records how many records the disk holds
  * @throws HalleyError NODE_LEFT, PLACEMENT_MISMATCH
  */
-export function checkStanding(
+export function checkRingStatus(
   self: string,
   known: Membership | undefined,
   { placement, partitions }: NodeOptions,
   rejoin: boolean,
   records: number
 ): void {
-  const standing = standingOf(known, self)
+  const standing = ringStatusOf(known, self)
   if (placement === 'xor') {
     if (standing === 'new' || standing === 'left') return
     throw new HalleyError(
@@ -65,12 +65,12 @@ export function portsInRing(self: string, known: Membership | undefined): number
   return addresses.slice(0, 1).flatMap((address) => Number(/\/tcp\/(\d+)/.exec(address)?.[1] ?? 0))
 }
 
-const ACQUAINTED_MS = 3_000
+const RING_PEER_WAIT_MS = 3_000
 const POLL_MS = 10
 
 /** Waits a moment until a new node knows another member. Before that it is alone in its ring, and its clients would find nothing. */
-export async function acquainted({ membership }: Node): Promise<void> {
-  const end = steadyMs() + ACQUAINTED_MS
+export async function waitForRingPeer({ membership }: Node): Promise<void> {
+  const end = steadyMs() + RING_PEER_WAIT_MS
   while (membership?.members.length === 1 && steadyMs() < end)
     await new Promise((resolve) => setTimeout(resolve, POLL_MS))
 }

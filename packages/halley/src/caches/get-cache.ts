@@ -9,13 +9,13 @@
 //
 // Budgets: the object is charged as if the handler had run. The node's CPU share is charged only the real cost.
 import { type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
-import type { Invocation, Yielded } from '@halley/objects'
+import type { Invocation, Succeeded } from '@halley/objects'
 
 /** Size of the cache in bytes. */
 const MAX_BYTES = 8 * 1024 * 1024
 
 /** The limit on results of one object, for different callers or payloads. Even the last one is found in half a microsecond. */
-export const MOST_OF_AN_OBJECT = 64
+export const MAX_RESULTS_PER_OBJECT = 64
 
 /** Overhead that is counted for each result, in bytes. */
 const OVERHEAD_BYTES = 1_024
@@ -32,7 +32,7 @@ type Inputs = Pick<
 interface CachedGet {
   readonly given: Inputs
   readonly node: NodeAddress
-  readonly outcome: Yielded
+  readonly outcome: Succeeded
   readonly bytes: number
 }
 
@@ -49,17 +49,17 @@ const TOUCHED_USES = 16
 /** Exported as `Recollections`, with the methods `of` and `note`. */
 export class GetCache {
   readonly #byKey = new LruMap<Key, CachedObject>(Number.POSITIVE_INFINITY)
-  readonly #most: number
+  readonly #max: number
   readonly #onHit: () => void
   #bytes = 0
 
   /**
    * @param found is called for each get that the cache answers
-   * @param most size in bytes
+   * @param max size in bytes
    */
-  constructor(found: () => void = () => undefined, most = MAX_BYTES) {
+  constructor(found: () => void = () => undefined, max = MAX_BYTES) {
     this.#onHit = found
-    this.#most = most
+    this.#max = max
   }
 
   /** Bytes in use. */
@@ -68,7 +68,7 @@ export class GetCache {
   }
 
   /** The cached outcome of an identical invocation, or undefined. */
-  of(invocation: Invocation, node: NodeAddress): Yielded | undefined {
+  of(invocation: Invocation, node: NodeAddress): Succeeded | undefined {
     const object = invocation.event === 'get' ? this.#byKey.peek(invocation.key) : undefined
     if (object === undefined) return undefined
     const { gets } = object
@@ -82,7 +82,7 @@ export class GetCache {
   }
 
   /** Caches the outcome of a repeatable run. */
-  note(invocation: Invocation, node: NodeAddress, outcome: Yielded): void {
+  note(invocation: Invocation, node: NodeAddress, outcome: Succeeded): void {
     if (!isCacheable(invocation, outcome)) return
     const { key } = invocation
     const given = inputsOf(invocation)
@@ -105,8 +105,8 @@ export class GetCache {
     const { gets } = object
     gets.unshift(kept)
     this.#bytes += kept.bytes
-    if (gets.length > MOST_OF_AN_OBJECT) this.#bytes -= (gets.pop() as CachedGet).bytes
-    while (this.#bytes > this.#most) this.#evictOldest()
+    if (gets.length > MAX_RESULTS_PER_OBJECT) this.#bytes -= (gets.pop() as CachedGet).bytes
+    while (this.#bytes > this.#max) this.#evictOldest()
   }
 
   #evictOldest(): void {
@@ -115,7 +115,7 @@ export class GetCache {
   }
 }
 
-function isCacheable({ event, caller }: Invocation, outcome: Yielded): boolean {
+function isCacheable({ event, caller }: Invocation, outcome: Succeeded): boolean {
   if (event !== 'get' || caller.capability !== undefined) return false
   const { stateChanged, localChanged, deleteSelf, timers, replies } = outcome
   return !(stateChanged || localChanged || deleteSelf) && timers === undefined && replies === undefined
@@ -176,7 +176,7 @@ function inputsOf({
   }
 }
 
-function bytesOf({ source, state, local, payload }: Inputs, { reply }: Omit<Yielded, 'micros'>): number {
+function bytesOf({ source, state, local, payload }: Inputs, { reply }: Omit<Succeeded, 'micros'>): number {
   const lengths = [state, local, payload, reply].map((bytes) => bytes?.length ?? 0)
   return lengths.reduce((sum, length) => sum + length, OVERHEAD_BYTES + 2 * source.length)
 }

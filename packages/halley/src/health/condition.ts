@@ -12,7 +12,7 @@ import type { Millis } from '@halley/model'
 const FIRST_WAIT_MS = 5_000
 const LONGEST_WAIT_MS = 3_600_000
 
-export class Condition {
+export class DebouncedCondition {
   readonly #afterMs: Millis
   readonly #calmMs: Millis
   #waitMs: Millis
@@ -39,7 +39,7 @@ export class Condition {
   }
 
   /** @param holds whether it holds now. Undefined: unknown, so nothing changes */
-  look(holds: boolean | undefined, now: Millis): 'begins' | 'ends' | undefined {
+  check(holds: boolean | undefined, now: Millis): 'begins' | 'ends' | undefined {
     if (holds === undefined) return undefined
     return holds ? this.#holds(now) : this.#doesNotHold(now)
   }

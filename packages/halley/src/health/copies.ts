@@ -31,7 +31,7 @@ export class Copies {
   }
 
   /** Counts the copies now. */
-  look(): Promise<CopiesView> {
+  check(): Promise<CopiesView> {
     this.#counting ??= this.#count().finally(() => {
       this.#counting = undefined
     })
@@ -68,8 +68,8 @@ export class Copies {
 
   /** Undefined if the number of missing copies is not falling. */
   #timeLeft(): Millis | undefined {
-    const most = Math.max(...this.#seen.map(({ missing }) => missing))
-    const first = this.#seen.findLast(({ missing }) => missing === most)
+    const max = Math.max(...this.#seen.map(({ missing }) => missing))
+    const first = this.#seen.findLast(({ missing }) => missing === max)
     const last = this.#seen.at(-1)
     if (first === undefined || last === undefined || last === first) return undefined
     return Math.round((last.missing * (last.at - first.at)) / (first.missing - last.missing))
@@ -77,7 +77,7 @@ export class Copies {
 }
 
 /** Whether no copy is known or suspected to be missing, and no node refuses writes. */
-export function isSound({
+export function isFullyReplicated({
   short,
   unknown,
   refusing
@@ -120,7 +120,7 @@ export class CountTimes {
 
   ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis): void {
     const { short } = copies
-    const isWhole = isSound(copies) && this.#nextAt === Number.POSITIVE_INFINITY
+    const isWhole = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
     this.#holdsUntil = isWhole ? now + COUNT_AT_REST_MS : 0
     this.#nextAt = Math.min(this.#nextAt, now + (short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS))
   }

@@ -1,4 +1,4 @@
-// Health checks of a running node. They run every two seconds for the log (watch.ts), and whenever a load balancer or an operator asks.
+// Health checks of a running node. They run every two seconds for the log (event-monitor.ts), and whenever a load balancer or an operator asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
 import type { Millis, Quorum } from '@halley/model'
@@ -8,11 +8,18 @@ import { steadyNow } from '../adapters/clock.ts'
 import type { CopiesView, HealthView, Readiness } from '../api.ts'
 import type { Counters } from '../counters.ts'
 import { HalleyError } from '../errors.ts'
-import { type Copies, CountTimes, copiesText, isSound } from './copies.ts'
+import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
+import {
+  EventMonitor,
+  type LogEvent,
+  quorumShortage,
+  quorumShortageWithoutOne,
+  type Snapshot,
+  type UntimedEvent
+} from './event-monitor.ts'
 import { judgeGroups } from './groups.ts'
 import { Refusals } from './refusals.ts'
-import { type LogEvent, type Said, type Snapshot, shortage, shortageWithoutOne, Watch } from './watch.ts'
 
 const CHECK_MS = 2_000
 
@@ -37,8 +44,8 @@ export class Health {
   readonly disk: DiskHealth
   readonly refusals: Refusals
   /** Adds a line to the log. */
-  readonly say: (event: Said) => void
-  readonly #watch: Watch
+  readonly say: (event: UntimedEvent) => void
+  readonly #watch: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
   #monitored: MonitoredNode | undefined
@@ -55,7 +62,7 @@ export class Health {
       if (said.event === 'object-lost') this.#lost.add(String(said.details?.key))
       log({ at: wallMs(), ...said })
     }
-    this.#watch = new Watch((said) => {
+    this.#watch = new EventMonitor((said) => {
       if (said.event.startsWith('node-')) this.#counts.changed(steadyNow())
       this.say(said)
     })
@@ -91,14 +98,14 @@ export class Health {
   /** Counts the copies of all objects now, and the members of all groups. */
   async view(): Promise<HealthView> {
     const monitored = this.#monitored as MonitoredNode
-    const [copies, groups] = await Promise.all([monitored.copies.look(), monitored.groups()])
+    const [copies, groups] = await Promise.all([monitored.copies.check(), monitored.groups()])
     const verdict =
       groups.length === 0 ? undefined : judgeGroups(groups, (node) => monitored.node.isDown(node))
     const snapshot = this.#snapshotOf(monitored)
     const text = copiesText(copies)
     const reasons = [
-      isSound(copies) ? undefined : text,
-      shortage(snapshot) ?? shortageWithoutOne(snapshot),
+      isFullyReplicated(copies) ? undefined : text,
+      quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
       verdict?.beforeStop,
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
       refusedBy(snapshot)
@@ -111,7 +118,7 @@ export class Health {
       summary:
         verdict === undefined
           ? text
-          : `${copies.objects === 0 && isSound(copies) ? '' : `${text}; `}${verdict.summary}`,
+          : `${copies.objects === 0 && isFullyReplicated(copies) ? '' : `${text}; `}${verdict.summary}`,
       copies,
       ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),
@@ -130,7 +137,7 @@ export class Health {
     const reasons = [
       this.#isDraining ? 'the node is about to stop' : undefined,
       snapshot.isLeaving ? 'the node is leaving the ring' : undefined,
-      shortage(snapshot),
+      quorumShortage(snapshot),
       misfit === undefined ? undefined : `the node does not fit into its cluster: ${misfit}`,
       refusedBy(snapshot)
     ].filter((reason) => reason !== undefined)
@@ -148,7 +155,7 @@ export class Health {
 
   #check(monitored: MonitoredNode): void {
     const now = steadyNow()
-    this.#watch.look(this.#snapshotOf(monitored), now)
+    this.#watch.check(this.#snapshotOf(monitored), now)
     void this.disk.tryAgain(now)
     if (this.#counts.isDue(now, this.disk.copiesWritten)) void this.#count(monitored.copies)
   }
@@ -156,7 +163,7 @@ export class Health {
   async #count(copies: Copies): Promise<void> {
     this.#counts.begun(this.disk.copiesWritten)
     try {
-      this.#counts.ended(await copies.look(), steadyNow())
+      this.#counts.ended(await copies.check(), steadyNow())
     } catch (error) {
       // The node is stopping.
       if (!(error instanceof HalleyError)) throw error

@@ -41,10 +41,10 @@ export interface CrawlOptions {
 }
 
 /** Concurrent visits, so that a slow node does not delay the others. */
-const AT_ONCE = 64
-const LOOK_MS = 50
+const CONCURRENCY = 64
+const POLL_MS = 50
 
-interface Found {
+interface CrawledNode {
   readonly number: number
   readonly contact: Contact
   /** The node's distance from the start of the crawl, in hops. */
@@ -54,7 +54,7 @@ interface Found {
 
 export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): Runner {
   return async (_settings, _seed, recorder, signal) => {
-    const found = new Map<string, Found>()
+    const found = new Map<string, CrawledNode>()
     const hear = (contact: Contact, depth: number): void => {
       if (found.size < limit && !found.has(contact.id)) {
         const one = { number: order.length, contact, depth }
@@ -62,13 +62,13 @@ export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): 
         order.push(one)
       }
     }
-    const order: Found[] = []
+    const order: CrawledNode[] = []
     for (const contact of walker.start) hear(contact, 0)
     const either = AbortSignal.any([signal, enough])
     const running = new Set<Promise<void>>()
     const began = steadyMs()
     let visited = 0
-    const visit = async (one: Found): Promise<void> => {
+    const visit = async (one: CrawledNode): Promise<void> => {
       const at = steadyMs() - began
       const result = await walker.visit(one.contact, either)
       // An aborted visit is not a timeout: the node might still have replied.
@@ -90,8 +90,8 @@ export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): 
       const one = order[next]
       if (one === undefined && running.size === 0) break
       const isDue = steadyMs() - began >= (1_000 * next) / rate
-      if (one === undefined || !isDue || running.size >= AT_ONCE)
-        await setTimeout(LOOK_MS, undefined, { signal: either }).catch(() => {})
+      if (one === undefined || !isDue || running.size >= CONCURRENCY)
+        await setTimeout(POLL_MS, undefined, { signal: either }).catch(() => {})
       else {
         const work = visit(one).finally(() => running.delete(work))
         running.add(work)

@@ -1,6 +1,6 @@
 // Checks that an experiment uses only settings that its runner supports. The overlay model can vary almost anything. Whole simulated nodes
 // and real nodes run production code, in which most of that is fixed. An unsupported setting is refused, not ignored.
-import { MOST_STATE_BYTES, type Settings } from './settings.ts'
+import { MAX_STATE_BYTES, type Settings } from './settings.ts'
 
 /** Where runs take place: in virtual time, or by real nodes on this machine. */
 export type Place = 'sim' | 'local'
@@ -26,7 +26,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   'cache.': 'an object whose program asks for more copies has them (docs/copies.md)'
 }
 
-const MOST = { sim: 1_000, local: 100 } as const
+const MAX_NODES = { sim: 1_000, local: 100 } as const
 
 const ALWAYS = Object.fromEntries(
   [
@@ -113,7 +113,8 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
     return [{ path, text: `${what} is not possible with ${where}: ${reason}${instead}` }]
   })
   const refuse = (path: string, text: string): unknown => found.push({ path, text })
-  if (nodes > MOST[on]) refuse('nodes', `nodes is ${nodes}; with ${where} at most ${MOST[on]} are possible`)
+  if (nodes > MAX_NODES[on])
+    refuse('nodes', `nodes is ${nodes}; with ${where} at most ${MAX_NODES[on]} are possible`)
   if ('roundTrips' in overlay.timeout && written.has('overlay.timeout'))
     refuse('overlay.timeout', `with ${where}, overlay.timeout needs a time such as 1500 ms`)
   const { n = 3, r = 1, w = 1 } = quorum
@@ -122,7 +123,7 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
       r > n ? 'quorum.r' : 'quorum.w',
       `an object has n = ${n} copies, so nobody can wait for ${Math.max(r, w)}; a sweep can list what fits: quorum: [3/2/2, 3/1/1]`
     )
-  if (program !== undefined && phases.some(({ workload }) => workload.size > MOST_STATE_BYTES))
+  if (program !== undefined && phases.some(({ workload }) => workload.size > MAX_STATE_BYTES))
     refuse('workload.size', 'workload.size: an object with a program has at most 100 kB')
   if (depth === 'nodes' && isWithout)
     refuse(

@@ -18,12 +18,12 @@ import {
 import { findUnsupported, type Place } from './limits.ts'
 import { either, type Outcome, readAny } from './quantities.ts'
 import {
+  EXCLUSIVE_FIELDS,
   FIELDS,
   type Field,
   fieldsByPath,
   PHASE_FIELDS,
   type Phase,
-  RIVALS,
   type Settings
 } from './settings.ts'
 import { fieldsCalled, valueCalled } from './words.ts'
@@ -105,12 +105,12 @@ export function readExperiment(
 }
 
 /** A field's value in one layer. */
-interface Given {
+interface LayerValue {
   readonly value: unknown
   readonly written: string
   readonly line: number
 }
-type Layer = ReadonlyMap<string, Given>
+type Layer = ReadonlyMap<string, LayerValue>
 
 interface Entry {
   readonly name: string
@@ -156,7 +156,7 @@ class Reader {
   readonly #on: Place
   readonly #lines = new LineCounter()
   /** Given values, with the reason why no variant so far uses them. Undefined once a variant does. */
-  readonly #idle = new Map<Given, string | undefined>()
+  readonly #idle = new Map<LayerValue, string | undefined>()
   /** Fields with invalid values. The fields that depend on them cannot be checked. */
   readonly #broken = new Set<string>()
   /** The parsed document, for resolving YAML aliases. */
@@ -261,7 +261,7 @@ class Reader {
     fields: ReadonlyMap<string, Field<unknown>>,
     others: readonly string[] = []
   ): Layer {
-    const layer = new Map<string, Given>()
+    const layer = new Map<string, LayerValue>()
     const visit = (entry: Entry, prefix: string): void => {
       const path = prefix + entry.name
       const field = fields.get(path)
@@ -284,7 +284,7 @@ class Reader {
       for (const one of this.#entries(entry.value, path, inside, entry.line) ?? []) visit(one, `${path}.`)
     }
     for (const entry of entries) visit(entry, '')
-    for (const rivals of RIVALS) {
+    for (const rivals of EXCLUSIVE_FIELDS) {
       const both = rivals.filter((path) => layer.has(path))
       if (both.length > 1)
         this.#fault(layer.get(both[1] as string)?.line ?? 0, `only one of ${either(both)} is allowed`)
@@ -329,7 +329,7 @@ class Reader {
     this.#fault(line, `there is no field '${path}'; ${hint}`)
   }
 
-  #given(path: string, field: Field<unknown>, { value, line }: Entry): Given | undefined {
+  #given(path: string, field: Field<unknown>, { value, line }: Entry): LayerValue | undefined {
     const written = scalarText(value)
     const refuse = (what: string, wrong: string) => {
       this.#broken.add(path)
@@ -406,7 +406,8 @@ class Reader {
 
   /** The values of each swept field. Those of a group are swept together: `quorum: [3/2/2, 3/1/1]`. */
   #sweptValues(sweep: Entry): SweptValue[][] {
-    const named = (path: string, { written }: Given) => `${shortName(path)}=${written.replaceAll(' ', '')}`
+    const named = (path: string, { written }: LayerValue) =>
+      `${shortName(path)}=${written.replaceAll(' ', '')}`
     const visit = (entry: Entry, prefix: string): SweptValue[][] => {
       const path = prefix + entry.name
       const field = ALL.get(path)
@@ -642,10 +643,10 @@ class Reader {
 
 /** Merges layers. Later ones override earlier ones. */
 function merge(layers: readonly Layer[]): Layer {
-  const merged = new Map<string, Given>()
+  const merged = new Map<string, LayerValue>()
   for (const layer of layers)
     for (const [path, given] of layer) {
-      for (const rival of RIVALS.find((group) => group.includes(path)) ?? []) merged.delete(rival)
+      for (const rival of EXCLUSIVE_FIELDS.find((group) => group.includes(path)) ?? []) merged.delete(rival)
       merged.set(path, given)
     }
   return merged
@@ -679,8 +680,8 @@ function boundsOf(text: string): Outcome<Pick<Expectation, 'value' | 'low' | 'hi
     if (parts.length !== 2 || second < first) return { wrong: 'it needs a lower and an upper bound' }
     return { value: { low: first, high: second } }
   }
-  const most = rest.trim().endsWith('%') ? Math.abs(first) * second : second
-  return { value: { value: first, low: first - most, high: first + most } }
+  const max = rest.trim().endsWith('%') ? Math.abs(first) * second : second
+  return { value: { value: first, low: first - max, high: first + max } }
 }
 
 /** Whether a layer sets a distribution's mean or another size, but not the distribution itself. */
@@ -729,18 +730,18 @@ function scalarText(node: unknown): string | undefined {
 function isAlike(a: string, b: string): boolean {
   const [one, other] = [a.toLowerCase(), b.toLowerCase()]
   const shorter = Math.min(one.length, other.length)
-  const most = shorter < 2 ? 0 : shorter < 4 ? 1 : 2
+  const max = shorter < 2 ? 0 : shorter < 4 ? 1 : 2
   let [before, row]: number[][] = [[], Array.from({ length: other.length + 1 }, (_, at) => at)]
   for (let i = 1; i <= one.length; i++) {
     const next = [i]
     for (let j = 1; j <= other.length; j++) {
       const cost = one[i - 1] === other[j - 1] ? 0 : 1
-      let least = Math.min((row?.[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1, (row?.[j - 1] ?? 0) + cost)
+      let min = Math.min((row?.[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1, (row?.[j - 1] ?? 0) + cost)
       const isExchanged = i > 1 && j > 1 && one[i - 1] === other[j - 2] && one[i - 2] === other[j - 1]
-      if (isExchanged) least = Math.min(least, (before?.[j - 2] ?? 0) + 1)
-      next.push(least)
+      if (isExchanged) min = Math.min(min, (before?.[j - 2] ?? 0) + 1)
+      next.push(min)
     }
     ;[before, row] = [row, next]
   }
-  return (row?.at(-1) ?? 0) <= most
+  return (row?.at(-1) ?? 0) <= max
 }

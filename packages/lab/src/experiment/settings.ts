@@ -191,11 +191,11 @@ function random(
 }
 
 /** The largest object in bytes, without and with a program. */
-export const MOST_BYTES = 1_048_576
-export const MOST_STATE_BYTES = 100_000
+export const MAX_BYTES = 1_048_576
+export const MAX_STATE_BYTES = 100_000
 
 const NODES = ['depth', 'nodes'] as const
-const OBJECT_BYTES = [1, MOST_BYTES, 'up to 1 MiB'] as const
+const OBJECT_BYTES = [1, MAX_BYTES, 'up to 1 MiB'] as const
 const XOR = ['overlay.protocol', 'kademlia', 'kad-dht', 'pastry'] as const
 const TABLES = [...XOR, 'chord'] as const
 const OBSERVED = ['observe.from', 'inside', 'outside'] as const
@@ -585,7 +585,7 @@ export interface Settings extends ValuesOf<typeof FIELDS> {
 }
 
 /** Mutually exclusive fields. A layer sets at most one of each group, and overrides the choice of earlier layers. */
-export const RIVALS: readonly (readonly string[])[] = [
+export const EXCLUSIVE_FIELDS: readonly (readonly string[])[] = [
   ['workload.every', 'workload.rate', 'workload.lookups'],
   ['churn.sessions.mean', 'churn.sessions.median', 'churn.sessions.scale', 'churn.rate'],
   ['churn.absences.mean', 'churn.absences.median', 'churn.absences.scale'],

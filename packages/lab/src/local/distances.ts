@@ -29,7 +29,7 @@ interface Transport {
 }
 
 /** Delays all later connections of this process according to `distances`. */
-export function keepApart(distances: Distances): void {
+export function addLatency(distances: Distances): void {
   const logger = { forComponent: () => () => {} }
   const transport = Object.getPrototypeOf(tcp()({ logger } as never)) as Transport
   const connect = transport._connect

@@ -70,7 +70,7 @@ export async function startHalley(
       return { ms: steadyMs() - began, ...outcome }
     },
     // A Halley node does this by itself.
-    lookAround: async () => {},
+    refreshTable: async () => {},
     contacts: () => node.peers().map(({ id }) => id),
     stop: () => node.stop()
   }

@@ -100,7 +100,7 @@ export async function startKadDht(
       event.name === 'PEER_RESPONSE' && until.includes(event.from.toString())
     return follow(dht, key, dht.getClosestPeers(key, { ...AT_ONCE, signal }), isEnough, signal)
   }
-  const lookAround = async (): Promise<void> => {
+  const refreshTable = async (): Promise<void> => {
     await lookUp(libp2p.peerId.toMultihash().bytes, [], AbortSignal.timeout(JOIN_TIMEOUT_MS))
   }
   if (contacts.length > 0) {
@@ -111,7 +111,7 @@ export async function startKadDht(
       await libp2p.stop()
       throw error
     }
-    await lookAround()
+    await refreshTable()
   }
   return {
     addresses: libp2p.getMultiaddrs().map(String),
@@ -126,7 +126,7 @@ export async function startKadDht(
       const isEnough = ({ name }: QueryEvent): boolean => request.isForOne === true && name === 'VALUE'
       return follow(dht, key, contentFetching.getMany(key, { ...AT_ONCE, signal }), isEnough, signal)
     },
-    lookAround,
+    refreshTable,
     contacts: () => [...routingTable.kb.toIterable()].map(({ peerId }) => peerId.toString()),
     stop: async () => libp2p.stop()
   }

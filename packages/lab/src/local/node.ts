@@ -51,7 +51,7 @@ export interface RealNode {
   readonly instructions?: number | undefined
   ask(request: Request, timeoutMs: number): Promise<Outcome>
   /** Looks up its own neighbourhood again, to learn of nodes that joined later. */
-  lookAround(): Promise<void>
+  refreshTable(): Promise<void>
   /** The ids of the nodes that it knows. */
   contacts(): readonly string[]
   stop(): Promise<void>

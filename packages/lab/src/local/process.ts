@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { createPrng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency, resending } from '../overlay/latency.ts'
-import { keepApart } from './distances.ts'
+import { addLatency } from './distances.ts'
 import { identityOf } from './identities.ts'
 import type { Outcome, RealNode, Request } from './node.ts'
 
@@ -17,7 +17,7 @@ export interface Call {
 export type Answer = { readonly id: number } & ({ readonly result: unknown } | { readonly error: string })
 
 /** A node's counters and routing table. */
-export interface Account {
+export interface NodeStats {
   /** RPCs served. Undefined if the implementation does not report them. */
   readonly served: number | undefined
   /** Instructions executed by handlers. Undefined if the node runs none. */
@@ -33,7 +33,7 @@ export interface Traffic {
 export type Functions = typeof functions
 
 /** What this process knows about an online node, which may run in any process. */
-interface Known {
+interface OnlineNode {
   readonly number: number
   readonly incarnation: number
   readonly isOpen: boolean
@@ -42,7 +42,7 @@ interface Known {
 const nodes = new Map<number, RealNode>()
 /** Shutdowns in progress, by node number. */
 const stopping = new Map<number, Promise<void>>()
-const known = new Map<string, Known>()
+const known = new Map<string, OnlineNode>()
 const ports = new Map<number, string>()
 const traffic = new Map<string, { sent: number; received: number }>()
 let settings: Settings
@@ -62,7 +62,7 @@ const functions = {
     const prng = createPrng(`lab ${seed}`)
     latency = createLatency(settings.latency, settings.nodes, prng.fork('latency'))
     jitter = prng.fork('jitter')
-    keepApart({
+    addLatency({
       delayMs,
       at: (port) => ports.get(port),
       incarnationOf: (id) => known.get(id)?.incarnation,
@@ -87,7 +87,7 @@ const functions = {
     known.delete(id)
   },
   /** Turns on the latency emulation. It is off at first, so that the initial nodes join quickly. */
-  keepApart: async (): Promise<void> => {
+  addLatency: async (): Promise<void> => {
     isApart = true
   },
   /** Starts a node, and joins through its contacts. Returns its addresses, or undefined if no contact answered. */
@@ -118,7 +118,7 @@ const functions = {
       throw error
     }
   },
-  lookAround: (number: number): Promise<void> => nodeOf(number).lookAround(),
+  refreshTable: (number: number): Promise<void> => nodeOf(number).refreshTable(),
   /** Does not wait for the shutdown: peers of a departed node hear nothing, so its connections do not close cleanly. */
   stop: async (number: number): Promise<void> => {
     const node = nodeOf(number)
@@ -138,7 +138,7 @@ const functions = {
       throw error
     }
   },
-  accountOf: async (number: number): Promise<Account> => {
+  accountOf: async (number: number): Promise<NodeStats> => {
     const { served, instructions, contacts } = nodeOf(number)
     return { served, instructions, contacts: contacts() }
   },

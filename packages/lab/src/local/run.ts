@@ -9,11 +9,11 @@ import { createPrng, DEFAULT_QUORUM, decodeContext, encodeContext, type Prng } f
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createLatency, type Latency } from '../overlay/latency.ts'
 import type { LookupRow, Recorder, Runner } from '../rows.ts'
-import { type Act, Script } from '../script.ts'
+import { Script, type ScriptStep } from '../script.ts'
 import { Users } from '../users.ts'
 import { identityOf, keyOf, positionOf } from './identities.ts'
 import type { Request } from './node.ts'
-import type { Account, Traffic } from './process.ts'
+import type { NodeStats, Traffic } from './process.ts'
 import { Processes } from './processes.ts'
 
 /** The number of initial nodes that join concurrently. */
@@ -74,7 +74,7 @@ class Run {
   #phase: Phase
   /** The traffic and each node's counters when measuring began. */
   #trafficBefore: ReadonlyMap<string, Traffic> = new Map()
-  readonly #before = new Map<number, Account>()
+  readonly #before = new Map<number, NodeStats>()
   #hasMeasured = false
   #measured = 0
   #beganAt = 0
@@ -128,11 +128,11 @@ class Run {
         this.#signal.throwIfAborted()
         const some = others.slice(at, at + JOINING)
         await Promise.all(
-          some.map((node) => (again ? this.#processes.of('lookAround', node) : this.#come(node)))
+          some.map((node) => (again ? this.#processes.of('refreshTable', node) : this.#come(node)))
         )
       }
     await this.#store()
-    await this.#processes.all('keepApart')
+    await this.#processes.all('addLatency')
     this.#beganAt = steadyMs()
   }
 
@@ -184,7 +184,7 @@ class Run {
     this.#open.add(open)
   }
 
-  async #execute(act: Act): Promise<void> {
+  async #execute(act: ScriptStep): Promise<void> {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
@@ -254,7 +254,7 @@ class Run {
     await this.#processes.of('stop', node)
   }
 
-  async #ask(act: Act & { type: 'ask' }): Promise<void> {
+  async #ask(act: ScriptStep & { type: 'ask' }): Promise<void> {
     const asker = this.#online.get(act.from)
     if (asker === undefined) return
     const lookup = this.#measured
@@ -279,7 +279,7 @@ class Run {
   }
 
   /** Looks up a key, or the holders of an object. */
-  async #lookUp(asker: Online, act: Act & { type: 'ask' }): Promise<Result | undefined> {
+  async #lookUp(asker: Online, act: ScriptStep & { type: 'ask' }): Promise<Result | undefined> {
     const { overlay } = this.#settings
     const { workload } = this.#phase
     const name = act.kind === 'lookup' ? undefined : this.#keyOf(act.object)
@@ -326,7 +326,7 @@ class Run {
 
   async #request(
     asker: Online,
-    { from, kind, object }: Act & { type: 'ask'; kind: 'get' | 'put' }
+    { from, kind, object }: ScriptStep & { type: 'ask'; kind: 'get' | 'put' }
   ): Promise<Result | undefined> {
     const key = this.#keyOf(object)
     const known = this.#users.contextOf(key)

@@ -9,7 +9,7 @@ import {
   decodeValue,
   encodeMessage,
   encodeValue,
-  type GotResponse,
+  type GetResponse,
   type Message,
   type NodeId,
   PLAIN_VALUE_BYTES,
@@ -25,7 +25,7 @@ import { createLatency, type Latency, resending } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
 import { BITS } from '../overlay/space.ts'
 import type { LookupRow, Recorder, Runner } from '../rows.ts'
-import { type Act, Script } from '../script.ts'
+import { Script, type ScriptStep } from '../script.ts'
 import { contentOf, payloadOf, Users } from '../users.ts'
 import { addressOf, type Programs, startPrograms } from './programs.ts'
 
@@ -85,7 +85,7 @@ interface Work {
   instructions: number
 }
 
-type Question = Extract<Message, { type: 'request' | 'read' | 'write' }>
+type RpcRequest = Extract<Message, { type: 'request' | 'read' | 'write' }>
 
 class Run {
   readonly #settings: Settings
@@ -220,7 +220,7 @@ class Run {
     }
   }
 
-  #execute(act: Act): void {
+  #execute(act: ScriptStep): void {
     switch (act.type) {
       case 'phase':
         this.#phase = act.phase
@@ -427,7 +427,7 @@ class Run {
   }
 
   /** The result columns of a get. */
-  #read({ key, from, puts }: Operation, { context, replies }: GotResponse): Partial<LookupRow> {
+  #read({ key, from, puts }: Operation, { context, replies }: GetResponse): Partial<LookupRow> {
     const known = { missed: this.#users.missedBy(context, key, puts), versions: replies.length }
     if (this.#programs === undefined) return known
     const isNode = (text: string): boolean => /^n\d+$/.test(text) && this.#online.has(numberOf(text))
@@ -500,7 +500,7 @@ class Run {
   }
 }
 
-function isQuestion(message: Message): message is Question {
+function isQuestion(message: Message): message is RpcRequest {
   return (
     message.type === 'request' ||
     ((message.type === 'read' || message.type === 'write') && message.background !== true)

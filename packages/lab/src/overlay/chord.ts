@@ -165,11 +165,11 @@ export class ChordTables implements Tables {
     if (this.#roundTrip === undefined || first < 0) return first
     const own = this.#own[node] as number
     const end = this.#spans[finger + 1] ?? SPACE
-    let [best, least] = [first, this.#roundTrip(node, first)]
+    let [best, min] = [first, this.#roundTrip(node, first)]
     for (const position of some) {
       if (before(position, own) >= end) break
       const ms = this.#roundTrip(node, position)
-      if (ms < least) [best, least] = [position, ms]
+      if (ms < min) [best, min] = [position, ms]
     }
     return best
   }

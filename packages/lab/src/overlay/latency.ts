@@ -200,7 +200,7 @@ function readMatrix(path: string): Matrix {
     const sorted = row.filter(isMeasured).sort((a, b) => a - b)
     return sorted[sorted.length >>> 1] ?? USUAL_MS
   })
-  const least = rows.map((row) => row.filter(isMeasured).reduce((low, ms) => Math.min(low, ms), USUAL_MS))
+  const min = rows.map((row) => row.filter(isMeasured).reduce((low, ms) => Math.min(low, ms), USUAL_MS))
   const rtt = new Float32Array(size * size)
   for (const [from, row] of rows.entries())
     for (const [to, there] of row.entries()) {
@@ -208,7 +208,7 @@ function readMatrix(path: string): Matrix {
       const ms =
         both.length === 0 ? (medians[from] as number) : both.reduce((sum, one) => sum + one) / both.length
       // Two nodes on the same host get the round-trip time of that host's nearest neighbour.
-      rtt[from * size + to] = from === to ? (least[from] as number) : ms
+      rtt[from * size + to] = from === to ? (min[from] as number) : ms
     }
   return { size, rtt }
 }

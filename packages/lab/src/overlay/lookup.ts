@@ -24,9 +24,9 @@ export class Shortlist {
   /** Whether the path is still active. */
   isOpen = true
 
-  constructor(most: number) {
-    this.distances = new Int32Array(most)
-    this.marks = new Int32Array(most)
+  constructor(max: number) {
+    this.distances = new Int32Array(max)
+    this.marks = new Int32Array(max)
   }
 
   /** Returns false if the candidate is known, or too far away. */
@@ -164,8 +164,8 @@ export class Lookup {
   contacts = 0
   hasMore = false
 
-  constructor(paths: number, most: number, metric: Metric) {
-    this.paths = Array.from({ length: paths }, () => new Shortlist(most))
+  constructor(paths: number, max: number, metric: Metric) {
+    this.paths = Array.from({ length: paths }, () => new Shortlist(max))
     this.#metric = metric
   }
 
@@ -243,13 +243,13 @@ export class Lookup {
     const places = paths.map(() => 0)
     for (let alive = 0; alive < this.wide; ) {
       let nearest = -1
-      let least = Number.POSITIVE_INFINITY
+      let min = Number.POSITIVE_INFINITY
       for (let path = 0; path < paths.length; path++) {
         const { distances, size } = paths[path] as Shortlist
         const at = places[path] as number
-        if (at >= size || (distances[at] as number) >= least) continue
+        if (at >= size || (distances[at] as number) >= min) continue
         nearest = path
-        least = distances[at] as number
+        min = distances[at] as number
       }
       if (nearest < 0) return true
       const at = places[nearest] as number

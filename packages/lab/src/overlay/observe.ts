@@ -18,7 +18,7 @@ const OPEN_MS = 300_000
  * The session lengths that the observer measures. Only sessions that begin in the first half of the observation count, because later ones
  * would be truncated. Sessions that may have begun before the observation do not count either.
  */
-export function livesSeen(
+export function observedSessions(
   session: Span,
   observation: Span,
   isBehindNat: boolean,
@@ -29,14 +29,18 @@ export function livesSeen(
   const isDialled = from === 'inside' || !isBehindNat
   let nextContact = isDialled ? Number.POSITIVE_INFINITY : session.from
   let openUntil = Number.NEGATIVE_INFINITY
-  for (let look = Math.ceil(session.from / every) * every; look < session.to + every; look += every) {
-    while (nextContact < Math.min(look, session.to)) {
+  for (
+    let probeAt = Math.ceil(session.from / every) * every;
+    probeAt < session.to + every;
+    probeAt += every
+  ) {
+    while (nextContact < Math.min(probeAt, session.to)) {
       if (nextContact > session.from) seen.push(nextContact)
       openUntil = nextContact + OPEN_MS
       nextContact -= contact * Math.log(1 - prng.next())
     }
-    const isReached = look < session.to && (isDialled || look < openUntil)
-    if (isReached && (from === 'inside' || !prng.chance(lost))) seen.push(look)
+    const isReached = probeAt < session.to && (isDialled || probeAt < openUntil)
+    if (isReached && (from === 'inside' || !prng.chance(lost))) seen.push(probeAt)
   }
   const pieces: { from: number; to: number }[] = []
   for (const at of seen) {

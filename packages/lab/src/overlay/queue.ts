@@ -3,7 +3,7 @@
 
 /** An event is a kind below 32 and a number below 2^26. */
 const ARGUMENT_BITS = 26
-const MOST = 2 ** ARGUMENT_BITS - 1
+const MAX_ARGUMENT = 2 ** ARGUMENT_BITS - 1
 
 export class Queue {
   #times = new Float64Array(1024)
@@ -21,7 +21,7 @@ export class Queue {
   }
 
   add(time: number, kind: number, argument = 0): void {
-    if (argument > MOST) throw new RangeError('the simulation has too many nodes or requests at once')
+    if (argument > MAX_ARGUMENT) throw new RangeError('the simulation has too many nodes or requests at once')
     if (this.#size === this.#times.length) this.#grow()
     const times = this.#times
     const orders = this.#orders
@@ -51,7 +51,7 @@ export class Queue {
     const first = events[0] as number
     this.now = times[0] as number
     this.kind = first >>> ARGUMENT_BITS
-    this.argument = first & MOST
+    this.argument = first & MAX_ARGUMENT
     const size = --this.#size
     const time = times[size] as number
     const order = orders[size] as number
@@ -60,18 +60,18 @@ export class Queue {
     for (;;) {
       const child = 4 * at + 1
       if (child >= size) break
-      let least = child
+      let min = child
       for (let other = child + 1, end = Math.min(child + 4, size); other < end; other++) {
-        const difference = (times[other] as number) - (times[least] as number)
-        if (difference < 0 || (difference === 0 && (orders[other] as number) < (orders[least] as number)))
-          least = other
+        const difference = (times[other] as number) - (times[min] as number)
+        if (difference < 0 || (difference === 0 && (orders[other] as number) < (orders[min] as number)))
+          min = other
       }
-      const difference = time - (times[least] as number)
-      if (difference < 0 || (difference === 0 && order < (orders[least] as number))) break
-      times[at] = times[least] as number
-      orders[at] = orders[least] as number
-      events[at] = events[least] as number
-      at = least
+      const difference = time - (times[min] as number)
+      if (difference < 0 || (difference === 0 && order < (orders[min] as number))) break
+      times[at] = times[min] as number
+      orders[at] = orders[min] as number
+      events[at] = events[min] as number
+      at = min
     }
     times[at] = time
     orders[at] = order

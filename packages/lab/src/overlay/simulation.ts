@@ -11,7 +11,7 @@ import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Sessi
 import { Estimates } from './coordinates.ts'
 import { createLatency, type Latency } from './latency.ts'
 import { ALTERNATIVES, Lookup, type Purpose, type Shortlist } from './lookup.ts'
-import { livesSeen } from './observe.ts'
+import { observedSessions } from './observe.ts'
 import { Queue } from './queue.ts'
 import { sharesByXor, sharesOnCircle } from './shares.ts'
 import {
@@ -89,7 +89,7 @@ interface StoredObject {
 }
 
 /** A network and a lookup recorded from real nodes, used instead of random ones to validate the model. */
-export interface Seen {
+export interface RecordedLookup {
   /** By node number. */
   readonly positions: readonly number[]
   /** The positions of the contacts of each node, in order. */
@@ -101,7 +101,7 @@ export interface Seen {
 export class Simulation {
   readonly #settings: Settings
   readonly #recorder: Recorder
-  readonly #seen: Seen | undefined
+  readonly #seen: RecordedLookup | undefined
   readonly #queue = new Queue()
   readonly #latency: Latency
   readonly #estimates: Estimates | undefined
@@ -179,7 +179,7 @@ export class Simulation {
   /** The time at which routing tables stop changing. */
   readonly #frozenAt: number
 
-  constructor(settings: Settings, seed: number, recorder: Recorder, seen?: Seen) {
+  constructor(settings: Settings, seed: number, recorder: Recorder, seen?: RecordedLookup) {
     const { overlay, nodes, phases, churn } = settings
     this.#seen = seen
     this.#settings = settings
@@ -595,8 +595,8 @@ export class Simulation {
   ): void {
     const { overlay } = this.#settings
     const { now } = this.#queue
-    const most = Math.max(CANDIDATES, 2 * Math.max(overlay.answers, overlay.replicas, overlay.siblings))
-    const lookup = this.#freeLookups.pop() ?? new Lookup(overlay.paths, most, this.#metric)
+    const max = Math.max(CANDIDATES, 2 * Math.max(overlay.answers, overlay.replicas, overlay.siblings))
+    const lookup = this.#freeLookups.pop() ?? new Lookup(overlay.paths, max, this.#metric)
     lookup.begin(from, key, purpose, now)
     lookup.finger = finger
     lookup.object = object
@@ -714,13 +714,13 @@ export class Simulation {
     const { alpha, parallel } = this.#settings.overlay
     const path = lookup.paths[number] as Shortlist
     const more = path.running + Math.min(news, alpha)
-    const most =
+    const max =
       parallel === 'loose' ? Math.max(alpha, more) : parallel === 'first' && path.running > 0 ? more : alpha
     if (!path.isOpen) return
     if (this.#settings.overlay.end === 'together' && lookup.isSettled()) return this.#end(lookup)
     if (parallel === 'rounds' && path.running > 0) return
     if (!path.isSettled(lookup.wide)) {
-      while (path.running < most) {
+      while (path.running < max) {
         const at = path.next(Math.max(lookup.wide, alpha))
         if (at < 0) break
         const depth = path.ask(at)
@@ -765,26 +765,26 @@ export class Simulation {
           )
     const own = this.#positions[at] as number
     let next = own
-    let [most, best] = [digits(own), lookup.distanceOf(own)]
+    let [max, best] = [digits(own), lookup.distanceOf(own)]
     for (let each = 0; each < size; each++) {
       const position = found[each] as number
       const [same, distance] = [digits(position), lookup.distanceOf(position)]
-      if (same < most || (same === most && distance >= best) || tried.includes(position)) continue
+      if (same < max || (same === max && distance >= best) || tried.includes(position)) continue
       next = position
-      most = same
+      max = same
       best = distance
     }
     if (next === own) return this.#end(lookup)
     if (!isNear && (overlay.proximity === 'routes' || overlay.proximity === 'both')) {
       // Contacts with an equally long shared prefix make equal progress, so choose by latency.
       const ownDistance = lookup.distanceOf(own)
-      let least = this.#expected(at, next)
+      let min = this.#expected(at, next)
       for (let each = 0; each < size; each++) {
         const position = found[each] as number
-        const isNearer = digits(own) < most || lookup.distanceOf(position) < ownDistance
-        if (!isNearer || digits(position) !== most || tried.includes(position)) continue
+        const isNearer = digits(own) < max || lookup.distanceOf(position) < ownDistance
+        if (!isNearer || digits(position) !== max || tried.includes(position)) continue
         const ms = this.#expected(at, position)
-        if (ms < least) [next, least] = [position, ms]
+        if (ms < min) [next, min] = [position, ms]
       }
     }
     this.#ask(lookup, 0, lookup.depth + 1, at, next)
@@ -1315,7 +1315,7 @@ export class Simulation {
       id: hex(this.#positions[node] as number),
       ms: rounded(to - from),
       ...(observe.from !== 'nobody' && {
-        seen: livesSeen(
+        seen: observedSessions(
           { from, to },
           { from: this.#measuredSince, to: this.#endsAt },
           this.#isHidden[node] === true,

@@ -16,13 +16,13 @@ export function hex(position: number): string {
   return (position * 4).toString(16).padStart(8, '0')
 }
 
-/** The first index whose position is at least `least`. */
-export function firstFrom(list: Int32Array, size: number, least: number): number {
+/** The first index whose position is at least `min`. */
+export function firstFrom(list: Int32Array, size: number, min: number): number {
   let low = 0
   let high = size
   while (low < high) {
     const middle = (low + high) >>> 1
-    if ((list[middle] as number) < least) low = middle + 1
+    if ((list[middle] as number) < min) low = middle + 1
     else high = middle
   }
   return low

@@ -268,10 +268,10 @@ export class XorTables implements Tables {
   /** The contact in the full bucket [first, last] that a new one may replace, or -1. */
   #loser(node: number, list: Int32Array, first: number, last: number, position: number): number {
     if (this.#roundTrip !== undefined) {
-      let [farthest, most] = [-1, this.#roundTrip(node, position)]
+      let [farthest, max] = [-1, this.#roundTrip(node, position)]
       for (let at = first; at <= last; at++) {
         const ms = this.#roundTrip(node, list[at] as number)
-        if (ms > most) [farthest, most] = [at, ms]
+        if (ms > max) [farthest, max] = [at, ms]
       }
       return farthest
     }

@@ -2,7 +2,7 @@
 
 import { LabError } from '../errors.ts'
 import { type Manifest, readManifest } from './manifest.ts'
-import { beyondChance, type Difference, type Estimate } from './statistics.ts'
+import { type Difference, type Estimate, significant } from './statistics.ts'
 import { differenceOf, estimateOf, metricsOf } from './summary.ts'
 
 export interface Comparison {
@@ -56,7 +56,7 @@ export async function compareFolders(before: string, after: string): Promise<Com
       return [{ metric, before: before as Estimate, after: after as Estimate, difference }]
     })
   })
-  const beyond = beyondChance(rows.flat().map(({ difference }) => difference)).values()
+  const beyond = significant(rows.flat().map(({ difference }) => difference)).values()
   const paired = new Set(pairs.flat())
   return {
     isSame: JSON.stringify(first.results) === JSON.stringify(second.results),

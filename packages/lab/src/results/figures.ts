@@ -6,8 +6,8 @@ import { estimate } from './statistics.ts'
 import { estimateOf, type Study, type Variant } from './summary.ts'
 
 /** With more lines, nobody can tell them apart. */
-const MOST_LINES = 8
-const MOST_BARS = 4
+const MAX_LINES = 8
+const MAX_BARS = 4
 
 /** An axis is logarithmic if its largest value exceeds its smallest by more than this factor. */
 const WIDE = 40
@@ -78,22 +78,22 @@ function quantityOf(written = ''): { readonly value: number; readonly unit: stri
   return 'value' in other ? { value: other.value, unit: written.replace(/^[\d._e+-]*\s*/i, '') } : undefined
 }
 
-interface Across {
+interface XAxis {
   readonly axis: Axis
   placeOf(variant: Variant): number
   /** The name of the variant without its value of this field. */
   restOf(variant: Variant): string
 }
 
-function sweptAxis(variants: readonly Variant[]): Across | undefined {
+function sweptAxis(variants: readonly Variant[]): XAxis | undefined {
   const paths = [...new Set(variants.flatMap(({ swept }) => Object.keys(swept)))]
   const candidates = paths.flatMap((path) => {
     const read = variants.map(({ swept }) => quantityOf(swept[path]))
     const values = new Set(read.map((one) => one?.value))
     if (values.size < 2 || values.has(undefined)) return []
     // With 5 min and 1 h, the axis has minutes.
-    const least = read.reduce((low, one) => (one && low && one.value < low.value ? one : low))
-    return [{ path, unit: least?.unit ?? '', values: [...values] as number[] }]
+    const min = read.reduce((low, one) => (one && low && one.value < low.value ? one : low))
+    return [{ path, unit: min?.unit ?? '', values: [...values] as number[] }]
   })
   const [widest] = candidates.sort((one, other) => other.values.length - one.values.length)
   if (widest === undefined) return undefined
@@ -112,27 +112,27 @@ function sweptAxis(variants: readonly Variant[]): Across | undefined {
   }
 }
 
-/** At most `most` variants, evenly spaced from the first to the last. */
-function chosen(variants: readonly Variant[], most: number): readonly Variant[] {
-  if (variants.length <= most) return variants
+/** At most `max` variants, evenly spaced from the first to the last. */
+function chosen(variants: readonly Variant[], max: number): readonly Variant[] {
+  if (variants.length <= max) return variants
   return Array.from(
-    { length: most },
-    (_, at) => variants[Math.round((at * (variants.length - 1)) / (most - 1))] as Variant
+    { length: max },
+    (_, at) => variants[Math.round((at * (variants.length - 1)) / (max - 1))] as Variant
   )
 }
 
 type Curve = 'latency' | 'lifetime' | 'load' | 'hops' | 'stale' | 'success'
 
 /** One curve per variant, averaged point by point over its seeds. Intervals are omitted if there are too many lines to tell them apart. */
-function curves(variants: readonly Variant[], curve: Curve, most = MOST_LINES): Series[] {
-  return chosen(variants, most).flatMap(({ name, results }) => {
+function curves(variants: readonly Variant[], curve: Curve, max = MAX_LINES): Series[] {
+  return chosen(variants, max).flatMap(({ name, results }) => {
     const all = results.map((one) => one.curves[curve]).filter((one) => one.length > 0)
     const points = Array.from({ length: Math.max(0, ...all.map((one) => one.length)) }, (_, x) => {
       // A missing hop count means a share of 0. Other curves have no value there.
       const values = all.flatMap((one) => one[x] ?? (curve === 'hops' ? 0 : []))
       if (values.length === 0) return []
       const { mean, within } = estimate(values)
-      return [{ x, y: mean, within: variants.length > MOST_BARS ? undefined : within }]
+      return [{ x, y: mean, within: variants.length > MAX_BARS ? undefined : within }]
     }).flat()
     return points.length === 0 ? [] : [{ name, points }]
   })
@@ -187,10 +187,10 @@ function hops(variants: readonly Variant[]): Figure[] {
   const series = curves(variants, 'hops')
   // Skip the plot if nearly all lookups have the same hop count.
   if (series.every(({ points }) => points.some(({ y }) => y > 0.99))) return []
-  const most = Math.max(...series.map(({ points }) => points.length))
-  const isBars = series.length <= MOST_BARS
+  const max = Math.max(...series.map(({ points }) => points.length))
+  const isBars = series.length <= MAX_BARS
   const x: Axis = isBars
-    ? { label: 'hops', names: Array.from({ length: most }, (_, at) => String(at)) }
+    ? { label: 'hops', names: Array.from({ length: max }, (_, at) => String(at)) }
     : { label: 'hops', isWhole: true }
   const y: Axis = { label: 'share of lookups', isShare: true, from: 0 }
   const kind = isBars ? 'bars' : 'marked lines'

@@ -22,8 +22,8 @@ export interface Scene {
 
 /** The lookups shown are chosen from this many at the start of a run. */
 const HEARD = 200
-const MOST_STEPS = 100
-const MOST_NODES = 250
+const MAX_STEPS = 100
+const MAX_NODES = 250
 
 /** Records the first lookups of a run, and chooses some to draw. */
 export class LookupSampler {
@@ -39,7 +39,7 @@ export class LookupSampler {
   step(step: StepRow): void {
     const own = this.#steps.get(step.lookup)
     if (own === undefined) this.#steps.set(step.lookup, [step])
-    else if (own.length < MOST_STEPS) own.push(step)
+    else if (own.length < MAX_STEPS) own.push(step)
   }
 
   lookup(row: LookupRow): void {
@@ -61,7 +61,7 @@ export class LookupSampler {
       ['one that failed', heard.find(({ ok }) => !ok)]
     ] as const
     const ids = Object.values(this.#ids)
-    const each = Math.ceil(ids.length / MOST_NODES)
+    const each = Math.ceil(ids.length / MAX_NODES)
     return {
       nodes: ids.filter((_, at) => at % each === 0),
       lookups: chosen.flatMap(([title, row]) => {

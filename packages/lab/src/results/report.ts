@@ -4,7 +4,7 @@ import { meansOf } from './figures.ts'
 import { shown } from './metrics.ts'
 import { COLOURS, draw, type Figure } from './plot.ts'
 import { drawLookup, PLAYER } from './replay.ts'
-import { beyondChance, mean } from './statistics.ts'
+import { mean, significant } from './statistics.ts'
 import { differenceOf, estimateOf, metricsOf, type Study, type Variant, verdictsOf } from './summary.ts'
 
 export function reportOf(study: Study, figures: readonly Figure[]): string {
@@ -107,7 +107,7 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
   const cells = others.map((variant) =>
     columns.map((metric) => differenceOf(variant.results, first.results, metric))
   )
-  const beyond = beyondChance(cells.flat().map((one) => one ?? { mean: 0 }))
+  const beyond = significant(cells.flat().map((one) => one ?? { mean: 0 }))
   const rows = others.map(({ name }, row) => [
     escaped(name),
     ...columns.map((metric, column) => {
@@ -126,7 +126,7 @@ function differences([first, ...others]: readonly Variant[], columns: readonly s
 
 /** With one variant, shows a lookup of each kind. With several, shows ordinary and failed lookups. */
 function replays(variants: readonly Variant[]): string {
-  const shown = variants.slice(0, MOST_REPLAYED).flatMap(({ name, settings, results }) => {
+  const shown = variants.slice(0, MAX_REPLAYED).flatMap(({ name, settings, results }) => {
     const { nodes = [], lookups = [] } = results[0]?.scene ?? {}
     return lookups
       .filter((told, at) => variants.length === 1 || at === 0 || !told.ok)
@@ -137,7 +137,7 @@ function replays(variants: readonly Variant[]): string {
   return section('Lookups in the key space', content, REPLAY_NOTE)
 }
 
-const MOST_REPLAYED = 4
+const MAX_REPLAYED = 4
 const REPLAY_NOTE =
   'The ring is the key space, with the key at the top: each halving of the distance takes the same part of it. Grey: some of the nodes. ' +
   'Green: the node that asks. Blue: requests with an answer. Orange: those without.'

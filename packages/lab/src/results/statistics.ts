@@ -55,7 +55,7 @@ export function pairedDifference(ours: readonly number[], theirs: readonly numbe
  * Which differences are significant at a family-wise level of 5 % (Holm's method). Testing each at 5 % would give one false positive in
  * twenty.
  */
-export function beyondChance(differences: readonly Difference[]): readonly boolean[] {
+export function significant(differences: readonly Difference[]): readonly boolean[] {
   const order = [...differences.keys()]
     .filter((at) => differences[at]?.chance !== undefined)
     .sort((a, b) => (differences[a]?.chance as number) - (differences[b]?.chance as number))

@@ -8,7 +8,7 @@ import { runnerFor } from '../runners.ts'
 import { readManifest } from './manifest.ts'
 import { readRows } from './runs.ts'
 
-export interface Story {
+export interface LookupTrace {
   /** The line in lookups.jsonl, from 1. */
   readonly number: number
   readonly row: LookupLine
@@ -28,11 +28,11 @@ interface LookupLine extends LookupRow {
  * @returns undefined if none failed
  * @throws LabError RESULTS_INVALID
  */
-export async function storyOf(
+export async function traceOf(
   folder: string,
   number: number | undefined,
   progress: (share: number) => void
-): Promise<Story | undefined> {
+): Promise<LookupTrace | undefined> {
   const fail = (why: string) => new LabError('RESULTS_INVALID', why, { folder })
   const { variants, on, halley } = await readManifest(folder)
   const found = await findLine(folder, number)
@@ -92,9 +92,9 @@ async function findLine(
 }
 
 /** Requests beyond this number are counted but not listed. */
-const MOST_STEPS = 60
+const MAX_STEPS = 60
 
-export function tell({ number, row, steps, wanted, isOneEnough }: Story): string {
+export function explainLookup({ number, row, steps, wanted, isOneEnough }: LookupTrace): string {
   const { kind, from, key, at, ok, ms, error } = row
   const aim = {
     lookup: 'looked for the nodes nearest to',
@@ -107,7 +107,7 @@ export function tell({ number, row, steps, wanted, isOneEnough }: Story): string
     ? `It succeeded after ${time(ms)}, ${plural(row.hops, 'hop')} away, with ${requests}.`
     : `It failed after ${time(ms)}, with ${requests}${error === undefined ? '' : `: ${error}`}.`
   const told = steps
-    .slice(0, MOST_STEPS)
+    .slice(0, MAX_STEPS)
     .map((step) => `  ${time(step.at - at).padStart(9)}  ${sentence(step)}`)
   const untold = steps.length - told.length
   return [

@@ -22,8 +22,8 @@ import {
 } from '@halley/model'
 
 /** The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is certain. */
-const STEP_MOST = 0.5
-const STEP_LEAST = 0.25
+const MAX_STEP = 0.5
+const MIN_STEP = 0.25
 
 /** The weight of the latest sample in the smoothed error, before it is weighted (the paper's c_e). */
 const ERROR_SHARE = 0.25
@@ -31,20 +31,20 @@ const ERROR_SHARE = 0.25
 /** The smallest error that a peer is believed to have. */
 const PEER_ERROR = 0.05
 
-/** A sample pulls at most PULL_MOST times as hard as the median of the last PULLS samples. */
-const PULL_MOST = 4
+/** A sample pulls at most MAX_PULL times as hard as the median of the last PULLS samples. */
+const MAX_PULL = 4
 const PULLS = 32
 
 /** The lowest height, in milliseconds. A height of zero could never grow, because it grows in proportion. */
-const HEIGHT_LEAST = 0.1
+const MIN_HEIGHT = 0.1
 
 /** The shortest round trip, in milliseconds. The clock that the cores are given counts in milliseconds, so this is half of its smallest step. */
-const SAMPLE_LEAST = 0.5
+const MIN_SAMPLE = 0.5
 
 export class Coordinates {
   readonly #prng: Prng
   readonly #vector: number[] = Array.from({ length: COORDINATE_DIMENSIONS }, () => 0)
-  #height = HEIGHT_LEAST
+  #height = MIN_HEIGHT
   #error = 1
   #samples = 0
   /** How hard the last samples pulled, in milliseconds. */
@@ -68,12 +68,12 @@ export class Coordinates {
   sample(peer: Coordinate, rttMs: number): void {
     if (!(rttMs >= 0 && rttMs <= COORDINATE_MS)) return
     this.#samples++
-    const rtt = Math.max(rttMs, SAMPLE_LEAST)
+    const rtt = Math.max(rttMs, MIN_SAMPLE)
     const away = this.#vector.map((own, at) => own - (peer.vector[at] as number))
     const flat = Math.sqrt(away.reduce((sum, part) => sum + part * part, 0))
     const expected = flat + this.#height + peer.height
     const weight = this.#error / (this.#error + Math.max(peer.error, PEER_ERROR))
-    const step = Math.min(Math.max(2 * this.#error, STEP_LEAST), STEP_MOST)
+    const step = Math.min(Math.max(2 * this.#error, MIN_STEP), MAX_STEP)
     this.#updateError(Math.abs(expected - rtt) / rtt, weight)
     this.#move(away, flat, expected, step * weight * this.#limited(rtt - expected))
   }
@@ -89,7 +89,7 @@ export class Coordinates {
       this.#vector[at] = confined((this.#vector[at] as number) + (by * (away[at] as number)) / expected)
     // The heights of both ends add up, because every message goes down at one end and up at the other.
     const height = this.#height + (by * (expected - flat)) / expected
-    this.#height = Math.min(Math.max(height, HEIGHT_LEAST), COORDINATE_MS)
+    this.#height = Math.min(Math.max(height, MIN_HEIGHT), COORDINATE_MS)
   }
 
   /** Moves away from a peer with the same coordinate, in a random direction. */
@@ -105,8 +105,8 @@ export class Coordinates {
     this.#pulls.push(Math.abs(pull))
     if (this.#pulls.length > PULLS) this.#pulls.shift()
     const sorted = [...this.#pulls].sort((a, b) => a - b)
-    const most = PULL_MOST * (sorted[(sorted.length - 1) >> 1] as number)
-    return Math.min(Math.max(pull, -most), most)
+    const max = MAX_PULL * (sorted[(sorted.length - 1) >> 1] as number)
+    return Math.min(Math.max(pull, -max), max)
   }
 }
 

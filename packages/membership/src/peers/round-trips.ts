@@ -48,7 +48,7 @@ const NEAREST = 16
 const SAMPLES = 4
 
 /** A peer that leaves this many pings in a row unanswered is not pinged any more, until it connects again or pings itself. */
-const UNANSWERED_AT_MOST = 3
+const MAX_UNANSWERED = 3
 
 /** The first pings follow each other this many times faster. */
 const FIRST_PINGS = 32
@@ -131,7 +131,7 @@ export class RoundTrips {
     const to = this.#choosePeer()
     const peer = this.#peers.get(to) as Peer
     this.#dueAt = this.#next(now)
-    if (peer.asked !== undefined && ++peer.unanswered >= UNANSWERED_AT_MOST) return this.lost(to)
+    if (peer.asked !== undefined && ++peer.unanswered >= MAX_UNANSWERED) return this.lost(to)
     const id = TIMED_PING + ++this.#pings
     peer.asked = { id, at: now }
     this.counts.add('roundTripsAsked')

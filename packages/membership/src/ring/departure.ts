@@ -23,8 +23,8 @@ export type DepartureEffect =
   | { readonly type: 'membership.gone' }
 
 /** Milliseconds between two counts of the remaining copies. The time doubles while nothing moves, up to the second value. */
-const LOOK_AGAIN_MS = 500
-const LONGEST_LOOK_MS = 16_000
+const RECHECK_MS = 500
+const MAX_RECHECK_MS = 16_000
 
 export class Departure {
   phase: DeparturePhase | undefined
@@ -34,7 +34,7 @@ export class Departure {
   /** Requests of operators that are answered when the node is gone. */
   readonly #requests: number[] = []
   #lookAt: Millis | undefined
-  #lookMs = LOOK_AGAIN_MS
+  #recheckMs = RECHECK_MS
 
   constructor(emit: (effect: DepartureEffect) => void) {
     this.#emit = emit
@@ -71,7 +71,7 @@ export class Departure {
   /** This many copies, and hints of copies, are still here. */
   vacated(left: number): void {
     const isStuck = left === this.left
-    this.#lookMs = isStuck ? Math.min(2 * this.#lookMs, LONGEST_LOOK_MS) : LOOK_AGAIN_MS
+    this.#recheckMs = isStuck ? Math.min(2 * this.#recheckMs, MAX_RECHECK_MS) : RECHECK_MS
     this.left = left
     if (this.phase !== 'moving' || left > 0) return
     this.phase = 'gone'
@@ -86,7 +86,7 @@ export class Departure {
 
   tick(now: Millis): void {
     if (this.#lookAt === undefined || now < this.#lookAt) return
-    this.#lookAt = now + this.#lookMs
+    this.#lookAt = now + this.#recheckMs
     this.#emit({ type: 'vacate' })
   }
 }

@@ -60,7 +60,7 @@ export function isGossip({ type }: Message): boolean {
 }
 
 /** Most connected nodes that are remembered as possible outsiders. */
-const CONNECTED_AT_MOST = 64
+const MAX_CONNECTED = 64
 
 export class Gossip {
   readonly #init: GossipInit
@@ -90,7 +90,7 @@ export class Gossip {
 
   /** There is a channel to the node. */
   connected(peer: NodeId, now: Millis): void {
-    if (this.#connected.size < CONNECTED_AT_MOST) this.#connected.add(peer)
+    if (this.#connected.size < MAX_CONNECTED) this.#connected.add(peer)
     if (!this.#connected.has(peer) || this.#isJoined(peer)) return
     this.#unmet.add(peer)
     this.hurry(now)

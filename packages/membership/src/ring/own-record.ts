@@ -8,10 +8,10 @@
 // A node is leaving until another member knows that it has left. Until then the others rely on it.
 import type { Failure, Member, Membership, NodeId } from '@halley/model'
 
-export type Standing = 'new' | 'joined' | 'leaving' | 'left'
+export type RingStatus = 'new' | 'joined' | 'leaving' | 'left'
 
 /** The node's standing in the ring, according to its disk. */
-export function standingOf(membership: Membership | undefined, self: NodeId): Standing {
+export function ringStatusOf(membership: Membership | undefined, self: NodeId): RingStatus {
   const status = membership?.members.find(({ id }) => id === self)?.status ?? 'new'
   return status === 'left' && membership?.announced !== true ? 'leaving' : status
 }

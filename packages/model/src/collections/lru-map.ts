@@ -1,7 +1,7 @@
 // An LRU map: when it is full, the least recently used entry is evicted.
 export class LruMap<K, V> {
   readonly #entries = new Map<K, V>()
-  readonly #most: number
+  readonly #max: number
   /**
    * Finds the oldest entry. The iterator is used for many entries, because a new one first has to skip all deleted entries, which takes 6
    * µs in a map of 10,000. It is replaced from time to time, because an old iterator keeps old tables of the map in memory.
@@ -10,8 +10,8 @@ export class LruMap<K, V> {
   /** How many entries were added or used since the iterator was made. */
   #moved = 0
 
-  constructor(most: number) {
-    this.#most = most
+  constructor(max: number) {
+    this.#max = max
     this.#oldest = this.#entries.entries()
   }
 
@@ -34,7 +34,7 @@ export class LruMap<K, V> {
   /** Returns the key of the entry that was removed to make room, if there was one. */
   set(key: K, value: V): K | undefined {
     this.#touch(key, value)
-    return this.#entries.size <= this.#most ? undefined : this.shift()?.[0]
+    return this.#entries.size <= this.#max ? undefined : this.shift()?.[0]
   }
 
   delete(key: K): void {

@@ -10,10 +10,10 @@ import type { NodeId } from '../request.ts'
 import { unpackTicks } from '../stored/local-state.ts'
 import type { Millis } from '../time.ts'
 import type { Sibling } from './record.ts'
-import { dueHere, type Timer } from './timer.ts'
+import { dueAtReplica, type Timer } from './timer.ts'
 
 /** The timers of the object, in the order of their names. @param versions in the order of their dots */
-export function uniteTimers(versions: readonly Pick<Sibling, 'timers'>[]): readonly Timer[] {
+export function mergeTimers(versions: readonly Pick<Sibling, 'timers'>[]): readonly Timer[] {
   const united = new Map<string, Timer>()
   for (const { timers = [] } of versions)
     for (const timer of timers) {
@@ -32,7 +32,7 @@ const CLOCKS_APART_MS = 60_000
  * not tick until the clocks have caught up. So if the next tick of such a timer is further away than its interval, it becomes due now. The
  * exception is a timer whose first tick was already that far away when the version was written.
  */
-export function afterSetBack(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
+export function correctForClockRollback(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
   if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + CLOCKS_APART_MS))
     return versions
   return versions.map((version) => {
@@ -65,12 +65,12 @@ export function wakesOf(
     local
   )
   let [primary, replica] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]
-  for (const timer of uniteTimers(values)) {
+  for (const timer of mergeTimers(values)) {
     if (timer.on === 'primary') primary = Math.min(primary, timer.due)
     else
       replica = Math.min(
         replica,
-        dueHere(`${node}\n${key}`, timer, done.get(timer.name)) ?? Number.POSITIVE_INFINITY
+        dueAtReplica(`${node}\n${key}`, timer, done.get(timer.name)) ?? Number.POSITIVE_INFINITY
       )
   }
   return {

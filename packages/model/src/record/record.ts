@@ -79,7 +79,7 @@ export function hasLargeValue({ siblings }: { readonly siblings: readonly Conten
 }
 
 /** The events that a record knows, without the contents of its versions. */
-export interface Knowledge {
+export interface CausalHistory {
   readonly context: VersionVector
   readonly siblings: readonly { readonly dot: Dot }[]
 }
@@ -124,7 +124,7 @@ function withTimes(times: EntryTimes): { times?: EntryTimes } {
 }
 
 /** Whether `a` knows all that `b` knows, so that merging `b` into `a` would change nothing. */
-export function includes(a: Knowledge, b: Knowledge): boolean {
+export function includes(a: CausalHistory, b: CausalHistory): boolean {
   if (!descends(a.context, b.context)) return false
   // If `b` knows the dot of a sibling but lacks the sibling, it was superseded, and `a` does not know that.
   for (const sibling of a.siblings) if (covers(b.context, sibling.dot) && !holds(b, sibling.dot)) return false
@@ -132,7 +132,7 @@ export function includes(a: Knowledge, b: Knowledge): boolean {
 }
 
 /** Whether the record knows no event: nobody has ever written the key, as far as this replica knows. */
-export function isNothing({ context }: Knowledge): boolean {
+export function isEmptyRecord({ context }: CausalHistory): boolean {
   for (const _ in context) return false
   return true
 }
@@ -148,7 +148,7 @@ export function nextDot(record: ObjectRecord, actor: Actor): Dot {
 }
 
 /** The record after `edits` at `now`. Each new version gets the next dot of `actor`. */
-export function amend(
+export function applyEdits(
   record: ObjectRecord,
   actor: Actor,
   edits: readonly Edit[],
@@ -188,7 +188,7 @@ export function liveSiblings(record: ObjectRecord, now: number): readonly Siblin
  * When the last version of the object was deleted or expires, in milliseconds since 1970. From then on a reader sees nothing. Undefined if
  * a version never expires, or if there are no versions.
  */
-export function goneSince({ siblings }: ObjectRecord): number | undefined {
+export function endOfLife({ siblings }: ObjectRecord): number | undefined {
   let since: number | undefined
   for (const { kind, writtenAt, expiresAt } of siblings) {
     const at = kind === 'tombstone' ? writtenAt : expiresAt
@@ -234,7 +234,7 @@ export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Si
  * Whether the record has versions at `now` that onMerge should merge. Equal versions count as one. So if two coordinators merge the same
  * versions, their equal results are not merged again.
  */
-export function isApart(record: ObjectRecord, now: number): boolean {
+export function needsMerge(record: ObjectRecord, now: number): boolean {
   return record.siblings.length > 1 && mergeGroups(distinctSiblings(liveSiblings(record, now))).length > 0
 }
 
@@ -255,7 +255,7 @@ function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a === b || Buffer.compare(a, b) === 0
 }
 
-function holds(record: Knowledge, dot: Dot): boolean {
+function holds(record: CausalHistory, dot: Dot): boolean {
   for (const sibling of record.siblings) if (sameDot(sibling.dot, dot)) return true
   return false
 }

@@ -43,7 +43,7 @@ export interface Tick {
 const SPREAD_MS = 30_000
 
 /** The deterministic jitter of `name`, for an interval of `everyMs`. */
-export function spreadOf(name: string, everyMs: Millis): Millis {
+export function jitterOf(name: string, everyMs: Millis): Millis {
   const share = Number.parseInt(sha256(name).slice(0, 8), 16) / 2 ** 32
   return Math.floor(share * Math.min(SPREAD_MS, everyMs / 10))
 }
@@ -59,9 +59,9 @@ export function missedBy(due: Millis, every: Millis | undefined, now: Millis): n
  * @param done when the last tick that this node has run was due; undefined if it has run none
  * @returns undefined if there is no further tick
  */
-export function dueHere(id: string, timer: Timer, done: Millis | undefined): Millis | undefined {
+export function dueAtReplica(id: string, timer: Timer, done: Millis | undefined): Millis | undefined {
   const { due, every } = timer
-  const first = every === undefined ? due : due + spreadOf(`${timer.name}\n${id}`, every)
+  const first = every === undefined ? due : due + jitterOf(`${timer.name}\n${id}`, every)
   if (done === undefined || done < first) return first
   return every === undefined ? undefined : first + every * (missedBy(first, every, done) + 1)
 }

@@ -9,7 +9,7 @@
 // `n` comes first, because objects with different N have different homes, so replicas compare them separately.
 import { type Key, keyBytes, keyFromBytes } from '../key.ts'
 import { type Bits64, positionOf, type Region, regionBits, regionStart } from '../positions.ts'
-import type { Holding } from './holding.ts'
+import type { OwnerBytes } from './owner-bytes.ts'
 
 /** What the index knows about a copy. */
 export interface IndexMark {
@@ -23,7 +23,7 @@ export interface IndexMark {
   /** The copy has concurrent versions that onMerge should merge; see `isApart`. */
   readonly apart?: true
   /** How much disk space the copy takes, for each owner. */
-  readonly held: readonly Holding[]
+  readonly held: readonly OwnerBytes[]
 }
 
 export interface IndexEntry extends IndexMark {
@@ -104,8 +104,8 @@ function isValueLength(length: number): boolean {
   return length >= VALUE_BYTES && (length - VALUE_BYTES) % HOLDING_BYTES === 0
 }
 
-function readHeld(mark: DataView): readonly Holding[] {
-  const held: Holding[] = []
+function readHeld(mark: DataView): readonly OwnerBytes[] {
+  const held: OwnerBytes[] = []
   for (let at = VALUE_BYTES; at < mark.byteLength; at += HOLDING_BYTES)
     held.push({ owner: mark.getFloat64(at), bytes: mark.getUint32(at + 8) })
   return held

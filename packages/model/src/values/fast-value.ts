@@ -9,17 +9,17 @@ const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP] = [0, 1, 2, 3, 4, 5]
 const [FALSE, TRUE, NULL] = [0xf4, 0xf5, 0xf6]
 
 /** The longest encoded form of a small value, in bytes. */
-const MOST_BYTES = 1_024
+const MAX_BYTES = 1_024
 
 /** The most items of an array, properties of an object, and levels of nesting in a small value. */
-const MOST_ITEMS = 23
-const MOST_LEVELS = 8
+const MAX_ITEMS = 23
+const MAX_LEVELS = 8
 
 /** A CBOR head with an argument below this takes at most five bytes; other heads take nine. */
-const MOST_SHORT = 2 ** 32
+const MAX_SHORT = 2 ** 32
 
 // A value is written into SCRATCH first. If a getter of that value encodes another one, the other one is left to the general encoder.
-const SCRATCH = new Uint8Array(MOST_BYTES)
+const SCRATCH = new Uint8Array(MAX_BYTES)
 let at = 0
 let isWriting = false
 
@@ -38,7 +38,7 @@ export function encodeFast(value: unknown): Uint8Array | undefined {
 
 function encodeBytes(value: Uint8Array): Uint8Array | undefined {
   const { length } = value
-  if (length >= MOST_SHORT) return undefined
+  if (length >= MAX_SHORT) return undefined
   const head = length < 24 ? 1 : length < 0x100 ? 2 : length < 0x10000 ? 3 : 5
   const bytes = new Uint8Array(head + length)
   bytes[0] = (BYTES << 5) | (head === 1 ? length : head === 2 ? 24 : head === 3 ? 25 : 26)
@@ -58,7 +58,7 @@ function write(value: unknown, level: number): boolean {
       return writeByte(value ? TRUE : FALSE)
     case 'object':
       if (value === null) return writeByte(NULL)
-      if (level >= MOST_LEVELS) return false
+      if (level >= MAX_LEVELS) return false
       return Array.isArray(value) ? writeItems(value, level + 1) : writeObject(value, level + 1)
     default:
       return false
@@ -66,13 +66,13 @@ function write(value: unknown, level: number): boolean {
 }
 
 function writeByte(byte: number): boolean {
-  if (at >= MOST_BYTES) return false
+  if (at >= MAX_BYTES) return false
   SCRATCH[at++] = byte
   return true
 }
 
 function writeHead(major: number, argument: number): boolean {
-  if (at + (argument < MOST_SHORT ? 5 : 9) > MOST_BYTES) return false
+  if (at + (argument < MAX_SHORT ? 5 : 9) > MAX_BYTES) return false
   const first = major << 5
   if (argument < 24) SCRATCH[at++] = first | argument
   else if (argument < 0x100) {
@@ -82,12 +82,12 @@ function writeHead(major: number, argument: number): boolean {
     SCRATCH[at++] = first | 25
     SCRATCH[at++] = argument >>> 8
     SCRATCH[at++] = argument
-  } else if (argument < MOST_SHORT) {
+  } else if (argument < MAX_SHORT) {
     SCRATCH[at++] = first | 26
     writeWord(argument)
   } else {
     SCRATCH[at++] = first | 27
-    writeWord(argument / MOST_SHORT)
+    writeWord(argument / MAX_SHORT)
     writeWord(argument)
   }
   return true
@@ -108,7 +108,7 @@ function writeNumber(value: number): boolean {
 
 function writeText(text: string): boolean {
   const { length } = text
-  if (at + 5 + length > MOST_BYTES) return false
+  if (at + 5 + length > MAX_BYTES) return false
   writeHead(TEXT, length)
   for (let index = 0; index < length; index++) {
     const unit = text.charCodeAt(index)
@@ -119,7 +119,7 @@ function writeText(text: string): boolean {
 }
 
 function writeBytes(bytes: Uint8Array): boolean {
-  if (at + 5 + bytes.length > MOST_BYTES) return false
+  if (at + 5 + bytes.length > MAX_BYTES) return false
   writeHead(BYTES, bytes.length)
   SCRATCH.set(bytes, at)
   at += bytes.length
@@ -127,7 +127,7 @@ function writeBytes(bytes: Uint8Array): boolean {
 }
 
 function writeItems(items: readonly unknown[], level: number): boolean {
-  if (items.length > MOST_ITEMS || !writeHead(ARRAY, items.length)) return false
+  if (items.length > MAX_ITEMS || !writeHead(ARRAY, items.length)) return false
   for (let index = 0; index < items.length; index++) if (!write(items[index], level)) return false
   return true
 }
@@ -138,7 +138,7 @@ function writeObject(value: object, level: number): boolean {
     return value instanceof Uint8Array && writeBytes(value)
   const names = Object.keys(value)
   const head = at
-  if (names.length > MOST_ITEMS || !writeByte(0)) return false
+  if (names.length > MAX_ITEMS || !writeByte(0)) return false
   let count = 0
   for (const name of names) {
     const property = (value as Record<string, unknown>)[name]
@@ -171,7 +171,7 @@ let readAt = 0
 /** The decoded value, which shares no memory with `bytes`. Undefined if the general decoder has to read them, or if they are malformed. */
 export function decodeFast(bytes: Uint8Array): Fast | undefined {
   if (bytes[0]! >> 5 === BYTES) return decodeBytes(bytes)
-  if (bytes.length > MOST_BYTES) return undefined
+  if (bytes.length > MAX_BYTES) return undefined
   source = bytes
   readAt = 0
   const value = read(0)
@@ -206,7 +206,7 @@ function read(level: number): Fast | typeof OTHER {
     case TEXT:
       return argument < 0 || readAt + argument > source.length ? OTHER : readRun(major, argument)
     default:
-      if (argument < 0 || argument > MOST_ITEMS || level >= MOST_LEVELS) return OTHER
+      if (argument < 0 || argument > MAX_ITEMS || level >= MAX_LEVELS) return OTHER
       return major === ARRAY ? readItems(argument, level + 1) : readObject(argument, level + 1)
   }
 }
@@ -269,7 +269,7 @@ function readItems(count: number, level: number): Fast | typeof OTHER {
 function readObject(count: number, level: number): Fast | typeof OTHER {
   const found: Record<string, Fast> = {}
   for (let index = 0; index < count; index++) {
-    const name = read(MOST_LEVELS)
+    const name = read(MAX_LEVELS)
     // If a name occurs twice, the general decoder reports it.
     if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name)) return OTHER
     const property = read(level)

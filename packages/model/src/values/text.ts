@@ -22,7 +22,7 @@ export function encodingOf([first = 0, second = 0, third]: Uint8Array, label = '
 const SPACE_OR_QUOTE = /[\s\u200b-\u200f\u2060"'“”„‘’‚«»]/
 
 /** A typed or pasted name, number or address, without spaces and quotes around it, and without punctuation at its end. */
-export function bareText(text: string): string {
+export function trimPasted(text: string): string {
   let start = 0
   let end = text.length
   while (start < end && SPACE_OR_QUOTE.test(text[start] as string)) start++

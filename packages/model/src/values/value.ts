@@ -21,11 +21,11 @@ export type EncodedValue = Uint8Array
 /**
  * Encodes a value. Properties that are `undefined` are left out, as in JSON.
  * @param what the name of the value in an error message, such as "the payload"
- * @throws ModelError VALUE_INVALID if something in it is not a value, VALUE_TOO_LARGE if it takes more than `most` bytes
+ * @throws ModelError VALUE_INVALID if something in it is not a value, VALUE_TOO_LARGE if it takes more than `max` bytes
  */
-export function encodeValue(value: unknown, what = 'the value', most = VALUE_BYTES): EncodedValue {
+export function encodeValue(value: unknown, what = 'the value', max = VALUE_BYTES): EncodedValue {
   const bytes = encodeFast(value) ?? encodeAny(value, what)
-  if (bytes.length > most) throw tooLarge(what, bytes.length, most)
+  if (bytes.length > max) throw tooLarge(what, bytes.length, max)
   return bytes
 }
 
@@ -33,8 +33,8 @@ export function encodeValue(value: unknown, what = 'the value', most = VALUE_BYT
  * Decodes a value. The bytes are untrusted.
  * @throws ModelError VALUE_INVALID or VALUE_TOO_LARGE
  */
-export function decodeValue(bytes: EncodedValue, what = 'the value', most = VALUE_BYTES): Value {
-  if (bytes.length > most) throw tooLarge(what, bytes.length, most)
+export function decodeValue(bytes: EncodedValue, what = 'the value', max = VALUE_BYTES): Value {
+  if (bytes.length > max) throw tooLarge(what, bytes.length, max)
   const value = decodeFast(bytes)
   return value === undefined ? decodeAny(bytes, what) : value
 }

@@ -37,7 +37,7 @@ export function readSignature(from: Reader): string {
   return from.text('the signature', SIGNATURE_CHARACTERS)
 }
 
-interface Known {
+interface CachedCode {
   readonly bytes: Uint8Array
   readonly source: string
   readonly hash: string
@@ -45,7 +45,7 @@ interface Known {
 
 /** The size of the cache. If all sources have the greatest length, it takes 25 MB. */
 const SLOTS = 32
-const slots: (Known | undefined)[] = Array(SLOTS)
+const slots: (CachedCode | undefined)[] = Array(SLOTS)
 
 function sourceOf(bytes: Uint8Array): Pick<Code, 'source' | 'hash'> {
   const slot = slotOf(bytes)

@@ -118,13 +118,13 @@ const CONTEXT_CHARACTERS = 16_384
 
 function decoding<T>(
   bytes: Uint8Array,
-  most: number,
+  max: number,
   code: ModelErrorCode,
   what: string,
   read: (from: Reader) => T
 ): T {
-  if (bytes.length > most)
-    throw new ModelError(code, `${what} takes ${bytes.length} bytes; at most ${most} are allowed`)
+  if (bytes.length > max)
+    throw new ModelError(code, `${what} takes ${bytes.length} bytes; at most ${max} are allowed`)
   try {
     const reader = new Reader(bytes)
     const thing = read(reader)

@@ -146,7 +146,7 @@ const EXPIRES = 1
 const COPIED = 2
 
 /** flags (expiresAt, record) · key · context · versions · expiresAt · record */
-export function writePresent(to: Writer, message: Of<'present'>): void {
+export function writeCopySummary(to: Writer, message: Of<'present'>): void {
   const { key, context, versions, expiresAt, record } = message
   to.byte((expiresAt === undefined ? 0 : EXPIRES) + (record === undefined ? 0 : COPIED))
   to.text(key)
@@ -156,7 +156,7 @@ export function writePresent(to: Writer, message: Of<'present'>): void {
   if (record !== undefined) writeRecord(to, record)
 }
 
-export function readPresent(from: Reader, id: number): Of<'present'> {
+export function readCopySummary(from: Reader, id: number): Of<'present'> {
   const flags = from.flags('what is present', EXPIRES | COPIED)
   const [key, context] = [readKey(from), readVector(from)]
   const versions = from.whole('the versions', 0, RECORD_SIBLINGS)

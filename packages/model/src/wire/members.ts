@@ -89,8 +89,8 @@ function readAddress(from: Reader): string {
 }
 
 // Ids, zones and addresses consist of printable ASCII. So each character is one byte, and the limits are limits of bytes.
-function readName(from: Reader, what: string, most: number): string {
-  const found = from.text(what, most)
+function readName(from: Reader, what: string, max: number): string {
+  const found = from.text(what, max)
   if (/^[!-~]+$/.test(found)) return found
   throw new WireError(`${what} has other characters than printable ASCII, or none`)
 }

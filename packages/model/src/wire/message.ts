@@ -2,24 +2,24 @@
 import { bareKey, parseKey } from '../key.ts'
 import { FRAME_BYTES, KEY_BYTES, RECORD_SIBLINGS, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
-import type { Knowledge } from '../record/record.ts'
+import type { CausalHistory } from '../record/record.ts'
 import {
   readCompare,
+  readCopySummary,
   readKnown,
   readLease,
   readLeased,
   readList,
   readListing,
-  readPresent,
   readSums,
   readVersions,
   readWatch,
   writeCompare,
+  writeCopySummary,
   writeKnown,
   writeLease,
   writeList,
   writeListing,
-  writePresent,
   writeSums,
   writeVersions,
   writeWatch
@@ -140,7 +140,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'watch':
       return writeWatch(to, message)
     case 'present':
-      return writePresent(to, message)
+      return writeCopySummary(to, message)
     case 'ordered':
       return to.bytes(message.body)
     case 'confirmed':
@@ -218,7 +218,7 @@ export function readMessage(from: Reader, record = readRecord): Message {
     case TYPES.watch:
       return readWatch(from, id)
     case TYPES.present:
-      return readPresent(from, id)
+      return readCopySummary(from, id)
     case TYPES.ordered:
       return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
     default:
@@ -227,13 +227,13 @@ export function readMessage(from: Reader, record = readRecord): Message {
 }
 
 /** context · number of dots · the dots of the versions */
-function writeKnowledge(to: Writer, { context, siblings }: Knowledge): void {
+function writeKnowledge(to: Writer, { context, siblings }: CausalHistory): void {
   writeVector(to, context)
   to.whole(siblings.length)
   for (const { dot } of siblings) writeDot(to, dot)
 }
 
-function readKnowledge(from: Reader): Knowledge {
+function readKnowledge(from: Reader): CausalHistory {
   const context = readVector(from)
   return { context, siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) })) }
 }

@@ -139,7 +139,7 @@ export function readCoordinate(from: Reader): Coordinate {
   }
 }
 
-function within(number: number, name: string, least: number, most: number): number {
-  if (number >= least && number <= most) return number
-  throw new WireError(`${name} is ${number}; a number from ${least} to ${most} is allowed`)
+function within(number: number, name: string, min: number, max: number): number {
+  if (number >= min && number <= max) return number
+  throw new WireError(`${name} is ${number}; a number from ${min} to ${max} is allowed`)
 }

@@ -38,7 +38,7 @@ export class Reader {
   }
 
   /** An unsigned varint within these bounds. It must be in its shortest form. */
-  whole(name: string, least = 0, most = Number.MAX_SAFE_INTEGER): number {
+  whole(name: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
     let byte = this.byte()
     let value = byte & 0x7f
     for (let scale = 0x80; byte >= 0x80; scale *= 0x80) {
@@ -46,8 +46,8 @@ export class Reader {
       if (byte === 0 || scale >= 2 ** 56) throw new WireError(`${name} is not in its shortest form`)
       value += (byte & 0x7f) * scale
     }
-    if (value >= least && value <= most) return value
-    throw new WireError(`${name} is ${value}; a whole number from ${least} to ${most} is allowed`)
+    if (value >= min && value <= max) return value
+    throw new WireError(`${name} is ${value}; a whole number from ${min} to ${max} is allowed`)
   }
 
   /** A copy of this many bytes. */
@@ -59,32 +59,32 @@ export class Reader {
   }
 
   /** Length-prefixed bytes. Returns a copy. */
-  bytes(name: string, most: number): Uint8Array {
-    return this.raw(this.whole(name, 0, most))
+  bytes(name: string, max: number): Uint8Array {
+    return this.raw(this.whole(name, 0, max))
   }
 
   /** Length-prefixed bytes. Returns a view, which the caller must not keep. */
-  view(name: string, most: number): Uint8Array {
-    const length = this.#require(this.whole(name, 0, most))
+  view(name: string, max: number): Uint8Array {
+    const length = this.#require(this.whole(name, 0, max))
     this.#at += length
     return this.#bytes.subarray(this.#at - length, this.#at)
   }
 
   /** Text of at most this many characters. */
-  text(name: string, most: number): string {
-    const text = this.cached(TEXTS, name, 3 * most)
-    if (text.length <= most) return text
-    throw new WireError(`${name} has ${text.length} characters; at most ${most} are allowed`)
+  text(name: string, max: number): string {
+    const text = this.cached(TEXTS, name, 3 * max)
+    if (text.length <= max) return text
+    throw new WireError(`${name} has ${text.length} characters; at most ${max} are allowed`)
   }
 
   /** Text of at most this many UTF-8 bytes. */
-  utf8(name: string, most: number): string {
-    return this.cached(TEXTS, name, most)
+  utf8(name: string, max: number): string {
+    return this.cached(TEXTS, name, max)
   }
 
   /** Text of at most this many UTF-8 bytes, from this cache if it is there. */
-  cached(texts: TextCache, name: string, most: number): string {
-    const length = this.#require(this.whole(name, 0, most))
+  cached(texts: TextCache, name: string, max: number): string {
+    const length = this.#require(this.whole(name, 0, max))
     const from = this.#at
     this.#at += length
     return texts.at(this.#bytes, from, length)
@@ -113,9 +113,9 @@ export class Reader {
   }
 
   /** A list, prefixed with the number of its items. */
-  list<T>(name: string, most: number, item: (from: Reader) => T): T[] {
+  list<T>(name: string, max: number, item: (from: Reader) => T): T[] {
     const items: T[] = []
-    for (let left = this.whole(name, 0, most); left > 0; left--) items.push(item(this))
+    for (let left = this.whole(name, 0, max); left > 0; left--) items.push(item(this))
     return items
   }
 

@@ -64,7 +64,7 @@ function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes
     const actor = from.actor()
     if (context[actor] !== undefined) throw new WireError('an actor has two entries')
     context[actor] = from.whole('a counter', 1, VECTOR_COUNTER)
-    const time = from.whole('a time', 0, MOST_TIME)
+    const time = from.whole('a time', 0, MAX_TIME)
     if (time > 0) {
       times ??= {}
       times[actor] = time
@@ -74,7 +74,7 @@ function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes
 }
 
 /** The latest time of an entry, in seconds since 1970: in the year 2106. */
-const MOST_TIME = 2 ** 32 - 1
+const MAX_TIME = 2 ** 32 - 1
 
 const [CODE, TIMERS, QUORUM, OWNER, EXPIRES] = [1, 2, 4, 8, 16]
 const KINDS = ['value', 'tombstone'] as const

@@ -2,15 +2,15 @@
 import type { Failure } from '../failure.ts'
 import { HANDLERS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, REPLICAS, VALUE_BYTES } from '../limits.ts'
 import type {
+  BudgetUsage,
   ClientResponse,
-  GotResponse,
-  InspectedResponse,
+  GetResponse,
+  InspectResponse,
   ReplicaSummary,
   Reply,
-  Spent,
   Usage,
   VersionSummary,
-  WrittenResponse
+  WriteResponse
 } from '../request.ts'
 import { readHandler } from './code.ts'
 import {
@@ -89,7 +89,7 @@ function readUsage(from: Reader): Usage {
 const SILENT = 1
 
 /** number of replies · for each: flags (silent) · dot · value */
-function writeReplies(to: Writer, replies: GotResponse['replies']): void {
+function writeReplies(to: Writer, replies: GetResponse['replies']): void {
   to.whole(replies.length)
   for (const { value, dot, silent } of replies) {
     to.byte(silent ? SILENT : 0)
@@ -113,7 +113,7 @@ const WRITTEN = { signed: 1, unsigned: 2, value: 4, code: 8, codeKept: 16, concu
  * flags (signed, unsigned; neither if there was no signature; value, code, codeKept, concurrent) · number of dots · the dots · value · code
  * (32 bytes) · number of concurrent versions · their dots
  */
-function writeWritten(to: Writer, response: WrittenResponse): void {
+function writeWritten(to: Writer, response: WriteResponse): void {
   const { dots, signed, value, code, codeKept, concurrent } = response
   to.byte(
     (signed === undefined ? 0 : signed ? WRITTEN.signed : WRITTEN.unsigned) |
@@ -128,7 +128,7 @@ function writeWritten(to: Writer, response: WrittenResponse): void {
   if (concurrent !== undefined) writeDots(to, concurrent)
 }
 
-function readWritten(from: Reader, response: Draft<WrittenResponse>): WrittenResponse {
+function readWritten(from: Reader, response: Draft<WriteResponse>): WriteResponse {
   const flags = from.flags('the answer', 63)
   response.dots = from.list('dots', RECORD_SIBLINGS, readDot)
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
@@ -140,7 +140,7 @@ function readWritten(from: Reader, response: Draft<WrittenResponse>): WrittenRes
 }
 
 /** The response for a peer that does not read FORMS.written (../peer-version.ts). */
-export function shortened(response: ClientResponse): ClientResponse {
+export function toLegacyResponse(response: ClientResponse): ClientResponse {
   if (!response.ok || (response.op !== 'put' && response.op !== 'delete')) return response
   const { value: _, code: __, codeKept: ___, concurrent: ____, ...known } = response
   return known
@@ -148,7 +148,7 @@ export function shortened(response: ClientResponse): ClientResponse {
 
 // ── what an inspection has found ──
 
-type Inspected = Pick<InspectedResponse, 'versions' | 'replicas' | 'quorum' | 'spent'>
+type Inspected = Pick<InspectResponse, 'versions' | 'replicas' | 'quorum' | 'spent'>
 
 /** number of versions · the versions · number of replicas · the replicas · quorum · the budgets */
 function writeInspected(to: Writer, { versions, replicas, quorum, spent }: Inspected): void {
@@ -234,7 +234,7 @@ function readReplica(from: Reader): ReplicaSummary {
 }
 
 /** The four budgets · the operations of the object and of its owner · the storage, in the order of their fields. */
-function writeSpent(to: Writer, spent: Spent): void {
+function writeSpent(to: Writer, spent: BudgetUsage): void {
   const { cpuMicros, bytes, ownerCpuMicros, ownerBytes, operations, ownerOperations, storage } = spent
   for (const { spent, allowed, penalty, waitMs } of [cpuMicros, bytes, ownerCpuMicros, ownerBytes])
     for (const number of [spent, allowed, penalty, waitMs]) to.whole(number)
@@ -243,7 +243,7 @@ function writeSpent(to: Writer, spent: Spent): void {
   for (const number of [storage.objectBytes, storage.ownerBytes, storage.allowed]) to.whole(number)
 }
 
-function readSpent(from: Reader): Spent {
+function readSpent(from: Reader): BudgetUsage {
   return {
     cpuMicros: readBudget(from),
     bytes: readBudget(from),
@@ -259,7 +259,7 @@ function readSpent(from: Reader): Spent {
   }
 }
 
-function readBudget(from: Reader): Spent['bytes'] {
+function readBudget(from: Reader): BudgetUsage['bytes'] {
   return {
     spent: from.whole('spent'),
     allowed: from.whole('allowed'),
@@ -268,7 +268,7 @@ function readBudget(from: Reader): Spent['bytes'] {
   }
 }
 
-function readOperations(from: Reader): Spent['operations'] {
+function readOperations(from: Reader): BudgetUsage['operations'] {
   return { left: from.whole('left'), allowed: from.whole('allowed') }
 }
 

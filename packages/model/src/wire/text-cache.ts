@@ -2,7 +2,7 @@
 // Each cache has a fixed size. A new text replaces an old one, so messages from strangers can only make the cache useless, not larger.
 
 /** Longer texts are not cached. In bytes. */
-const MOST_CACHED_BYTES = 64
+const MAX_CACHED_BYTES = 64
 
 export class TextCache {
   readonly #slots: string[]
@@ -19,9 +19,9 @@ export class TextCache {
 
   /** The text of `length` UTF-8 bytes that begins at `from`. */
   at(bytes: Uint8Array, from: number, length: number): string {
-    if (length > MOST_CACHED_BYTES || length === 0) return this.#check(decoded(bytes, from, length))
+    if (length > MAX_CACHED_BYTES || length === 0) return this.#check(decoded(bytes, from, length))
     let hash = length
-    for (let at = from + length - 1, least = Math.max(from, at - HASHED + 1); at >= least; at--)
+    for (let at = from + length - 1, min = Math.max(from, at - HASHED + 1); at >= min; at--)
       hash = (Math.imul(hash, 31) + (bytes[at] as number)) | 0
     const slot = (hash ^ (hash >>> 10)) & (this.#slots.length - 1)
     const known = this.#slots[slot] as string

@@ -48,7 +48,7 @@ export class Writer {
   whole(value: number): void {
     if (!(value >= 0 && Number.isSafeInteger(value)))
       throw new TypeError(`${value} is not a whole number of at least 0`)
-    this.#provide(MOST_WHOLE)
+    this.#provide(MAX_WHOLE)
     let rest = value
     for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80)) this.#slab[this.#at++] = (rest % 0x80) | 0x80
     for (; rest >= 0x80; rest >>>= 7) this.#slab[this.#at++] = (rest & 0x7f) | 0x80
@@ -71,7 +71,7 @@ export class Writer {
   /** The length of the text in UTF-8 bytes, then these bytes. */
   text(text: string): void {
     const { length } = text
-    this.#provide(MOST_WHOLE + 3 * length)
+    this.#provide(MAX_WHOLE + 3 * length)
     if (length <= LOOPED && this.#ascii(text)) return
     this.whole(Buffer.byteLength(text))
     this.#at += this.#slab.write(text, this.#at)
@@ -133,7 +133,7 @@ export class Writer {
 export const writer = new Writer()
 
 /** The longest whole number, in bytes. */
-const MOST_WHOLE = 8
+const MAX_WHOLE = 8
 
 /** Up to this length text is written character by character. Its length fits into one byte. */
 const LOOPED = 100

@@ -32,14 +32,14 @@ export class Exchange {
   }
 
   /** Returns the text as it was sent. */
-  say(message: object): string {
+  send(message: object): string {
     const text = JSON.stringify(message)
     this.#stream.send(encodeFrames([Buffer.from(text)]))
     return text
   }
 
   /** @throws Error if the peer ends the meeting instead, or if `parse` throws */
-  async hear<Message>(parse: (text: string) => Message): Promise<Message> {
+  async receive<Message>(parse: (text: string) => Message): Promise<Message> {
     while (this.#received.length === this.#read) {
       if (this.#isOver) throw new Error('the peer has ended the meeting')
       await new Promise<void>((resolve) => {

@@ -1,7 +1,7 @@
 // Admission control: decides which peers may talk to this node. Two nodes that connect first run a handshake, called a meeting. The dialler
 // opens a stream, and each side sends a greeting that describes its cluster.
 //
-//   A ── greeting ─────────────────► B        terms.ts decides whether the two are in the same cluster
+//   A ── greeting ─────────────────► B        greeting.ts decides whether the two are in the same cluster
 //   A ◄───────────────── greeting ── B
 //   A ── proofs ───────────────────► B        only if both have a secret (secret.ts)
 //   A ◄─────────────────── proofs ── B
@@ -28,9 +28,9 @@ import type { ClusterClash, ClusterView, NetworkEvents, NodeId } from '../port.t
 import {
   DIAL_BACK_PROTOCOL,
   HALLEY_PROTOCOL,
+  HANDSHAKE_PROTOCOL,
   KAD_PROTOCOL,
   LARGE_PROTOCOL,
-  MEETING_PROTOCOL,
   MOVED_PROTOCOL,
   PUNCH_PROTOCOL,
   RELAY_PROTOCOL,
@@ -39,23 +39,23 @@ import {
   streamLimit
 } from '../protocol.ts'
 import { Exchange } from './exchange.ts'
-import { isProven, keyOf, type Meeting, prove, readProofs } from './secret.ts'
 import {
-  areRelated,
-  type Clash,
   type ClusterOptions,
-  explain,
+  compareGreetings,
+  explainMismatch,
   type Greeting,
-  isBehind,
-  judge,
-  type Kept,
+  hasOutdatedId,
+  isSameCluster,
+  type MismatchKind,
   NO_ID,
   readGreeting,
+  type StoredCluster,
   showQuorum
-} from './terms.ts'
+} from './greeting.ts'
+import { isProven, keyOf, prove, readProofs, type Transcript } from './secret.ts'
 import { outvotedBy, type Vote } from './votes.ts'
 
-export type GateEvents = Required<Pick<NetworkEvents, 'onClash' | 'onMisfit'>>
+export type GateEvents = Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded'>>
 
 /** A network without cluster options behaves like one of the first release. */
 const ANY_CLUSTER: ClusterOptions = {
@@ -78,19 +78,19 @@ const GUARDED = [
   RELAYED_PROTOCOL
 ]
 /** Earlier ids that a node remembers. */
-const FORMER_AT_MOST = 8
+const MAX_FORMER = 8
 /** A cluster mismatch is reported again if it recurs after this long. */
-const TELL_AGAIN_MS = 600_000
+const REPORT_AGAIN_MS = 600_000
 /** The most mismatches that are remembered. Further ones are not reported. */
-const CLASHES_AT_MOST = 100
+const MAX_MISMATCHES = 100
 /** The time for a refused peer to read the reason, before the connection is closed. */
-const LAST_WORDS_MS = 1_000
+const CLOSE_DELAY_MS = 1_000
 /** The minimum time that a new node waits to learn its cluster's id before it generates one. */
 const EXPECT_ID_MS = 1_000
-const LOOK_MS = 100
+const POLL_MS = 100
 
 /** What is known of the peer of a connection. */
-interface Acquaintance {
+interface PeerState {
   /** Resolves when there is a verdict, or the connection is closed. */
   readonly decided: Promise<void>
   readonly decide: (isAdmitted: boolean) => void
@@ -103,11 +103,11 @@ interface Acquaintance {
   /** Whether the peer has proved that it knows the secret. */
   knowsSecret: boolean
   /** Whether a handshake has begun, which shows that the peer supports it and it can be repeated. */
-  canMeet: boolean
+  hasHandshake: boolean
   /** Whether it is a node of the first release. */
-  isOld: boolean
+  isFirstRelease: boolean
   /** Whether it has answered the probe (peers/probe.ts). */
-  takesPart: boolean
+  isParticipant: boolean
 }
 
 export class Gate {
@@ -117,21 +117,21 @@ export class Gate {
   readonly #options: ClusterOptions
   readonly #events: GateEvents
   readonly #keys: readonly Uint8Array[]
-  readonly #acquaintances = new WeakMap<Connection, Acquaintance>()
+  readonly #peerStates = new WeakMap<Connection, PeerState>()
   /** When each clash occurred last. */
-  readonly #clashes = new Map<string, number>()
+  readonly #mismatchTimes = new Map<string, number>()
   /** The peers that were found at bootstrap addresses, by address. */
-  readonly #named = new Map<string, NodeId>()
-  #kept: Kept
+  readonly #bootstrapPeers = new Map<string, NodeId>()
+  #stored: StoredCluster
   #founding: NodeJS.Timeout | undefined
   /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
   #founder: NodeId
-  #calmSince = steadyMs()
+  #lastWaiterAt = steadyMs()
   /** Whether another node has taken part since the start. */
-  #hasCompany = false
+  #hasParticipant = false
   /** Why the cluster that this node wants to join has refused it. */
   #refusal: ClusterClash | undefined
-  #misfit: string | undefined
+  #exclusionReason: string | undefined
   #stopped = false
 
   constructor(host: Host, tuning: NetworkTuning, events: GateEvents, options: ClusterOptions = ANY_CLUSTER) {
@@ -141,7 +141,7 @@ export class Gate {
     this.#tuning = tuning
     this.#options = options
     this.#events = events
-    this.#kept = options.kept
+    this.#stored = options.kept
     this.#keys = (options.secrets ?? []).map(keyOf)
   }
 
@@ -150,26 +150,27 @@ export class Gate {
     for (const protocol of GUARDED)
       this.#host.use(protocol, async (stream, connection, next) => {
         // A stream that nobody reads would buffer 4 MB.
-        const mustWait = this.#acquaintance(connection).verdict !== true && stream.readStatus === 'readable'
+        const mustWait = this.#stateOf(connection).verdict !== true && stream.readStatus === 'readable'
         if (mustWait) stream.pause()
         await this.passed(connection)
         if (stream.readStatus === 'paused') stream.resume()
         next(stream, connection)
       })
-    const meet = (stream: Stream, connection: Connection): Promise<void> => this.#meet(stream, connection, 1)
-    await this.#host.handle(MEETING_PROTOCOL, meet, streamLimit(STREAMS_PER_CONNECTION))
+    const handshake = (stream: Stream, connection: Connection): Promise<void> =>
+      this.#handshake(stream, connection, 1)
+    await this.#host.handle(HANDSHAKE_PROTOCOL, handshake, streamLimit(STREAMS_PER_CONNECTION))
   }
 
   /** Resolves when the peer is admitted. @throws Error if it is refused */
   async passed(connection: Connection): Promise<void> {
-    if ((await this.verdictOn(connection)) !== true) throw new Error('the peer was refused')
+    if ((await this.decisionOn(connection)) !== true) throw new Error('the peer was refused')
   }
 
   /** Resolves to whether the peer is admitted, or to undefined if the connection ended before that was decided. */
-  async verdictOn(connection: Connection): Promise<boolean | undefined> {
-    const acquaintance = this.#acquaintance(connection)
-    await acquaintance.decided
-    return acquaintance.verdict
+  async decisionOn(connection: Connection): Promise<boolean | undefined> {
+    const peerState = this.#stateOf(connection)
+    await peerState.decided
+    return peerState.verdict
   }
 
   /**
@@ -177,39 +178,36 @@ export class Gate {
    * @param protocols those that the peer speaks
    */
   async admits(connection: Connection, protocols: readonly string[]): Promise<boolean> {
-    const acquaintance = this.#acquaintance(connection)
-    acquaintance.speaksHalley.resolve(protocols.includes(HALLEY_PROTOCOL))
-    if (!protocols.includes(MEETING_PROTOCOL))
-      this.#meetFirstRelease(connection, protocols.includes(HALLEY_PROTOCOL))
+    const peerState = this.#stateOf(connection)
+    peerState.speaksHalley.resolve(protocols.includes(HALLEY_PROTOCOL))
+    if (!protocols.includes(HANDSHAKE_PROTOCOL))
+      this.#decideFirstRelease(connection, protocols.includes(HALLEY_PROTOCOL))
     else {
       // The dialler starts the handshake. If that handshake fails at this end only, this node starts another.
-      const isPatient = connection.direction === 'inbound'
-      if (isPatient)
-        await Promise.race([
-          acquaintance.decided,
-          pause(this.#tuning.dialTimeoutMs, undefined, { ref: false })
-        ])
-      if (connection.status === 'open' && (acquaintance.verdict ?? acquaintance.greeting) === undefined)
-        await this.#begin(connection)
+      const isListener = connection.direction === 'inbound'
+      if (isListener)
+        await Promise.race([peerState.decided, pause(this.#tuning.dialTimeoutMs, undefined, { ref: false })])
+      if (connection.status === 'open' && (peerState.verdict ?? peerState.greeting) === undefined)
+        await this.#startHandshake(connection)
     }
-    return (await this.verdictOn(connection)) === true
+    return (await this.decisionOn(connection)) === true
   }
 
   /** Records that the peer answered at a bootstrap address, which the operator configured. */
   named(address: string, peer: NodeId): void {
-    this.#named.set(address, peer)
-    this.#checkFit()
+    this.#bootstrapPeers.set(address, peer)
+    this.#checkExclusion()
   }
 
   /** The admitted peer of this connection takes part in the cluster. */
   enrol(connection: Connection): void {
-    const acquaintance = this.#acquaintance(connection)
-    acquaintance.takesPart = true
-    this.#hasCompany = true
+    const peerState = this.#stateOf(connection)
+    peerState.isParticipant = true
+    this.#hasParticipant = true
     this.#refusal = undefined
-    const { greeting } = acquaintance
+    const { greeting } = peerState
     if (greeting !== undefined) this.#agreeOnId(connection, greeting)
-    this.#checkFit()
+    this.#checkExclusion()
   }
 
   /**
@@ -218,36 +216,36 @@ export class Gate {
    * @param hasTriedAll whether every bootstrap node was dialled once; undefined if there are none
    */
   expectId(hasTriedAll?: () => boolean): void {
-    if (this.#kept.id !== undefined) return
-    if (hasTriedAll === undefined) return this.#found()
+    if (this.#stored.id !== undefined) return
+    if (hasTriedAll === undefined) return this.#foundCluster()
     const since = steadyMs()
     this.#founding = setInterval(() => {
       const now = steadyMs()
-      const isCalm = now - Math.max(since, this.#calmSince) >= EXPECT_ID_MS && hasTriedAll()
-      const isMet = this.#connections().every(
+      const isQuiet = now - Math.max(since, this.#lastWaiterAt) >= EXPECT_ID_MS && hasTriedAll()
+      const haveAllGreeted = this.#connections().every(
         ([, { verdict, greeting }]) => (verdict ?? greeting) !== undefined
       )
       // The founder may be gone.
       const isLate = now - since >= 6 * this.#tuning.joinTimeoutMs
-      if ((isCalm && isMet && this.#founder === this.#self) || isLate) this.#found()
-    }, LOOK_MS).unref()
+      if ((isQuiet && haveAllGreeted && this.#founder === this.#self) || isLate) this.#foundCluster()
+    }, POLL_MS).unref()
   }
 
   view(): ClusterView {
     const { name, secretOptional = false } = this.#options
     const admitted = this.#connections().filter(([, { verdict }]) => verdict === true)
-    const strangers = new Set(
-      admitted.flatMap(([{ remotePeer }, { knowsSecret, greeting, isOld }]) =>
-        knowsSecret || (greeting === undefined && !isOld) ? [] : [remotePeer.toString()]
+    const withoutSecret = new Set(
+      admitted.flatMap(([{ remotePeer }, { knowsSecret, greeting, isFirstRelease }]) =>
+        knowsSecret || (greeting === undefined && !isFirstRelease) ? [] : [remotePeer.toString()]
       )
     )
     return {
-      ...(this.#kept.id === undefined ? {} : { id: this.#kept.id }),
+      ...(this.#stored.id === undefined ? {} : { id: this.#stored.id }),
       ...(name === undefined ? {} : { name }),
       ...(this.#keys.length === 0
         ? {}
-        : { secret: secretOptional ? 'optional' : 'required', withoutSecret: strangers.size }),
-      ...(this.#misfit === undefined ? {} : { misfit: this.#misfit })
+        : { secret: secretOptional ? 'optional' : 'required', withoutSecret: withoutSecret.size }),
+      ...(this.#exclusionReason === undefined ? {} : { misfit: this.#exclusionReason })
     }
   }
 
@@ -258,51 +256,51 @@ export class Gate {
 
   // ── the handshake ──
 
-  async #begin(connection: Connection): Promise<void> {
+  async #startHandshake(connection: Connection): Promise<void> {
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
-    const stream = await connection.newStream(MEETING_PROTOCOL, { signal })
-    await this.#meet(stream, connection, 0)
+    const stream = await connection.newStream(HANDSHAKE_PROTOCOL, { signal })
+    await this.#handshake(stream, connection, 0)
   }
 
   /** @param side 0 if this node began the meeting */
-  async #meet(stream: Stream, connection: Connection, side: 0 | 1): Promise<void> {
+  async #handshake(stream: Stream, connection: Connection, side: 0 | 1): Promise<void> {
     const late = setTimeout(
       () => stream.abort(new Error('the meeting took too long')),
       this.#tuning.dialTimeoutMs
     )
     try {
-      const acquaintance = this.#acquaintance(connection)
-      acquaintance.canMeet = true
+      const peerState = this.#stateOf(connection)
+      peerState.hasHandshake = true
       const peer = connection.remotePeer.toString()
-      const talk = new Exchange(stream)
-      const before = this.#kept
+      const exchange = new Exchange(stream)
+      const before = this.#stored
       const own = this.#greeting(connection)
-      const said = talk.say(own)
-      const [heard, other] = await talk.hear((text) => [text, readGreeting(text)] as const)
-      const judgement = judge(own, other)
-      if (judgement.is === 'refused') return this.#refuse(connection, side, judgement.clash, own, other)
+      const ownText = exchange.send(own)
+      const [otherText, other] = await exchange.receive((text) => [text, readGreeting(text)] as const)
+      const comparison = compareGreetings(own, other)
+      if (comparison.is === 'refused') return this.#refuse(connection, side, comparison.clash, own, other)
       const inOrder = (mine: string, its: string): [string, string] =>
         side === 0 ? [mine, its] : [its, mine]
-      const meeting = { ids: inOrder(this.#self, peer), greetings: inOrder(said, heard) }
+      const transcript = { ids: inOrder(this.#self, peer), greetings: inOrder(ownText, otherText) }
       const isSecretCommon = own.secret !== undefined && other.secret !== undefined
-      const knowsSecret = isSecretCommon && (await this.#exchangeProofs(talk, meeting, side))
+      const knowsSecret = isSecretCommon && (await this.#exchangeProofs(exchange, transcript, side))
       if (isSecretCommon && !knowsSecret && [own.secret, other.secret].includes('required'))
         return this.#refuse(connection, side, 'secret', own, other)
-      const isRelated = areRelated(own, other)
+      const isOwnCluster = isSameCluster(own, other)
       // A peer that is not a Halley node is admitted like one without a greeting. This node neither adopts its id nor waits for one from
       // it.
-      if (!isRelated && !(await acquaintance.speaksHalley.promise)) return acquaintance.decide(true)
+      if (!isOwnCluster && !(await peerState.speaksHalley.promise)) return peerState.decide(true)
       // A concurrent handshake has changed this node's cluster. That also started a new handshake on this connection, which will decide.
-      if (this.#kept !== before) return
-      acquaintance.greeting = other
-      acquaintance.knowsSecret = knowsSecret
-      if (judgement.is === 'waiting') return this.#wait(other.founder)
-      acquaintance.decide(true)
+      if (this.#stored !== before) return
+      peerState.greeting = other
+      peerState.knowsSecret = knowsSecret
+      if (comparison.is === 'waiting') return this.#wait(other.founder)
+      peerState.decide(true)
       // A node that joins cannot wait for the probe: without an id it would admit the nodes of two clusters meanwhile.
-      if (judgement.takes && !isRelated) this.#takeOver(other, acquaintance)
-      else if (acquaintance.takesPart) this.#agreeOnId(connection, other)
-      this.#checkFit()
-      if (own.quorum?.join() !== other.quorum?.join()) this.#tell(connection, 'quorum', own, other)
+      if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
+      else if (peerState.isParticipant) this.#agreeOnId(connection, other)
+      this.#checkExclusion()
+      if (own.quorum?.join() !== other.quorum?.join()) this.#reportMismatch(connection, 'quorum', own, other)
     } finally {
       clearTimeout(late)
       // If that fails, the stream is gone already.
@@ -312,7 +310,7 @@ export class Gate {
 
   #greeting({ direction, remotePeer }: Connection): Greeting {
     const { name, placement, quorum, secretOptional, known, isEmpty } = this.#options
-    const { id, former, isShared, maker } = this.#kept
+    const { id, former, isShared, maker } = this.#stored
     // A node that has always been alone joins another cluster only if it dialled that cluster, or has no objects. Otherwise a wrong address
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
@@ -333,68 +331,68 @@ export class Gate {
   }
 
   /** Resolves to whether the peer knows a secret that this node knows, too. */
-  async #exchangeProofs(talk: Exchange, meeting: Meeting, side: 0 | 1): Promise<boolean> {
-    if (side === 0) talk.say(prove(this.#keys, meeting, 0))
+  async #exchangeProofs(exchange: Exchange, transcript: Transcript, side: 0 | 1): Promise<boolean> {
+    if (side === 0) exchange.send(prove(this.#keys, transcript, 0))
     const other = side === 0 ? 1 : 0
-    const isKnown = isProven(this.#keys, meeting, other, await talk.hear(readProofs))
-    if (side === 1) talk.say(isKnown ? prove(this.#keys, meeting, 1) : [])
+    const isKnown = isProven(this.#keys, transcript, other, await exchange.receive(readProofs))
+    if (side === 1) exchange.send(isKnown ? prove(this.#keys, transcript, 1) : [])
     return isKnown
   }
 
-  #meetFirstRelease(connection: Connection, isHalley: boolean): void {
-    const acquaintance = this.#acquaintance(connection)
-    if (acquaintance.verdict !== undefined) return
-    acquaintance.isOld = isHalley
+  #decideFirstRelease(connection: Connection, isHalley: boolean): void {
+    const peerState = this.#stateOf(connection)
+    if (peerState.verdict !== undefined) return
+    peerState.isFirstRelease = isHalley
     const own = this.#greeting(connection)
-    if (own.secret !== 'required') acquaintance.decide(true)
+    if (own.secret !== 'required') peerState.decide(true)
     else if (isHalley) this.#refuse(connection, 0, 'secret', own, undefined)
-    else this.#dismiss(connection, 0)
+    else this.#disconnect(connection, 0)
   }
 
   #refuse(
     connection: Connection,
     side: 0 | 1,
-    clash: Clash,
+    clash: MismatchKind,
     own: Greeting,
     other: Greeting | undefined
   ): void {
-    const told = this.#tell(connection, clash, own, other)
+    const mismatch = this.#reportMismatch(connection, clash, own, other)
     // A refusal counts as the verdict of this node's cluster only if it comes from a trusted peer that this node dialled. Dialling alone is
     // not enough: a stranger can get itself dialled through the overlay.
-    const isOurs = own.isFree || (other !== undefined && areRelated(own, other))
-    const isBelieved = connection.direction === 'outbound' && this.#isTrusted(told.peer)
-    if (isOurs && isBelieved && !this.#hasCompany) this.#refusal = told
-    this.#dismiss(connection, side)
-    this.#checkFit()
+    const isOurs = own.isFree || (other !== undefined && isSameCluster(own, other))
+    const isFromTrustedPeer = connection.direction === 'outbound' && this.#isTrusted(mismatch.peer)
+    if (isOurs && isFromTrustedPeer && !this.#hasParticipant) this.#refusal = mismatch
+    this.#disconnect(connection, side)
+    this.#checkExclusion()
   }
 
   /** Closes the connection. The side that started the handshake closes first, once it has received everything. */
-  #dismiss(connection: Connection, side: 0 | 1): void {
-    this.#acquaintance(connection).decide(false)
+  #disconnect(connection: Connection, side: 0 | 1): void {
+    this.#stateOf(connection).decide(false)
     const close = (): void =>
       void connection.close().catch((error: Error) => hangUp(connection, error.message))
     if (side === 0) close()
-    else setTimeout(close, LAST_WORDS_MS).unref()
+    else setTimeout(close, CLOSE_DELAY_MS).unref()
   }
 
   // ── the id ──
 
   /** Records that this node and a peer are both waiting for a cluster id. */
   #wait(founder: NodeId = this.#self): void {
-    this.#calmSince = steadyMs()
+    this.#lastWaiterAt = steadyMs()
     if (founder >= this.#founder) return
     this.#founder = founder
-    this.#meetAgain((peer) => peer.verdict === undefined && peer.greeting?.founder !== founder)
+    this.#repeatHandshakes((peer) => peer.verdict === undefined && peer.greeting?.founder !== founder)
   }
 
-  #found(): void {
+  #foundCluster(): void {
     clearInterval(this.#founding)
-    if (this.#kept.id !== undefined || this.#stopped) return
+    if (this.#stored.id !== undefined || this.#stopped) return
     // Nodes of the first release have no id that this node could adopt.
-    const isOld = this.#connections().some((one) => one[1].isOld)
-    this.#keep({
-      ...this.#kept,
-      ...(isOld ? { id: NO_ID } : { id: randomBytes(8).toString('hex'), maker: this.#self })
+    const isFirstRelease = this.#connections().some((one) => one[1].isFirstRelease)
+    this.#store({
+      ...this.#stored,
+      ...(isFirstRelease ? { id: NO_ID } : { id: randomBytes(8).toString('hex'), maker: this.#self })
     })
   }
 
@@ -404,85 +402,91 @@ export class Gate {
    */
   #agreeOnId(connection: Connection, other: Greeting): void {
     const own = this.#greeting(connection)
-    if (!areRelated(own, other)) return
-    if (isBehind(own, other)) this.#takeOver(other, this.#acquaintance(connection))
+    if (!isSameCluster(own, other)) return
+    if (hasOutdatedId(own, other)) this.#adoptId(other, this.#stateOf(connection))
     else {
-      const learned = this.#kept.maker === undefined && own.id === other.id ? this.#makerIn(other) : {}
-      if (!this.#kept.isShared || 'maker' in learned)
-        this.#keep({ ...this.#kept, ...learned, isShared: true })
+      const learned = this.#stored.maker === undefined && own.id === other.id ? this.#makerIn(other) : {}
+      if (!this.#stored.isShared || 'maker' in learned)
+        this.#store({ ...this.#stored, ...learned, isShared: true })
     }
   }
 
   /** The maker may found the groups of ordered objects. A node that has forgotten being it may also have forgotten doing so. */
-  #makerIn({ maker }: Greeting): Pick<Kept, 'maker'> {
+  #makerIn({ maker }: Greeting): Pick<StoredCluster, 'maker'> {
     return maker === undefined || maker === this.#self ? {} : { maker }
   }
 
   /** Adopts a peer's cluster id, and repeats the handshake to announce that. */
-  #takeOver(other: Greeting, from: Acquaintance): void {
+  #adoptId(other: Greeting, from: PeerState): void {
     const id = other.id as string
     clearInterval(this.#founding)
-    const { id: before, former } = this.#kept
+    const { id: before, former } = this.#stored
     const earlier = before === undefined ? former : [before, ...former]
     const others = earlier.filter((one) => one !== id && one !== NO_ID)
-    this.#keep({ id, former: others.slice(0, FORMER_AT_MOST), isShared: true, ...this.#makerIn(other) })
-    this.#meetAgain((peer) => peer === from)
+    this.#store({ id, former: others.slice(0, MAX_FORMER), isShared: true, ...this.#makerIn(other) })
+    this.#repeatHandshakes((peer) => peer === from)
   }
 
   /** Persists a change, and repeats the handshake with peers whose verdict may now differ. */
-  #keep(kept: Kept): void {
-    const isNewId = kept.id !== this.#kept.id
-    this.#kept = kept
+  #store(kept: StoredCluster): void {
+    const isNewId = kept.id !== this.#stored.id
+    this.#stored = kept
     this.#options.keep(kept)
-    this.#meetAgain(
+    this.#repeatHandshakes(
       ({ verdict, greeting }) => verdict === undefined || (isNewId && verdict && greeting?.id !== kept.id)
     )
   }
 
-  #meetAgain(isWanted: (peer: Acquaintance) => boolean): void {
+  #repeatHandshakes(isWanted: (peer: PeerState) => boolean): void {
     for (const [connection, peer] of this.#connections())
-      if (peer.canMeet && isWanted(peer))
-        this.#begin(connection).catch((error: Error) => hangUp(connection, error.message))
+      if (peer.hasHandshake && isWanted(peer))
+        this.#startHandshake(connection).catch((error: Error) => hangUp(connection, error.message))
   }
 
   // ── reports to operators ──
 
-  #tell(connection: Connection, clash: Clash, own: Greeting, other: Greeting | undefined): ClusterClash {
+  #reportMismatch(
+    connection: Connection,
+    clash: MismatchKind,
+    own: Greeting,
+    other: Greeting | undefined
+  ): ClusterClash {
     const { remotePeer, remoteAddr, direction } = connection
     const peer = remotePeer.toString()
     // An inbound peer's port is ephemeral, so it is omitted. For a relayed peer, only the relay's address is known.
     const rest = direction === 'outbound' ? /\/p2p\/.*/ : /\/(tcp|p2p-circuit)\/.*/
     const at = remoteAddr.toString().replace(rest, '')
-    const told = { peer, clash, ...explain(clash, own, other, `${peer} at ${at}`) }
+    const mismatch = { peer, clash, ...explainMismatch(clash, own, other, `${peer} at ${at}`) }
     const name = `${peer} ${clash}`
     const now = steadyMs()
-    for (const [old, last] of this.#clashes) if (now - last > TELL_AGAIN_MS) this.#clashes.delete(old)
-    const isKnown = this.#clashes.has(name)
-    if (isKnown || this.#clashes.size < CLASHES_AT_MOST) {
-      this.#clashes.set(name, now)
-      if (!isKnown && !this.#stopped) this.#events.onClash(told)
+    for (const [old, last] of this.#mismatchTimes)
+      if (now - last > REPORT_AGAIN_MS) this.#mismatchTimes.delete(old)
+    const isKnown = this.#mismatchTimes.has(name)
+    if (isKnown || this.#mismatchTimes.size < MAX_MISMATCHES) {
+      this.#mismatchTimes.set(name, now)
+      if (!isKnown && !this.#stopped) this.#events.onMismatch(mismatch)
     }
-    return told
+    return mismatch
   }
 
   /**
    * A node should not coordinate writes that others would not see: if the cluster has refused it, or if most of its peers have another
    * quorum.
    */
-  #checkFit(): void {
-    const misfit = this.#refusal?.reason ?? this.#rareQuorum()
-    if (misfit === this.#misfit || this.#stopped) return
-    this.#misfit = misfit
-    this.#events.onMisfit(misfit)
+  #checkExclusion(): void {
+    const misfit = this.#refusal?.reason ?? this.#minorityQuorum()
+    if (misfit === this.#exclusionReason || this.#stopped) return
+    this.#exclusionReason = misfit
+    this.#events.onExcluded(misfit)
   }
 
-  #rareQuorum(): string | undefined {
+  #minorityQuorum(): string | undefined {
     const { quorum: own } = this.#options
     if (own === undefined) return undefined
     const nodes = new Set([this.#self])
     const votes = new Map<NodeId, Vote>()
-    for (const [{ remotePeer }, { verdict, takesPart, greeting, knowsSecret }] of this.#connections()) {
-      if (verdict !== true || !takesPart) continue
+    for (const [{ remotePeer }, { verdict, isParticipant, greeting, knowsSecret }] of this.#connections()) {
+      if (verdict !== true || !isParticipant) continue
       const node = remotePeer.toString()
       nodes.add(node)
       if (greeting?.quorum !== undefined)
@@ -494,38 +498,38 @@ export class Gate {
   }
 
   #isTrusted(peer: NodeId): boolean {
-    return this.#options.known.has(peer) || [...this.#named.values()].includes(peer)
+    return this.#options.known.has(peer) || [...this.#bootstrapPeers.values()].includes(peer)
   }
 
   // ── connections ──
 
-  #connections(): [Connection, Acquaintance][] {
+  #connections(): [Connection, PeerState][] {
     const open = this.#host.getConnections().filter(({ status }) => status === 'open')
-    return open.map((connection) => [connection, this.#acquaintance(connection)])
+    return open.map((connection) => [connection, this.#stateOf(connection)])
   }
 
-  #acquaintance(connection: Connection): Acquaintance {
-    const known = this.#acquaintances.get(connection)
+  #stateOf(connection: Connection): PeerState {
+    const known = this.#peerStates.get(connection)
     if (known !== undefined) return known
     const { promise, resolve } = Promise.withResolvers<void>()
-    const acquaintance: Acquaintance = {
+    const peerState: PeerState = {
       decided: promise,
       decide: (isAdmitted) => {
-        acquaintance.verdict = isAdmitted
+        peerState.verdict = isAdmitted
         resolve()
       },
       speaksHalley: Promise.withResolvers(),
       knowsSecret: false,
-      canMeet: false,
-      isOld: false,
-      takesPart: false
+      hasHandshake: false,
+      isFirstRelease: false,
+      isParticipant: false
     }
-    this.#acquaintances.set(connection, acquaintance)
+    this.#peerStates.set(connection, peerState)
     connection.addEventListener('close', () => {
       resolve()
-      acquaintance.speaksHalley.resolve(false)
-      this.#checkFit()
+      peerState.speaksHalley.resolve(false)
+      this.#checkExclusion()
     })
-    return acquaintance
+    return peerState
   }
 }

@@ -6,10 +6,10 @@
 import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto'
 
 /** The maximum number of secrets of one node. It needs more than one while the secret is being rotated. */
-export const SECRETS_AT_MOST = 4
+export const MAX_SECRETS = 4
 
 /** The transcript of a handshake. The initiator comes first. */
-export interface Meeting {
+export interface Transcript {
   readonly ids: readonly [string, string]
   readonly greetings: readonly [string, string]
 }
@@ -20,9 +20,9 @@ export function keyOf(secret: string): Uint8Array {
 }
 
 /** A proof for each key. @param side the prover's side: 0 if it started the handshake */
-export function prove(keys: readonly Uint8Array[], meeting: Meeting, side: 0 | 1): string[] {
-  const said = JSON.stringify(['halley meeting 1', side, meeting.ids, meeting.greetings])
-  return keys.map((key) => createHmac('sha256', key).update(said).digest('hex'))
+export function prove(keys: readonly Uint8Array[], transcript: Transcript, side: 0 | 1): string[] {
+  const parsed = JSON.stringify(['halley meeting 1', side, transcript.ids, transcript.greetings])
+  return keys.map((key) => createHmac('sha256', key).update(parsed).digest('hex'))
 }
 
 /** @throws Error if the text is not a list of proofs */
@@ -35,12 +35,12 @@ export function readProofs(text: string): string[] {
 /** Whether one of the proofs that the node on this side gave belongs to one of the keys. */
 export function isProven(
   keys: readonly Uint8Array[],
-  meeting: Meeting,
+  transcript: Transcript,
   side: 0 | 1,
   proofs: readonly string[]
 ): boolean {
-  const valid = prove(keys, meeting, side).map((proof) => Buffer.from(proof))
-  const given = proofs.slice(0, SECRETS_AT_MOST).map((proof) => Buffer.from(proof))
+  const valid = prove(keys, transcript, side).map((proof) => Buffer.from(proof))
+  const given = proofs.slice(0, MAX_SECRETS).map((proof) => Buffer.from(proof))
   return given.some((proof) =>
     valid.some((one) => one.length === proof.length && timingSafeEqual(one, proof))
   )

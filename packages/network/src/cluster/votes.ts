@@ -6,11 +6,11 @@
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
 //   3. A node that needs no other one (R = W = 1) yields only to a majority that includes a trusted node.
 import type { NodeId } from '../port.ts'
-import type { QuorumTerms } from './terms.ts'
+import type { QuorumSettings } from './greeting.ts'
 
 export interface Vote {
   readonly node: NodeId
-  readonly quorum: QuorumTerms
+  readonly quorum: QuorumSettings
   /** Whether the operator has named the node, or it knows the secret, or it was a peer before the last stop. */
   readonly isTrusted: boolean
 }
@@ -24,7 +24,7 @@ export function outvotedBy(
   own: Omit<Vote, 'isTrusted'>,
   others: readonly Vote[],
   nodes: number
-): QuorumTerms | undefined {
+): QuorumSettings | undefined {
   const votes = [{ ...own, isTrusted: true }, ...others]
     .filter(({ quorum }) => needed(quorum) <= nodes)
     .sort((a, b) => (a.node < b.node ? -1 : 1))
@@ -35,6 +35,6 @@ export function outvotedBy(
   return majority[0]?.quorum
 }
 
-function needed([, r, w]: QuorumTerms): number {
+function needed([, r, w]: QuorumSettings): number {
   return Math.max(r, w)
 }

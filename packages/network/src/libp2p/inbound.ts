@@ -47,12 +47,12 @@ export class Inbound {
     }
   }
 
-  /** @param verdictOn resolves to whether the peer of a connection is admitted */
-  watch(libp2p: Libp2p, verdictOn: (connection: Connection) => Promise<boolean | undefined>): void {
+  /** @param decisionOn resolves to whether the peer of a connection is admitted */
+  watch(libp2p: Libp2p, decisionOn: (connection: Connection) => Promise<boolean | undefined>): void {
     libp2p.addEventListener('connection:open', ({ detail: connection }) => {
       if (connection.status !== 'open') return
       connection.addEventListener('close', this.#connections.take(holdersOf(connection)))
-      void verdictOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
+      void decisionOn(connection).then((isAdmitted) => isAdmitted && this.#end(connection.timeline))
     })
   }
 

@@ -22,7 +22,7 @@ import { BUCKET_SIZE, peerTimeoutMs } from '../protocol.ts'
 import type { AskNearest } from './kad-dht.ts'
 import { LookupProgress } from './lookup.ts'
 import { compareDistance, keyPosition, nodePosition, sharedPrefixBits } from './nearest.ts'
-import { type Knowledge, Regions } from './regions.ts'
+import { type Freshness, Regions } from './regions.ts'
 
 /** The limit on concurrent lookups. Others wait in a queue. */
 const MAX_LOOKUPS = 4
@@ -163,7 +163,7 @@ export class Overlay {
     )
   }
 
-  #knowledge(position: Uint8Array, count: number): Knowledge {
+  #knowledge(position: Uint8Array, count: number): Freshness {
     return this.#regions.knowledge(
       position,
       count,

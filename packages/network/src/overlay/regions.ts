@@ -35,7 +35,7 @@ const MAX_GAP_BITS = 12
 /** The search gives up after this multiple of the average number of tries, and so misses one gap in three thousand. */
 const TRIES = 8
 
-export type Knowledge = 'fresh' | 'stale' | 'none'
+export type Freshness = 'fresh' | 'stale' | 'none'
 
 /** A lookup target: arbitrary bytes, and their position. */
 export interface Target {
@@ -87,11 +87,11 @@ export class Regions {
     count: number,
     countWithin: (bits: number) => number,
     nowMs: number
-  ): Knowledge {
+  ): Freshness {
     const isSmallNetwork = countWithin(0) <= BUCKET_SIZE
     const wholeAgeMs = nowMs - Math.max(this.#wholeAt, isSmallNetwork ? this.#smallNetworkAt : this.#wholeAt)
     if (wholeAgeMs <= this.#refreshMs) return 'fresh'
-    let best: Knowledge = wholeAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
+    let best: Freshness = wholeAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
     for (const [length, known] of this.#knownAt.entries()) {
       const at = known?.get(prefixOf(position, length))
       if (at === undefined) continue

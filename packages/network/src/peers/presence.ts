@@ -238,7 +238,7 @@ export class Presence {
   async #expectAdmitted(relayed: Connection): Promise<void> {
     const id = relayed.remotePeer.toString()
     this.#expected.add(id)
-    if ((await this.#gate.verdictOn(relayed)) === false) this.#expected.delete(id)
+    if ((await this.#gate.decisionOn(relayed)) === false) this.#expected.delete(id)
   }
 
   /** If only the route to a peer is gone, as when a relay fails, the peer counts as connected while another route is dialled. */

@@ -4,7 +4,7 @@
 //
 // The owner of the network supplies the frames, because the network does not read messages. The probe is answered here, not by the owner:
 // nodes that start together would otherwise wait for each other.
-import type { ProbeFrames } from '../cluster/terms.ts'
+import type { ProbeFrames } from '../cluster/greeting.ts'
 import type { NodeId } from '../port.ts'
 
 export class Probe {

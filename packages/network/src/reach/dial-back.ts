@@ -10,8 +10,8 @@ import { multiaddr } from '@multiformats/multiaddr'
 import type { NodeId } from '../port.ts'
 import { DIAL_BACK_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
+import { JsonChannel } from './json-channel.ts'
 import { type DialledBack, readDialBackAnswer, readDialBackRequest } from './messages.ts'
-import { Talk } from './talk.ts'
 
 /** The dial timeout. A router usually drops unwanted connections silently. */
 const DIAL_MS = 4_000
@@ -39,9 +39,9 @@ export class DialBack {
     const signal = AbortSignal.timeout(2 * DIAL_MS)
     const stream = await connection.newStream(DIAL_BACK_PROTOCOL, { signal })
     try {
-      const talk = new Talk(stream, 2 * DIAL_MS)
-      await talk.say({ port })
-      const answer = await talk.hear((fields) => readDialBackAnswer(fields, port))
+      const channel = new JsonChannel(stream, 2 * DIAL_MS)
+      await channel.send({ port })
+      const answer = await channel.receive((fields) => readDialBackAnswer(fields, port))
       if (answer === undefined) throw new Error('the peer refuses to dial back')
       return answer
     } finally {
@@ -51,21 +51,21 @@ export class DialBack {
 
   /** Answers a peer. */
   async accept(libp2p: Libp2p, stream: Stream, connection: Connection): Promise<void> {
-    const talk = new Talk(stream, 2 * DIAL_MS)
-    const port = await talk.hear(readDialBackRequest)
+    const channel = new JsonChannel(stream, 2 * DIAL_MS)
+    const port = await channel.receive(readDialBackRequest)
     const peer = connection.remotePeer.toString()
     const host = /^\/ip[46]\/[^/]+\/(?=tcp\/)/.exec(connection.remoteAddr.toString())?.[0]
     const isServed = host !== undefined && connection.direct && !this.#dialling.has(peer)
     const release = isServed ? this.#shares.tryTake(holdersOf(connection)) : undefined
     if (release === undefined) {
-      await talk.say({ refusal: 'not at present' })
+      await channel.send({ refusal: 'not at present' })
     } else {
       this.#dialling.add(peer)
       const at = `${host}tcp/${port}`
       const isOpen = await this.#dial(libp2p, `${at}/p2p/${peer}`)
       this.#dialling.delete(peer)
       release()
-      await talk.say({ at, isOpen })
+      await channel.send({ at, isOpen })
     }
     await stream.close()
   }

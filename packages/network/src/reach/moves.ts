@@ -51,7 +51,7 @@ export class Moves {
     this.#onMove = onMove
     this.#onGivenUp = onGivenUp
     this.#stopTimers = [
-      every(POLL_MS, () => this.look(new OwnNetworks())),
+      every(POLL_MS, () => this.check(new OwnNetworks())),
       every(VITAL_MS, () => {
         for (const connection of vital())
           if (!this.#pinging.has(connection)) void this.#check(connection, BUSY_MS)
@@ -63,7 +63,7 @@ export class Moves {
     for (const end of this.#stopTimers) end()
   }
 
-  look(networks: OwnNetworks): void {
+  check(networks: OwnNetworks): void {
     const before = this.#networks
     if (networks.toString() === before.toString()) return
     this.#networks = networks

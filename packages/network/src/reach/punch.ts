@@ -15,9 +15,9 @@ import { multiaddr } from '@multiformats/multiaddr'
 import type { Host } from '../libp2p/host.ts'
 import { PUNCH_PROTOCOL, STREAMS_PER_CONNECTION, streamLimit } from '../protocol.ts'
 import { holdersOf, Shares } from '../shares.ts'
+import { JsonChannel } from './json-channel.ts'
 import { type Endpoint, PUNCH_ADDRESSES, readPunchOffer, readPunchResult, readSignal } from './messages.ts'
 import { OwnNetworks } from './own-networks.ts'
-import { Talk } from './talk.ts'
 import { UdpSocket, type UdxStream } from './udp-socket.ts'
 import { UdxConnection } from './udx-connection.ts'
 
@@ -73,22 +73,22 @@ export class Punch {
   /** @param isInitiator whether this node began */
   async #punch(stream: Stream, { remotePeer }: Connection, isInitiator: boolean): Promise<boolean> {
     const socket = this.#socket as UdpSocket
-    const talk = new Talk(stream, PUNCH_TIMEOUT_MS)
+    const channel = new JsonChannel(stream, PUNCH_TIMEOUT_MS)
     const id = randomInt(1, 2 ** 32)
     const token = randomBytes(8).toString('hex')
     let itsToken = ''
     let direct: UdxStream | undefined
     let isConnected = false
     try {
-      await talk.say({ token, id, at: await this.#addresses(socket) })
-      const other = await talk.hear(readPunchOffer)
+      await channel.send({ token, id, at: await this.#addresses(socket) })
+      const other = await channel.receive(readPunchOffer)
       itsToken = other.token
-      await this.#synchronise(talk, isInitiator)
+      await this.#synchronise(channel, isInitiator)
       const way = await socket.knock(other.at, { token, itsToken }, PROBE_TIMEOUT_MS)
       // The stream has to be there before the peer sends something.
       direct = way && socket.connect(id, other.id, way)
-      await talk.say({ isFound: direct !== undefined })
-      const isFound = await talk.hear(readPunchResult)
+      await channel.send({ isFound: direct !== undefined })
+      const isFound = await channel.receive(readPunchResult)
       if (way === undefined || direct === undefined || !isFound) return false
       const address = multiaddr(
         `/ip${isIP(way.host)}/${way.host}/udp/${way.port}/p2p/${remotePeer.toString()}`
@@ -109,18 +109,18 @@ export class Punch {
   }
 
   /** Synchronises the two nodes, so that each NAT sees an outgoing packet before the first incoming one. */
-  async #synchronise(talk: Talk, isInitiator: boolean): Promise<void> {
+  async #synchronise(channel: JsonChannel, isInitiator: boolean): Promise<void> {
     if (isInitiator) {
       const from = steadyMs()
-      await talk.say({})
-      await talk.hear(readSignal)
+      await channel.send({})
+      await channel.receive(readSignal)
       const roundTripMs = steadyMs() - from
-      await talk.say({})
+      await channel.send({})
       await pause(roundTripMs / 2)
     } else {
-      await talk.hear(readSignal)
-      await talk.say({})
-      await talk.hear(readSignal)
+      await channel.receive(readSignal)
+      await channel.send({})
+      await channel.receive(readSignal)
     }
   }
 

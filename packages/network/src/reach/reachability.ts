@@ -14,11 +14,11 @@ import type { Host } from '../libp2p/host.ts'
 import type { NodeId, ReachView } from '../port.ts'
 import { DIAL_BACK_PROTOCOL, PUNCH_PROTOCOL, RELAY_PROTOCOL } from '../protocol.ts'
 import type { DialBack } from './dial-back.ts'
+import { JsonChannel } from './json-channel.ts'
 import { type Endpoint, readRefusal } from './messages.ts'
 import { endpointOf, ipOf, OwnNetworks } from './own-networks.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { behindRelay, isRelayed } from './relayed-transport.ts'
-import { Talk } from './talk.ts'
 
 /** The number of peers asked to dial back, and of relays used. With three, one may be gone and another may lie. */
 const PEERS = 3
@@ -29,7 +29,7 @@ const CLOSED_MS = 60_000
 const CHECK_MS = 5_000
 
 /** A peer that has tried to dial this node. */
-export interface Witness {
+export interface DialBackResult {
   readonly isOpen: boolean
   /** Where this node was dialled back. */
   readonly at?: string
@@ -37,7 +37,7 @@ export interface Witness {
 }
 
 /** What a peer reports in identify. */
-export interface Told {
+export interface IdentifyInfo {
   readonly protocols: readonly string[]
   /** Where it can be dialled. */
   readonly listenAddrs: readonly Multiaddr[]
@@ -49,7 +49,7 @@ export interface Told {
  * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
  * of the witnesses succeeded.
  */
-export function verdictOf(witnesses: readonly Witness[]): boolean | undefined {
+export function verdictOf(witnesses: readonly DialBackResult[]): boolean | undefined {
   if (witnesses.length === 0) return undefined
   return witnesses.filter(({ isOpen }) => isOpen).length * 2 >= witnesses.length
 }
@@ -58,13 +58,13 @@ export class Reachability {
   readonly #host: Host
   readonly #dialBack: DialBack
   readonly #announced: readonly Multiaddr[]
-  readonly #witnesses = new Map<NodeId, Witness>()
+  readonly #witnesses = new Map<NodeId, DialBackResult>()
   /** The relays that this node uses, each with the circuit address through which it can be dialled there. */
   readonly #relays = new Map<NodeId, Multiaddr>()
   /** Relays that have refused this node, and when. */
   readonly #refusedAt = new Map<NodeId, number>()
   /** The peers that are connected directly. */
-  readonly #peers = new Map<Connection, Told>()
+  readonly #peers = new Map<Connection, IdentifyInfo>()
   #networks = new OwnNetworks()
   #isBehindNat = false
   /** The port of the router that leads to this node (upnp.ts). */
@@ -134,7 +134,7 @@ export class Reachability {
   }
 
   /** A peer of the same cluster is connected. */
-  met(connection: Connection, told: Told): void {
+  met(connection: Connection, told: IdentifyInfo): void {
     if (!isTcp(connection)) return
     this.#peers.set(connection, told)
     if (connection.direction === 'inbound')
@@ -230,7 +230,7 @@ export class Reachability {
     return far.length > 0 ? far : able
   }
 
-  #eligibleWitnesses(): Witness[] {
+  #eligibleWitnesses(): DialBackResult[] {
     return this.#eligiblePeers().flatMap(({ remotePeer }) => this.#witnesses.get(remotePeer.toString()) ?? [])
   }
 
@@ -283,9 +283,9 @@ export class Reachability {
       const stream = await connection.newStream(RELAY_PROTOCOL, {
         signal: AbortSignal.timeout(RELAY_ANSWER_MS)
       })
-      const talk = new Talk(stream, RELAY_ANSWER_MS)
-      await talk.say({})
-      const refusal = await talk.hear(readRefusal)
+      const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
+      await channel.send({})
+      const refusal = await channel.receive(readRefusal)
       await stream.close()
       if (refusal !== undefined) return false
       return connection.status === 'open' || undefined

@@ -14,12 +14,12 @@
 import { steadyMs } from '@halley/clock'
 import { TokenBucket } from '@halley/model'
 import type { Connection, Stream } from '@libp2p/interface'
-import { passedOn } from '../faults.ts'
+import { forwardedError } from '../faults.ts'
 import type { NodeId, RelayView } from '../port.ts'
 import { RELAYED_PROTOCOL } from '../protocol.ts'
 import { holdersOf, Shares, sourceOf } from '../shares.ts'
+import { JsonChannel } from './json-channel.ts'
 import { readRefusal, readRelayRequest } from './messages.ts'
-import { Talk } from './talk.ts'
 
 export interface RelayLimits {
   /** Most connections that are relayed at a time; 0: the node does not relay. */
@@ -39,7 +39,7 @@ interface Client {
 export class Relay {
   readonly #limits: RelayLimits
   readonly #canBeDialled: () => boolean
-  readonly #budget: Budget
+  readonly #budget: BandwidthLimit
   readonly #clients = new Map<NodeId, Client>()
   readonly #reservations: Shares
   readonly #connections: Shares
@@ -52,7 +52,7 @@ export class Relay {
     this.#canBeDialled = canBeDialled
     this.#reservations = new Shares(limits.connections)
     this.#connections = new Shares(limits.connections)
-    this.#budget = new Budget(limits.bytesPerSecond)
+    this.#budget = new BandwidthLimit(limits.bytesPerSecond)
   }
 
   get view(): RelayView {
@@ -67,12 +67,12 @@ export class Relay {
 
   /** Answers a node that wants to become a client, or to reach one. */
   async accept(stream: Stream, connection: Connection): Promise<void> {
-    const talk = new Talk(stream, RELAY_ANSWER_MS)
-    const to = await talk.hear(readRelayRequest)
-    const refusal = to === undefined ? this.#admit(connection) : await this.#connect(talk, connection, to)
+    const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
+    const to = await channel.receive(readRelayRequest)
+    const refusal = to === undefined ? this.#admit(connection) : await this.#connect(channel, connection, to)
     if (refusal !== undefined) this.#refused++
     if (to !== undefined && refusal === undefined) return
-    await talk.say(refusal === undefined ? {} : { refusal })
+    await channel.send(refusal === undefined ? {} : { refusal })
     await stream.close()
   }
 
@@ -96,7 +96,7 @@ export class Relay {
   }
 
   /** Relays one connection to a client. Resolves when it is over, or to the reason why it does not begin. */
-  async #connect(talk: Talk, from: Connection, to: NodeId): Promise<string | undefined> {
+  async #connect(channel: JsonChannel, from: Connection, to: NodeId): Promise<string | undefined> {
     const client = this.#clients.get(to)?.connection
     if (client === undefined) return 'that node is no client of this relay'
     // The client's address is charged too. Otherwise one machine could fill the relay by having honest nodes dial it.
@@ -106,12 +106,12 @@ export class Relay {
     try {
       onward = await handOver(client, from.remotePeer.toString())
       if (onward === undefined) return 'that node does not take the connection'
-      await talk.say({})
-      const inward = talk.end()
+      await channel.send({})
+      const inward = channel.end()
       await Promise.all([this.#forward(inward, onward), this.#forward(onward, inward)])
       return undefined
     } catch (error) {
-      onward?.abort(passedOn(error))
+      onward?.abort(forwardedError(error))
       throw error
     } finally {
       release()
@@ -122,7 +122,7 @@ export class Relay {
   #forward(from: Stream, to: Stream): Promise<void> {
     const end = (error?: unknown): void => {
       if (error === undefined) to.close().catch((failure: Error) => to.abort(failure))
-      else to.abort(passedOn(error))
+      else to.abort(forwardedError(error))
     }
     // Listeners and timers have no caller that would catch an error.
     const guarded = (step: () => void): void => {
@@ -175,11 +175,11 @@ async function handOver(client: Connection, from: NodeId): Promise<Stream | unde
   let stream: Stream | undefined
   try {
     stream = await client.newStream(RELAYED_PROTOCOL, { signal: AbortSignal.timeout(RELAY_ANSWER_MS) })
-    const talk = new Talk(stream, RELAY_ANSWER_MS)
-    await talk.say({ from })
-    const refusal = await talk.hear(readRefusal)
+    const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
+    await channel.send({ from })
+    const refusal = await channel.receive(readRefusal)
     if (refusal !== undefined) throw new Error(refusal)
-    return talk.end()
+    return channel.end()
   } catch (error) {
     stream?.abort(error as Error)
     return undefined
@@ -187,7 +187,7 @@ async function handOver(client: Connection, from: NodeId): Promise<Stream | unde
 }
 
 /** A token bucket of bytes per second. A sender that overdraws it waits until the overdraft is repaid. */
-export class Budget {
+export class BandwidthLimit {
   readonly #bytesPerSecond: number
   readonly #bucket: TokenBucket
 
@@ -201,7 +201,7 @@ export class Budget {
    * others.
    */
   pacer(): (bytes: number, senders: number, nowMs: number) => number {
-    const own = new Budget(this.#bytesPerSecond)
+    const own = new BandwidthLimit(this.#bytesPerSecond)
     return (bytes, senders, nowMs) => {
       const waitMs = this.spend(bytes, nowMs)
       return waitMs === 0 ? 0 : Math.min(waitMs, own.spend(bytes * senders, nowMs))

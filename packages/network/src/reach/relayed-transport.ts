@@ -11,12 +11,12 @@ import {
 } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CODE_P2P, type Multiaddr, multiaddr } from '@multiformats/multiaddr'
-import { passedOn } from '../faults.ts'
+import { forwardedError } from '../faults.ts'
 import { RELAY_PROTOCOL, RELAYED_PROTOCOL, streamLimit } from '../protocol.ts'
+import { JsonChannel } from './json-channel.ts'
 import { readHandover, readRefusal } from './messages.ts'
 import { RELAY_ANSWER_MS } from './relay.ts'
 import { StreamConnection } from './stream-connection.ts'
-import { Talk } from './talk.ts'
 
 const CIRCUIT = '/p2p-circuit'
 
@@ -87,16 +87,16 @@ class RelayedTransport implements Transport {
       maxOutboundStreams: this.#connections
     })
     try {
-      const talk = new Talk(stream, RELAY_ANSWER_MS)
-      await talk.say({ to })
-      const refusal = await talk.hear(readRefusal)
+      const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
+      await channel.send({ to })
+      const refusal = await channel.receive(readRefusal)
       if (refusal !== undefined) throw new Error(`the relay refuses: ${refusal}`)
       return await options.upgrader.upgradeOutbound(
-        new StreamConnection(talk.end(), address, 'outbound'),
+        new StreamConnection(channel.end(), address, 'outbound'),
         options
       )
     } catch (error) {
-      stream.abort(passedOn(error))
+      stream.abort(forwardedError(error))
       throw error
     }
   }
@@ -113,9 +113,9 @@ class RelayedTransport implements Transport {
 
   async #accept(stream: Stream, relay: Connection): Promise<void> {
     if (!relay.direct) throw new Error('a relay is connected directly')
-    const talk = new Talk(stream, RELAY_ANSWER_MS)
-    const from = await talk.hear(readHandover)
-    await talk.say({})
+    const channel = new JsonChannel(stream, RELAY_ANSWER_MS)
+    const from = await channel.receive(readHandover)
+    await channel.send({})
     // This deliberately differs from the address at which this node would dial the peer. If both dialled at once, libp2p would treat the
     // two connections as duplicates, and close the first while the peer is using it. The address begins with the relay's IP address, which
     // is charged for the connection (shares.ts).
@@ -123,7 +123,7 @@ class RelayedTransport implements Transport {
     const address = multiaddr(`${source}/p2p/${relay.remotePeer.toString()}${CIRCUIT}/p2p/${from}`)
     const signal = AbortSignal.timeout(RELAY_ANSWER_MS)
     const { upgrader } = this.#components
-    const connection = new StreamConnection(talk.end(), address, 'inbound')
+    const connection = new StreamConnection(channel.end(), address, 'inbound')
     await upgrader.upgradeInbound(connection, { signal }).catch((error: Error) => connection.abort(error))
   }
 

@@ -3,7 +3,7 @@ import type { AbortOptions, Stream } from '@libp2p/interface'
 import { AbstractMultiaddrConnection, type SendResult } from '@libp2p/utils'
 import type { Multiaddr } from '@multiformats/multiaddr'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { passedOn } from '../faults.ts'
+import { forwardedError } from '../faults.ts'
 
 export class StreamConnection extends AbstractMultiaddrConnection {
   readonly #stream: Stream
@@ -14,7 +14,7 @@ export class StreamConnection extends AbstractMultiaddrConnection {
     stream.addEventListener('message', ({ data }) => this.onData(data))
     stream.addEventListener('drain', () => this.safeDispatchEvent('drain'))
     stream.addEventListener('remoteCloseWrite', () => this.close().catch((error: Error) => this.abort(error)))
-    stream.addEventListener('close', ({ error }) => this.onTransportClosed(error && passedOn(error)))
+    stream.addEventListener('close', ({ error }) => this.onTransportClosed(error && forwardedError(error)))
   }
 
   sendData(data: Uint8ArrayList): SendResult {
@@ -26,7 +26,7 @@ export class StreamConnection extends AbstractMultiaddrConnection {
   }
 
   sendReset(error: Error): void {
-    this.#stream.abort(passedOn(error))
+    this.#stream.abort(forwardedError(error))
   }
 
   sendPause(): void {

@@ -41,7 +41,7 @@ const ADJUST_MS = 100
 const ADJUST_REQUESTS = 16
 
 /** Between two adjustments, the times of this many requests are kept. */
-const TIMES_AT_MOST = 256
+const MAX_TIMES = 256
 
 /**
  * A request is uncontended if fewer than UNCONTENDED others are in flight when it begins. The latest UNCONTENDED_SAMPLES times are kept.
@@ -120,7 +120,7 @@ export class Admission {
   }
 
   #note(ms: Millis, isUncontended: boolean): void {
-    if (this.#times.length < TIMES_AT_MOST) this.#times.push(ms)
+    if (this.#times.length < MAX_TIMES) this.#times.push(ms)
     if (isUncontended) this.#uncontendedTimes[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
   }
 

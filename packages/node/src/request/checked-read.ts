@@ -4,7 +4,7 @@
 //   origin ──► coordinator: runs onGet on its own copy ──► answer ─┐
 //      └─────► second home ──► its copy ───────────────────────────┴──► the answer is valid if it covers that copy
 import {
-  type GotResponse,
+  type GetResponse,
   includes,
   type Key,
   type Millis,
@@ -28,7 +28,7 @@ export interface Check {
   /** The second home's copy. Null: it did not arrive in time. */
   copy?: ObjectRecord | null
   /** What the coordinator answered from its own copy. */
-  answer?: GotResponse
+  answer?: GetResponse
 }
 
 export class CheckedReads {

@@ -12,14 +12,14 @@
 import {
   type Caller,
   type Cancel,
+  type CausalHistory,
   type ClientRequest,
   type ClientResponse,
   type Deadline,
   Deadlines,
   type Failure,
-  type GotResponse,
+  type GetResponse,
   HEDGE_DECLINED,
-  type Knowledge,
   type Millis,
   type NodeId,
   TransitMap
@@ -27,14 +27,14 @@ import {
 import type { PreferenceList, Replication, ReplicationOptions } from '@halley/replication'
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
 import { declinedHint, type KeyHints } from './key-hints.ts'
-import { type Progress, plan, type Surroundings, type Way } from './plan.ts'
+import { type OriginView, type Progress, plan, type Way } from './plan.ts'
 
 export interface OriginInit {
   readonly self: NodeId
   readonly options: ReplicationOptions
   readonly replication: Pick<Replication, 'shared' | 'counts' | 'nodesOf' | 'expire'>
   readonly hints: KeyHints
-  readonly reads: Surroundings['reads']
+  readonly reads: OriginView['reads']
   readonly now: () => Millis
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
@@ -94,7 +94,7 @@ export class Origin {
   readonly #routes = new TransitMap<number, Route>()
   readonly #deadlines = new Deadlines<Due>()
   readonly #checks: CheckedReads
-  readonly #around: Surroundings & { checkable: number }
+  readonly #around: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
   readonly #pinged = new Set<NodeId>()
 
@@ -188,7 +188,7 @@ export class Origin {
   }
 
   /** @param knows this node's versions of the object */
-  #forward(route: Route, to: NodeId, knows?: Knowledge): void {
+  #forward(route: Route, to: NodeId, knows?: CausalHistory): void {
     if (route.asked !== to) return
     const { replication, options, now } = this.#init
     const { id, request, caller, until, check } = route
@@ -269,7 +269,7 @@ export class Origin {
     if (isValid === undefined || asked === undefined || route.check !== check) return
     route.check = undefined
     this.#init.replication.counts.add(isValid ? 'getsSeconded' : 'getsRepeated')
-    if (isValid) this.answered(id, asked, check.answer as GotResponse)
+    if (isValid) this.answered(id, asked, check.answer as GetResponse)
     else this.#forward(route, asked)
   }
 

@@ -14,9 +14,9 @@
 // Asking takes a round trip. If the last request of the same kind for a key needed permission, the coordinator asks while it reads the
 // object. It does not if the request has to queue behind others: should the coordinator die meanwhile, the request could not move on.
 import {
+  type CausalHistory,
   type ClientRequest,
   type Key,
-  type Knowledge,
   type Message,
   type MessageId,
   type NodeId,
@@ -29,7 +29,7 @@ import type { OriginInit } from './origin.ts'
 /** Whose request a coordinator works on: its own client's, or a peer's, which may have sent its versions of the object along. */
 export type Requester =
   | { readonly client: number }
-  | { readonly peer: NodeId; readonly rpc: MessageId; readonly knows?: Knowledge | undefined }
+  | { readonly peer: NodeId; readonly rpc: MessageId; readonly knows?: CausalHistory | undefined }
 
 // ── the messages ──
 

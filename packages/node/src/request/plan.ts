@@ -55,7 +55,7 @@ export type Delivery =
 export type Way = Delivery['via'] | 'one-replica' | 'old-hedge'
 
 /** What the origin knows about itself and its peers. */
-export interface Surroundings {
+export interface OriginView {
   readonly self: NodeId
   readonly quorum: Quorum
   readonly hints: Pick<KeyHints, 'has'>
@@ -85,7 +85,7 @@ const UNCHECKED_EVERY = 16
  *
  * @param redirect the coordinator that another one has named
  */
-export function plan(progress: Progress, around: Surroundings, redirect?: NodeId): Delivery | undefined {
+export function plan(progress: Progress, around: OriginView, redirect?: NodeId): Delivery | undefined {
   if (mayGoDirect(progress, around)) return { via: 'direct' }
   const { request, list, tried } = progress
   const { self, quorum, isDown, reads } = around
@@ -107,7 +107,7 @@ export function plan(progress: Progress, around: Surroundings, redirect?: NodeId
   return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
 }
 
-function mayGoDirect(progress: Progress, { self, quorum, hints, isDown }: Surroundings): boolean {
+function mayGoDirect(progress: Progress, { self, quorum, hints, isDown }: OriginView): boolean {
   const { request, caller, list, triedDirect, tried } = progress
   if (triedDirect || tried.size > 0 || needsCoordinator(request, caller)) return false
   const { n, r, w } = (request.op === 'put' ? request.quorum : undefined) ?? quorum
@@ -118,7 +118,7 @@ function mayGoDirect(progress: Progress, { self, quorum, hints, isDown }: Surrou
   return list.find((node) => !isDown(node)) !== self && !hints.has(request.key, declinedHint(request))
 }
 
-function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, hints }: Surroundings): boolean {
+function mayBeChecked({ request, caller }: Progress, { quorum: { n, r, w }, hints }: OriginView): boolean {
   if (r !== 2 || r + w <= n || needsCoordinator(request, caller)) return false
   return getsAnswer(request) && !('watching' in request) && !hints.has(request.key, 'check declined')
 }

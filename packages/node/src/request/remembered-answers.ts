@@ -8,7 +8,7 @@ import { type ClientResponse, decodeMessage, encodeMessage, type Message, type M
 export const REMEMBERED_MS = 600_000
 
 /** Room for about 25,000 answers to writes. */
-const MOST_BYTES = 16 * 1024 * 1024
+const MAX_BYTES = 16 * 1024 * 1024
 
 /** What an answer takes besides its bytes and its names: the digest, and its places in the maps. */
 const OVERHEAD_BYTES = 512
@@ -44,15 +44,15 @@ type Dropped = (answeredAt: Millis, why: 'expired' | 'full') => void
 
 export class RememberedAnswers {
   readonly #dropped: Dropped
-  readonly #most: number
+  readonly #max: number
   readonly #byName = new Map<string, Entry>()
   readonly #sources = new Map<string, Source>()
   #bytes = 0
   #sweepAt: Millis = 0
 
-  constructor(dropped: Dropped, most = MOST_BYTES) {
+  constructor(dropped: Dropped, max = MAX_BYTES) {
     this.#dropped = dropped
-    this.#most = most
+    this.#max = max
   }
 
   find(name: string, now: Millis): Answer | undefined {
@@ -77,11 +77,11 @@ export class RememberedAnswers {
     source.bytes += bytes
     this.#bytes += bytes
     for (const name of names) this.#byName.set(name, entry)
-    if (this.#bytes > this.#most) this.#evict()
+    if (this.#bytes > this.#max) this.#evict()
   }
 
   #evict(): void {
-    const target = (1 - EVICTED_SHARE) * this.#most
+    const target = (1 - EVICTED_SHARE) * this.#max
     while (this.#bytes > target) {
       let largest = 0
       for (const { bytes } of this.#sources.values()) largest = Math.max(largest, bytes)

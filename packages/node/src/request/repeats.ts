@@ -15,6 +15,7 @@
 import {
   type Actor,
   type Attempt,
+  awaitsLateReply,
   type Caller,
   type ClientRequest,
   type ClientResponse,
@@ -26,8 +27,7 @@ import {
   type Failure,
   type FailureCode,
   idReused,
-  isNothing,
-  isSilent,
+  isEmptyRecord,
   LruMap,
   type Millis,
   mayTakeEffect,
@@ -203,7 +203,7 @@ export class Repeats {
     if (isFinal(open, response)) {
       const answer = {
         digest: digestOfRequest(open.request, open.attempt),
-        response: isSilent(response) ? REPLY_LOST : response
+        response: awaitsLateReply(response) ? REPLY_LOST : response
       }
       this.#answers.add(`${attempt.scope} ${sourceOf(caller.address)}`, names, answer, now)
     }
@@ -241,5 +241,5 @@ function isIdempotent(request: ClientRequest, record: ObjectRecord): boolean {
   if ('code' in request || record.siblings.some(({ code }) => code !== undefined)) return false
   const { match = '*' } = request.conditions ?? {}
   const seen = match === '*' ? [request.context ?? {}] : match
-  return isNothing(record) || seen.some((context) => descends(context, record.context))
+  return isEmptyRecord(record) || seen.some((context) => descends(context, record.context))
 }

@@ -10,6 +10,7 @@
 // Replicas may use a capability several times, or forge one. This node's own table decides: each capability is accepted once, for the object
 // that it was made for, from a node that is responsible for that object.
 import {
+  awaitsLateReply,
   type Cancel,
   type ClientRequest,
   type ClientResponse,
@@ -19,7 +20,6 @@ import {
   type EncodedValue,
   type Failure,
   isOrdered,
-  isSilent,
   issuerOf,
   type Key,
   LruMap,
@@ -52,7 +52,7 @@ export interface RepliesInit {
 }
 
 /** A client that may get a later reply. */
-interface Expected {
+interface WaitingClient {
   readonly client: number
   readonly source: Source
   readonly key: Key
@@ -72,8 +72,8 @@ const USED_REMEMBERED = 10_000
 export class Replies {
   readonly #init: RepliesInit
   readonly #quota: Quota
-  readonly #byClient = new Map<number, Expected>()
-  readonly #byCapability = new Map<string, Expected>()
+  readonly #byClient = new Map<number, WaitingClient>()
+  readonly #byCapability = new Map<string, WaitingClient>()
   readonly #used = new LruMap<string, true>(USED_REMEMBERED)
   readonly #deadlines = new Deadlines<number>()
 
@@ -97,7 +97,7 @@ export class Replies {
       return { code: 'BUSY', message, details: { allowed: waitingClients } }
     }
     const cancel = this.#deadlines.set(until, 'a client waits for a reply', client)
-    const expected: Expected = { client, source, key, capability, isOver: false, cancel }
+    const expected: WaitingClient = { client, source, key, capability, isOver: false, cancel }
     this.#quota.add(source, 1)
     this.#byClient.set(client, expected)
     this.#byCapability.set(capability, expected)
@@ -108,7 +108,7 @@ export class Replies {
   responded(client: number, response: ClientResponse): ClientResponse | undefined {
     const expected = this.#byClient.get(client)
     if (expected === undefined) return response
-    if (!isSilent(response)) return this.#end(expected, response)
+    if (!awaitsLateReply(response)) return this.#end(expected, response)
     if (expected.data !== undefined) return this.#end(expected, withReply(response, expected.data))
     if (expected.isOver) return this.#endWithoutReply(expected)
     expected.response = response
@@ -165,12 +165,12 @@ export class Replies {
     if (response !== undefined) answer(client, this.#end(expected, withReply(response, data)))
   }
 
-  #endWithoutReply(expected: Expected): ClientResponse {
+  #endWithoutReply(expected: WaitingClient): ClientResponse {
     this.#init.counts.add('repliesMissed')
     return this.#end(expected, NO_REPLY)
   }
 
-  #end(expected: Expected, response: ClientResponse): ClientResponse {
+  #end(expected: WaitingClient, response: ClientResponse): ClientResponse {
     const { client, capability, cancel } = expected
     cancel()
     if (this.#byClient.delete(client)) this.#quota.add(expected.source, -1)

@@ -5,12 +5,12 @@
 //                                      └── EASE_MS without running dry: twice as fast again, and so on
 //
 // The cost of an event is known only when the event is over. So the last event may overdraw the bucket, and the next one waits until the
-// overdraft is paid off. In any time t, at most `most` + `perMs` · t is spent, plus that last event.
+// overdraft is paid off. In any time t, at most `max` + `perMs` · t is spent, plus that last event.
 import { type Millis, type Rate, TokenBucket } from '@halley/model'
 
-export interface Terms {
+export interface BudgetLimits {
   /** The size of the bucket. */
-  readonly most: number
+  readonly max: number
   /** The refill rate per millisecond, without a penalty. */
   readonly perMs: number
 }
@@ -25,7 +25,7 @@ export interface BudgetState {
 }
 
 /** The state with its times shifted by `ms`. Budgets use the monotonic clock, and stored states the wall clock. */
-export function moved(state: BudgetState, ms: Millis): BudgetState {
+export function shiftTimes(state: BudgetState, ms: Millis): BudgetState {
   const { at, easeAt, steppedAt } = state
   return { ...state, at: at + ms, easeAt: easeAt && easeAt + ms, steppedAt: steppedAt && steppedAt + ms }
 }
@@ -40,7 +40,7 @@ export const HIGHEST_PENALTY = 16
 const STEP_MS = 60_000
 
 export class Budget {
-  readonly #terms: Terms
+  readonly #terms: BudgetLimits
   readonly #hasNoPenalty: boolean
   #bucket: TokenBucket
   #penalty = 1
@@ -49,14 +49,14 @@ export class Budget {
   #steppedAt: Millis = Number.NEGATIVE_INFINITY
 
   /** @param forgives 'forgiving': there is no penalty */
-  constructor(terms: Terms, now: Millis, forgives?: 'forgiving') {
+  constructor(terms: BudgetLimits, now: Millis, forgives?: 'forgiving') {
     this.#terms = terms
     this.#hasNoPenalty = forgives !== undefined
     this.#bucket = new TokenBucket(rateOf(terms), now)
   }
 
   /** Restores a stored state, with the current size and rate. */
-  static from(terms: Terms, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
+  static from(terms: BudgetLimits, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
     const budget = new Budget(terms, at)
     budget.#bucket = new TokenBucket(rateOf(terms), at, left)
     budget.#penalty = Math.min(HIGHEST_PENALTY, Math.max(1, penalty))
@@ -93,7 +93,7 @@ export class Budget {
   /** The part of the bucket that is used, 0 to 1; above 1 if it is overdrawn. */
   used(now: Millis): number {
     this.#refill(now)
-    return 1 - this.#left / this.#terms.most
+    return 1 - this.#left / this.#terms.max
   }
 
   /** The divisor of the refill rate: 1, 2, 4, 8 or 16. */
@@ -138,6 +138,6 @@ export class Budget {
   }
 }
 
-function rateOf({ most, perMs }: Terms): Rate {
-  return { size: most, gain: perMs, everyMs: 1 }
+function rateOf({ max, perMs }: BudgetLimits): Rate {
+  return { size: max, gain: perMs, everyMs: 1 }
 }

@@ -3,7 +3,7 @@
 //
 //   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk ──the next start──► `owed` ──► ledgers
 import type { Deadline, Millis } from '@halley/model'
-import { type BudgetState, moved } from './budget.ts'
+import { type BudgetState, shiftTimes } from './budget.ts'
 import type { Ledger } from './ledger.ts'
 
 export interface DebtsOptions {
@@ -24,7 +24,7 @@ export interface Debt {
 }
 
 /** Maximum number of debts in one write. */
-const DEBTS_AT_ONCE = 1_000
+const DEBTS_PER_BATCH = 1_000
 
 export class Debts {
   readonly #ledgers: Readonly<Record<DebtKind, Ledger>>
@@ -48,7 +48,7 @@ export class Debts {
   /** Takes over the debts that an earlier run of the node stored. */
   owed(debts: readonly Debt[], now: Millis): void {
     for (const { kind, name, state } of debts)
-      if (state !== undefined) this.#ledgers[kind].restore(name, moved(state, now - this.#wall()), now)
+      if (state !== undefined) this.#ledgers[kind].restore(name, shiftTimes(state, now - this.#wall()), now)
     this.noted(now)
   }
 
@@ -66,11 +66,11 @@ export class Debts {
     this.#due = undefined
     const debts: Debt[] = []
     for (const kind of DEBT_KINDS)
-      for (const [name, state] of this.#ledgers[kind].news(DEBTS_AT_ONCE - debts.length))
+      for (const [name, state] of this.#ledgers[kind].news(DEBTS_PER_BATCH - debts.length))
         debts.push({
           kind,
           name,
-          ...(state === undefined ? {} : { state: moved(state, this.#wall() - now) })
+          ...(state === undefined ? {} : { state: shiftTimes(state, this.#wall() - now) })
         })
     this.#emit(debts)
     this.noted(now)

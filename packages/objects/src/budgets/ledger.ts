@@ -4,14 +4,14 @@
 // Names with a debt are kept in a separate LRU map, so nobody can evict them by using many other names. Changed debts are recorded so that
 // they can be stored (debts.ts).
 import { LruMap, type Millis } from '@halley/model'
-import { Budget, type BudgetState, type Terms } from './budget.ts'
+import { Budget, type BudgetLimits, type BudgetState } from './budget.ts'
 
 /** Capacity of each of the two maps: names without a debt, and names with one. */
 const NAMES = 10_000
 
 interface Account {
   readonly budget: Budget
-  readonly tally: Tally
+  readonly tally: SlidingSum
   /** When the account last became the most recently used one. */
   touchedAt: Millis
 }
@@ -20,7 +20,7 @@ interface Account {
 const TOUCHED_MS = 1_000
 
 /** An account as operators see it. */
-export interface Statement {
+export interface AccountSummary {
   /** Spent in about the last minute. */
   readonly spent: number
   /** Allowed in a minute, with the present penalty. */
@@ -33,7 +33,7 @@ export interface Statement {
 
 export class Ledger {
   readonly #perMinute: number
-  readonly #terms: Terms
+  readonly #terms: BudgetLimits
   readonly #debtFree = new LruMap<string, Account>(NAMES)
   readonly #owing = new LruMap<string, Account>(NAMES)
   /** Names whose debt has changed since `news` reported it. */
@@ -42,7 +42,7 @@ export class Ledger {
   /** @param perMinute what each name may spend in a minute, and at once */
   constructor(perMinute: number) {
     this.#perMinute = perMinute
-    this.#terms = { most: perMinute, perMs: perMinute / MINUTE_MS }
+    this.#terms = { max: perMinute, perMs: perMinute / MINUTE_MS }
   }
 
   /** Charges a name. Returns true if its budget has just run dry. */
@@ -68,9 +68,9 @@ export class Ledger {
     return this.#changedDebts.size > 0
   }
 
-  /** Takes up to `most` changed debts. A name without a state has no debt any more. */
-  news(most: number): [name: string, state: BudgetState | undefined][] {
-    const names = [...this.#changedDebts].slice(0, most)
+  /** Takes up to `max` changed debts. A name without a state has no debt any more. */
+  news(max: number): [name: string, state: BudgetState | undefined][] {
+    const names = [...this.#changedDebts].slice(0, max)
     for (const name of names) this.#changedDebts.delete(name)
     return names.map((name) => [name, this.#owing.get(name)?.budget.state])
   }
@@ -102,7 +102,7 @@ export class Ledger {
     }
   }
 
-  statement(name: string, now: Millis): Statement {
+  statement(name: string, now: Millis): AccountSummary {
     const account = this.#find(name)
     const penalty = account?.budget.penalty(now) ?? 1
     return {
@@ -119,14 +119,14 @@ export class Ledger {
 }
 
 function accountOf(budget: Budget): Account {
-  return { budget, tally: new Tally(), touchedAt: Number.NEGATIVE_INFINITY }
+  return { budget, tally: new SlidingSum(), touchedAt: Number.NEGATIVE_INFINITY }
 }
 
 /**
  * A sliding-window sum over about the last 60 seconds: all of the current minute, and the part of the minute before that lies within the 60
  * seconds. Example: 15 s into a minute, 45/60 of the sum of the minute before count.
  */
-export class Tally {
+export class SlidingSum {
   #minute = Number.NEGATIVE_INFINITY
   #sum = 0
   #before = 0

@@ -18,18 +18,18 @@ export interface OperationsOptions {
 const BUCKETS = 10_000
 
 export class OperationBudget {
-  readonly most: number
+  readonly max: number
   readonly #rate: Rate
   readonly #buckets = new LruMap<string, TokenBucket>(BUCKETS)
 
-  constructor(most: number, fillsMs: Millis) {
-    this.most = most
-    this.#rate = { size: most, gain: most, everyMs: fillsMs }
+  constructor(max: number, fillsMs: Millis) {
+    this.max = max
+    this.#rate = { size: max, gain: max, everyMs: fillsMs }
   }
 
   /** What is left of a name's operations. */
   left(name: string, now: Millis): number {
-    return this.#buckets.get(name)?.refill(now) ?? this.most
+    return this.#buckets.get(name)?.refill(now) ?? this.max
   }
 
   /** Takes this many operations, or none if fewer are left. */

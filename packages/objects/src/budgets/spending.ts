@@ -6,11 +6,11 @@
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
 //              └─────► handler ──charge──► all budgets
-import { type Failure, type Key, LruMap, type Millis, type NodeId, type Spent } from '@halley/model'
+import { type BudgetUsage, type Failure, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
 import { Budget } from './budget.ts'
 import { type Debt, Debts, type DebtsOptions } from './debts.ts'
-import { Ledger, type Statement } from './ledger.ts'
+import { type AccountSummary, Ledger } from './ledger.ts'
 import type { Price } from './price.ts'
 
 export interface SpendingOptions extends DebtsOptions, ReserveOptions {
@@ -33,11 +33,11 @@ export interface Spender {
 }
 
 /** Why a handler runs. */
-export interface Occasion {
+export interface Trigger {
   /** The owner puts or deletes the object. Such a write may use the reserve. */
   readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
-  readonly isUnasked: boolean
+  readonly isBackground: boolean
 }
 
 /** The state of all budgets, for metrics. */
@@ -84,14 +84,14 @@ export class Spending {
   }
 
   /** Why handlers may not run now, if so. */
-  refusal(spender: Spender, { isOwnerWrite, isUnasked }: Occasion, now: Millis): Failure | undefined {
+  refusal(spender: Spender, { isOwnerWrite, isBackground }: Trigger, now: Millis): Failure | undefined {
     const over = this.#overspent(spender, now)
     const reservedMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
     if (over !== undefined && reservedMs > 0) {
       this.#counts.add(over.count)
       return exceeded(over, Math.min(over.statement.waitMs, reservedMs))
     }
-    const busy = this.shareRefusal(isUnasked, now)
+    const busy = this.shareRefusal(isBackground, now)
     if (busy === undefined && over !== undefined) {
       this.#counts.add('mended')
       this.#reserve.use(spender.owner, now)
@@ -104,8 +104,8 @@ export class Spending {
    * arrive together would overdraw the share together. Events without a client use only half of the bucket, so that clients are served
    * however many timers are due.
    */
-  shareRefusal(isUnasked: boolean, now: Millis): Failure | undefined {
-    const kept = isUnasked ? this.#nodeBucketSize / 2 : 0
+  shareRefusal(isBackground: boolean, now: Millis): Failure | undefined {
+    const kept = isBackground ? this.#nodeBucketSize / 2 : 0
     const retryAfterMs = this.#nodeBudget(now).waitMs(now, kept + this.#running.size * this.#expected)
     if (retryAfterMs === 0) return undefined
     this.#counts.add('busyHandlers')
@@ -167,7 +167,7 @@ export class Spending {
   }
 
   /** What the object and its owner have spent at this node. */
-  of({ key, owner }: Spender, now: Millis): Omit<Spent, 'operations' | 'ownerOperations' | 'storage'> {
+  of({ key, owner }: Spender, now: Millis): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
     return {
       cpuMicros: inMillis(line(this.#cpu.statement(key, now))),
       bytes: line(this.#bytes.statement(key, now)),
@@ -186,9 +186,9 @@ export class Spending {
   }
 
   #nodeBudget(now: Millis): Budget {
-    const most = this.#nodeBucketSize
-    const perMs = (most * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
-    this.#node ??= new Budget({ most, perMs }, now, 'forgiving')
+    const max = this.#nodeBucketSize
+    const perMs = (max * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
+    this.#node ??= new Budget({ max, perMs }, now, 'forgiving')
     return this.#node
   }
 
@@ -198,7 +198,7 @@ export class Spending {
 }
 
 /** The error code for an event that is over the budget of its object or owner. */
-export const OVER = 'BUDGET_EXCEEDED'
+export const BUDGET_EXCEEDED = 'BUDGET_EXCEEDED'
 
 /** Microseconds per millisecond. */
 const MICROS_PER_MS = 1_000
@@ -213,7 +213,7 @@ const EXPECTED_DECAY = 0.99
 interface Overspent {
   readonly count: 'cpuOverspent' | 'bytesOverspent' | 'ownersOverspent' | 'ownerBytesOverspent'
   readonly what: string
-  readonly statement: Statement
+  readonly statement: AccountSummary
   readonly unit: 'ms' | 'bytes'
 }
 
@@ -222,19 +222,19 @@ function exceeded({ what, statement, unit }: Overspent, waitMs: Millis): Failure
   const shown = unit === 'ms' ? `${allowed / MICROS_PER_MS} ms` : `${allowed} bytes`
   const less = penalty === 1 ? '' : `, a ${penalty === 2 ? 'half' : `${penalty}th`} because they overdo it`
   const message = `${what}, ${shown} a minute${less}; try again ${retryText(waitMs)}`
-  return { code: OVER, message, details: { allowed, penalty, retryAfterMs: waitMs } }
+  return { code: BUDGET_EXCEEDED, message, details: { allowed, penalty, retryAfterMs: waitMs } }
 }
 
 function retryText(ms: Millis): string {
   return `in ${Math.ceil(ms / 1_000)} s`
 }
 
-function line({ spent, allowed, penalty, waitMs }: Statement): Spent['bytes'] {
+function line({ spent, allowed, penalty, waitMs }: AccountSummary): BudgetUsage['bytes'] {
   return { spent: Math.round(spent), allowed: Math.round(allowed), penalty, waitMs }
 }
 
 // Rounded up for the same reason as in `reportedUsage` (step.ts): exact figures would reveal the number of steps.
-function inMillis({ spent, ...rest }: Spent['cpuMicros']): Spent['cpuMicros'] {
+function inMillis({ spent, ...rest }: BudgetUsage['cpuMicros']): BudgetUsage['cpuMicros'] {
   return { spent: Math.ceil(spent / MICROS_PER_MS) * MICROS_PER_MS, ...rest }
 }
 

@@ -43,13 +43,13 @@ export function preconditionFailure({ request, record, live }: EventContext): Fa
 }
 
 /** Whether a condition names versions that the record lacks. Other replicas may have them. */
-export function namesUnknown(request: TurnRequest, record: ObjectRecord): boolean {
+export function namesUnknownVersions(request: TurnRequest, record: ObjectRecord): boolean {
   const { match = '*' } = conditionsOf(request) ?? {}
   return match !== '*' && match.some((context) => !descends(record.context, context))
 }
 
 /** The request with the context that its condition implies: if `match` holds, the client has seen all versions, and supersedes them. */
-export function informed<Request extends PutRequest | DeleteRequest>(
+export function withImpliedContext<Request extends PutRequest | DeleteRequest>(
   request: Request,
   record: ObjectRecord
 ): Request {

@@ -19,18 +19,18 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
-import type { Yielded } from '../invocation.ts'
+import type { Succeeded } from '../invocation.ts'
 import {
   contextAfter,
   dotsOf,
   type EventContext,
+  failPut,
   handles,
   invoke,
   localChange,
   propertiesOf,
   type Step,
   siblingsFull,
-  stoppedBy,
   tooLargeForHandlers
 } from '../step.ts'
 import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
@@ -44,13 +44,13 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   const failed = outcomes.findIndex(({ ok }) => !ok)
   const failing = deciders[failed - 1]
   if (failed >= 0) {
-    const stopped = stoppedBy(ctx, failed, failing === undefined ? 'new' : 'stored')
+    const stopped = failPut(ctx, failed, failing === undefined ? 'new' : 'stored')
     return stopped.failure.details?.whose === 'stored'
       ? rejectedByOldCode(failing as Sibling, stopped.failure)
       : stopped
   }
 
-  const [loaded, ...others] = outcomes as readonly Yielded[]
+  const [loaded, ...others] = outcomes as readonly Succeeded[]
   if (loaded === undefined) return invoke(ctx, code, 'load', {})
   const invalid = handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
@@ -69,7 +69,7 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
     ctx,
     former.map((version, at) => ({
       supersedes: dotsOf(ctx, version),
-      content: contentOf(ctx, version, upgrades[at] as Yielded)
+      content: contentOf(ctx, version, upgrades[at] as Succeeded)
     }))
   )
 }
@@ -103,7 +103,7 @@ function upgrade(
 function contentOf(
   ctx: EventContext<PutRequest>,
   { dot: _, timers, ...version }: Sibling,
-  outcome: Yielded
+  outcome: Succeeded
 ): Content {
   const { request, caller, now, setting } = ctx
   const { handlers, state } = outcome

@@ -12,38 +12,38 @@
 //
 // `no-handlers`: a get is answered only if no handler has to run.
 import { type NodeId, ownQuorum, type ReadObject, type Sibling } from '@halley/model'
-import { LOCAL_WITHHELD, type Outcome, reachesFurther } from '../invocation.ts'
+import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { isForWatcher, type TurnRequest } from '../step.ts'
-import { DECLINED, runsNothing } from './get.ts'
-import { merges } from './merge.ts'
+import { DECLINED, needsNoHandler } from './get.ts'
+import { wouldMerge } from './merge.ts'
 
 /** Whether this node declines the request, so that the coordinator serves it. */
-export function declines(
+export function shouldDecline(
   request: TurnRequest,
   { record, list, quorum: { n, r, w } }: Pick<ReadObject, 'record' | 'list' | 'quorum'>,
   live: readonly Sibling[],
   self: NodeId
 ): boolean {
   if (request.op !== 'get' && request.op !== 'put') return false
-  const isPlain = request.op === 'get' && runsNothing(live)
+  const isPlain = request.op === 'get' && needsNoHandler(live)
   if (request.restriction === 'no-handlers') return !isPlain
   if (request.restriction === undefined) return false
   // A checked get (plan.ts) sees only two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has
   // chosen.
   if (request.op === 'get' && request.alone)
-    return live.length === 0 || merges(live) || ownQuorum(record) !== undefined
+    return live.length === 0 || wouldMerge(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return true
   if (isPlain) return false
   const mayRun = isForWatcher(request) || list.slice(0, n).includes(self)
-  return !mayRun || (request.op === 'put' ? live.some(hasCode) : merges(live))
+  return !mayRun || (request.op === 'put' ? live.some(hasCode) : wouldMerge(live))
 }
 
 /** The outcome, or a refusal if only the coordinator may run such a handler. */
-export function confined(request: TurnRequest, outcome: Outcome): Outcome {
+export function enforceRestriction(request: TurnRequest, outcome: Outcome): Outcome {
   if (mayWait(request)) return outcome
   const isDeclined = outcome.ok
-    ? !isForWatcher(request) && reachesFurther(outcome)
+    ? !isForWatcher(request) && hasSideEffects(outcome)
     : outcome.failure.code === LOCAL_WITHHELD
   if (!isDeclined) return outcome
   const { usage, micros } = outcome

@@ -29,7 +29,7 @@ import {
   type Step,
   siblingsFull
 } from '../step.ts'
-import { merges } from './merge.ts'
+import { wouldMerge } from './merge.ts'
 
 export function getStep(ctx: EventContext<GetRequest>): Step {
   const { request, live, outcomes } = ctx
@@ -99,8 +99,8 @@ export const DECLINED: FailedResponse = {
 }
 
 /** Whether a get of these versions is answered without any handler. */
-export function runsNothing(live: readonly Sibling[]): boolean {
-  return !live.some((sibling) => handles(sibling, 'onGet')) && !merges(live)
+export function needsNoHandler(live: readonly Sibling[]): boolean {
+  return !live.some((sibling) => handles(sibling, 'onGet')) && !wouldMerge(live)
 }
 
 /**

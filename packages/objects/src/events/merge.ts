@@ -7,7 +7,7 @@
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
 // - If replication finds concurrent versions without any request, the merge is an event of its own (keepStep).
-import { type Dot, dotsOfEquals, mergeGroups, type Sibling, showDot, uniteTimers } from '@halley/model'
+import { type Dot, dotsOfEquals, mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import type { MergedVersion, Outcome } from '../invocation.ts'
 import { deploys, type EventContext, handles, invoke, mergeEdit, type Step, siblingsFull } from '../step.ts'
 import { sorted } from './timers.ts'
@@ -16,7 +16,7 @@ import { sorted } from './timers.ts'
 type Group = readonly Sibling[]
 
 /** Whether a get would merge some of the live versions. */
-export function merges(live: readonly Sibling[]): boolean {
+export function wouldMerge(live: readonly Sibling[]): boolean {
   return mergeGroups(live).length > 0
 }
 
@@ -87,7 +87,7 @@ function mergedVersion(versions: Group, outcome: Outcome): Sibling | undefined {
   const lasting = versions.some(({ expiresAt }) => expiresAt === undefined)
   return {
     ...latest,
-    ...sorted(uniteTimers(versions)),
+    ...sorted(mergeTimers(versions)),
     state: outcome.state,
     writtenAt: Math.max(...versions.map(({ writtenAt }) => writtenAt)),
     ...(lasting ? {} : { expiresAt: Math.max(...versions.map(({ expiresAt }) => expiresAt as number)) })

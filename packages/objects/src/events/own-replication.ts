@@ -127,12 +127,12 @@ function interval({ every }: Choice, { code, timers }: Content, ctx: EventContex
   return arm(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], ctx.setting)
 }
 
-function between(name: string, value: Value, least: number, most: number): number {
+function between(name: string, value: Value, min: number, max: number): number {
   const ms = typeof value === 'string' ? parseDuration(value) : checkDuration(Number(value))
-  if (ms >= least && ms <= most) return ms
-  const upTo = most === Number.POSITIVE_INFINITY ? '' : `, at most ${most} ms`
+  if (ms >= min && ms <= max) return ms
+  const upTo = max === Number.POSITIVE_INFINITY ? '' : `, at most ${max} ms`
   throw new ModelError(
     'DURATION_INVALID',
-    `${PROPERTY}.${name} is ${ms} ms; at least ${least} ms${upTo} are allowed at this node`
+    `${PROPERTY}.${name} is ${ms} ms; at least ${min} ms${upTo} are allowed at this node`
   )
 }

@@ -24,21 +24,21 @@ import {
   sha256,
   showDot
 } from '@halley/model'
-import type { Failed, Outcome, Yielded } from '../invocation.ts'
+import type { Failed, Outcome, Succeeded } from '../invocation.ts'
 import {
   type Answer,
-  bornFrom,
   contextAfter,
   dotsOf,
   type EventContext,
+  failPut,
   handles,
   invoke,
   localChange,
+  newIncarnation,
   ownEdit,
   refused,
   type Step,
-  siblingsFull,
-  stoppedBy
+  siblingsFull
 } from '../step.ts'
 import { firstTimers, SELECTS } from './timers.ts'
 
@@ -46,7 +46,7 @@ export function putStep(ctx: EventContext<PutRequest>): Step {
   const { request, outcomes, live } = ctx
   const at = outcomes.findIndex(({ ok }) => !ok)
   if (at >= 0 && request.code !== undefined && live.length > 0)
-    return stoppedBy(ctx, at, at === 0 ? 'new' : 'stored')
+    return failPut(ctx, at, at === 0 ? 'new' : 'stored')
   if (at >= 0) return { do: 'fail', failure: (outcomes[at] as Failed).failure }
   return live.length === 0 ? createStep(ctx) : updateStep(ctx)
 }
@@ -84,7 +84,7 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const decisions = ctx.outcomes
     .slice(loaded === undefined ? 0 : 1)
-    .map((outcome) => yielded(outcome) as Yielded)
+    .map((outcome) => yielded(outcome) as Succeeded)
   if (decisions.some(({ decision }) => decision === 'refuse'))
     return refused('onUpdate', code === undefined ? {} : { whose: 'stored' })
   const next = deciders[decisions.length]
@@ -96,16 +96,16 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
 function updateEdits(
   ctx: EventContext<PutRequest>,
   deciders: readonly Sibling[],
-  decisions: readonly Yielded[],
+  decisions: readonly Succeeded[],
   incoming: EncodedValue,
-  loaded: Yielded | undefined
+  loaded: Succeeded | undefined
 ): Edit[] {
   const accepted = decisions.find(({ decision }) => decision === 'accept')
   // If several versions stay and have changed, only the latest one is rewritten: the put takes effect once. Otherwise two coordinators that
   // cannot reach each other would double the versions with each put.
   const kept = deciders
     .flatMap((sibling, at) => {
-      const outcome = decisions[at] as Yielded
+      const outcome = decisions[at] as Succeeded
       return outcome.decision === 'keep' ? (ownEdit(ctx, sibling, outcome) ?? []) : []
     })
     .slice(-1)
@@ -172,7 +172,7 @@ function selectsReplicas({ request }: EventContext<PutRequest>, { code }: Conten
   return request.code !== undefined && (code?.handlers.includes(SELECTS) ?? false)
 }
 
-function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Yielded): Content {
+function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
   const { request, now, live } = ctx
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt
   // An object keeps its quorum until a put names another.
@@ -187,7 +187,7 @@ function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Yi
         }),
     state,
     ...(quorum === undefined ? {} : { quorum }),
-    born: live.at(-1)?.born ?? bornFrom(ctx),
+    born: live.at(-1)?.born ?? newIncarnation(ctx),
     owner: ctx.caller.id,
     writtenAt: now,
     ...(expiresAt === undefined ? {} : { expiresAt })
@@ -211,7 +211,7 @@ export function signedOf({ request, outcomes }: EventContext<PutRequest>): { sig
   return request.signature === undefined ? {} : { signed: yielded(outcomes[0])?.privileged === true }
 }
 
-export function handlersInvalid({ handlers }: Yielded): Failure | undefined {
+export function handlersInvalid({ handlers }: Succeeded): Failure | undefined {
   const tooLong = handlers.find((name) => name.length > HANDLER_CHARACTERS)
   if (handlers.length <= HANDLERS && tooLong === undefined) return undefined
   const what =
@@ -244,6 +244,6 @@ const NOT_SETTABLE: Failure = {
     'there is an object whose code has no onUpdate, so it takes no values, and "set" replaces only values without code. Give it code with an onUpdate, or delete it first'
 }
 
-function yielded(outcome: Outcome | undefined): Yielded | undefined {
+function yielded(outcome: Outcome | undefined): Succeeded | undefined {
   return outcome?.ok === true ? outcome : undefined
 }

@@ -4,13 +4,13 @@
 // The object begins a new life (incarnation), so the `local` of an earlier one is not seen. The versions count as written now. With their
 // old times they would look like copies that have missed a deletion.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
-import { bornFrom, contextAfter, type EventContext, type Step, siblingsFull } from '../step.ts'
+import { contextAfter, type EventContext, newIncarnation, type Step, siblingsFull } from '../step.ts'
 import { SELECTS } from './timers.ts'
 
 export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectRecord): Step {
   const { record, caller, now } = ctx
   const replaced = record.siblings.map(({ dot }) => dot)
-  const born = bornFrom(ctx)
+  const born = newIncarnation(ctx)
   const edits = siblings.map(({ dot: _, ...content }, at): Edit => {
     return {
       supersedes: at === 0 ? replaced : [],

@@ -5,7 +5,7 @@
 //
 // The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
-import type { Invocation, Outcome, Yielded } from '../invocation.ts'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, handles, invoke, localChange, type SelectRequest, type Step } from '../step.ts'
 import { SELECTS } from './timers.ts'
 
@@ -43,7 +43,7 @@ function faultOf(nodes: Value, neighbors: readonly NodeId[]): string | undefined
 }
 
 /** The returned value. Nothing means: no nodes. */
-function returned({ reply }: Yielded): Value {
+function returned({ reply }: Succeeded): Value {
   return (reply === undefined ? null : decodeValue(reply, 'what selectReplicas returned')) ?? []
 }
 function idOf(node: Value): NodeId | undefined {

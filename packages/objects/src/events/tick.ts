@@ -8,19 +8,19 @@
 // A tick whose onTimer fails still counts as run, so that an error does not stop the object's timers.
 import {
   type Content,
-  dueHere,
+  dueAtReplica,
   encodeValue,
   type Failure,
+  mergeTimers,
   NOT_THE_HANDLERS_FAULT,
   type NodeId,
   type Sibling,
   type Tick,
   type Ticks,
-  type Timer,
-  uniteTimers
+  type Timer
 } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
-import type { Invocation, Outcome, Yielded } from '../invocation.ts'
+import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import {
   dotsOf,
   type EventContext,
@@ -52,7 +52,7 @@ export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): 
 
 function primaryStep(ctx: EventContext<TickRequest>): Step {
   const { live, now, outcomes } = ctx
-  const timer = earliest(uniteTimers(live), ({ on, due }) => (on === 'primary' ? due : undefined), now)
+  const timer = earliest(mergeTimers(live), ({ on, due }) => (on === 'primary' ? due : undefined), now)
   const version = timer === undefined ? undefined : holderOf(live, timer.name)
   if (timer === undefined || version === undefined) return keepStep(ctx)
   const tick = tickOf(timer, now)
@@ -99,7 +99,7 @@ function contentAfter(
 function replicaStep(ctx: EventContext<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = ctx
   const dueTime = (timer: Timer) => dueAt(caller.id, ctx, timer)
-  const timer = earliest(uniteTimers(live), dueTime, now)
+  const timer = earliest(mergeTimers(live), dueTime, now)
   const version = timer === undefined ? undefined : holderOf(live, timer.name)
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
   if (timer === undefined || version === undefined)
@@ -134,7 +134,7 @@ export function checkReplicaTick({ timer }: Invocation, outcome: Outcome): Outco
   return { ok: false, failure, usage: outcome.usage }
 }
 
-function changedBy({ stateChanged, deleteSelf, timers }: Yielded): string | undefined {
+function changedBy({ stateChanged, deleteSelf, timers }: Succeeded): string | undefined {
   if (stateChanged) return 'changed the state of the object'
   if (deleteSelf) return 'asked for the object to be deleted'
   return timers === undefined ? undefined : 'set or cleared a timer of the object'
@@ -165,12 +165,14 @@ function earliest(
 }
 
 function dueAt(self: NodeId, { request, ticks }: EventContext, timer: Timer): number | undefined {
-  return timer.on === 'replica' ? dueHere(`${self}\n${request.key}`, timer, ticks.get(timer.name)) : undefined
+  return timer.on === 'replica'
+    ? dueAtReplica(`${self}\n${request.key}`, timer, ticks.get(timer.name))
+    : undefined
 }
 
 /** The ticks with the new one, without those of timers that no longer exist. */
 function ticksAfter({ live, ticks }: EventContext, name: string, done: number): Ticks {
-  const names = new Set(uniteTimers(live).map((timer) => timer.name))
+  const names = new Set(mergeTimers(live).map((timer) => timer.name))
   return new Map([...ticks, [name, done] as const].filter(([known]) => names.has(known)))
 }
 

@@ -3,17 +3,17 @@
 import {
   type Content,
   type Failure,
+  jitterOf,
   type Key,
   type Millis,
   missedBy,
-  spreadOf,
   TIMER_EVERY_MS,
   TIMER_NAME_BYTES,
   TIMERS,
   type Tick,
   type Timer
 } from '@halley/model'
-import type { Failed, Outcome, TimerAction, Yielded } from '../invocation.ts'
+import type { Failed, Outcome, Succeeded, TimerAction } from '../invocation.ts'
 
 export interface TimersOptions {
   /** Shortest interval of a timer (at least 100), and shortest time until its first tick, in milliseconds. */
@@ -25,7 +25,7 @@ export interface TimersOptions {
 }
 
 /** What the due time of a new timer depends on. */
-export interface Setting {
+export interface TimerContext {
   readonly key: Key
   readonly now: Millis
   readonly options: TimersOptions
@@ -41,7 +41,7 @@ const RETRY_MS = 5_000
 export function arm(
   timers: readonly Timer[] | undefined,
   actions: readonly TimerAction[] | undefined,
-  setting: Setting
+  setting: TimerContext
 ): Pick<Content, 'timers'> {
   const setsOwn = actions?.some(({ type, name }) => type === 'set' && name !== SELECT_TIMER) === true
   const kept = (timers ?? []).filter(({ given }) => !(setsOwn && given))
@@ -60,9 +60,9 @@ export function arm(
  * @param replaced the versions that the new code replaces
  */
 export function firstTimers(
-  { handlers, timers }: Pick<Yielded, 'handlers' | 'timers'>,
+  { handlers, timers }: Pick<Succeeded, 'handlers' | 'timers'>,
   replaced: readonly Pick<Content, 'code' | 'timers'>[],
-  setting: Setting
+  setting: TimerContext
 ): Pick<Content, 'timers'> {
   const { selectEveryMs, timerEveryMs } = setting.options
   const ticks = handlers.includes('onTimer') && !(handlers.includes('onPut') && hadOwnTimers(replaced))
@@ -89,9 +89,9 @@ function hadOwnTimers(replaced: readonly Pick<Content, 'code' | 'timers'>[]): bo
  * not have, it gets the timer that a new object would get.
  */
 export function upgradedTimers(
-  { handlers, timers: actions }: Pick<Yielded, 'handlers' | 'timers'>,
+  { handlers, timers: actions }: Pick<Succeeded, 'handlers' | 'timers'>,
   former: { readonly timers: readonly Timer[] | undefined; readonly handlers: readonly string[] },
-  setting: Setting
+  setting: TimerContext
 ): Pick<Content, 'timers'> {
   const kept = (former.timers ?? []).filter(({ name }) =>
     handlers.includes(name === SELECT_TIMER ? SELECTS : 'onTimer')
@@ -125,16 +125,16 @@ export function tickOf({ name, due, every, on }: Timer, now: Millis): Tick {
 /** A failure if the handler set timers that are not allowed. */
 export function checkTimers(outcome: Outcome, { timerLeastMs }: TimersOptions): Outcome {
   if (!outcome.ok) return outcome
-  const least = Math.max(TIMER_EVERY_MS, timerLeastMs)
+  const min = Math.max(TIMER_EVERY_MS, timerLeastMs)
   for (const action of outcome.timers ?? []) {
     const { name } = action
     const bytes = Buffer.byteLength(name)
     if (bytes < 1 || bytes > TIMER_NAME_BYTES)
       return failed(outcome, `the name of a timer has 1 to ${TIMER_NAME_BYTES} bytes, not ${bytes}`)
-    if (action.type === 'set' && action.every !== undefined && action.every < least)
+    if (action.type === 'set' && action.every !== undefined && action.every < min)
       return failed(
         outcome,
-        `the timer "${name}" is to run every ${action.every} ms; at least ${least} ms are allowed`
+        `the timer "${name}" is to run every ${action.every} ms; at least ${min} ms are allowed`
       )
   }
   return outcome
@@ -154,15 +154,15 @@ export function sorted(timers: readonly Timer[]): Pick<Content, 'timers'> {
 // A timer with on: 'replica' gets no jitter here: each replica adds its own.
 function timerOf(
   { name, after, at, every, on }: TimerAction & { type: 'set' },
-  { key, now, options }: Setting
+  { key, now, options }: TimerContext
 ): Timer {
   const span = on === 'replica' && every !== undefined ? 0 : (every ?? after ?? 0)
-  const wanted = (at ?? now + (after ?? every ?? 0)) + spreadOf(`${name}\n${key}`, span)
+  const wanted = (at ?? now + (after ?? every ?? 0)) + jitterOf(`${name}\n${key}`, span)
   const due = Math.round(Math.max(wanted, now + options.timerLeastMs))
   return { name, due, ...(every === undefined ? {} : { every }), on }
 }
 
-function failed({ usage }: Yielded, message: string): Failed {
+function failed({ usage }: Succeeded, message: string): Failed {
   return { ok: false, failure: { code: 'TIMER_INVALID', message }, usage }
 }
 

@@ -7,6 +7,7 @@
 // Receipts are stored by generations of the group's age. The current and the previous generation are consulted; older ones are removed.
 import {
   type Attempt,
+  awaitsLateReply,
   type Caller,
   type ClientRequest,
   type ClientResponse,
@@ -14,7 +15,6 @@ import {
   FAILURES,
   type FailureCode,
   idReused,
-  isSilent,
   type Millis,
   NOT_THE_HANDLERS_FAULT,
   namesOfAttempt,
@@ -78,7 +78,7 @@ export class Receipts {
   ): Change[] {
     const isRead = request.op === 'get' && (attempt.elapsedMs === 0 || isLargeValue(response))
     if (!hasEffect && (isRead || !isFinal(response))) return []
-    const capability = isSilent(response) ? caller.capability : undefined
+    const capability = awaitsLateReply(response) ? caller.capability : undefined
     const receipt = RECEIPT.encode({ digest: digestOfRequest(request, attempt), response, capability })
     const generation = this.#generation
     this.#oldest ??= generation

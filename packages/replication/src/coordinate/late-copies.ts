@@ -28,7 +28,7 @@ export interface LateCopiesInit {
 }
 
 /** Homes that lack the latest version of an object. */
-interface Behind {
+interface LaggingHomes {
   record: ObjectRecord
   homes: readonly NodeId[]
 }
@@ -45,7 +45,7 @@ const KEYS = 10_000
 export class LateCopies {
   readonly #init: LateCopiesInit
   readonly #changedAt = new LruMap<Key, Millis>(KEYS)
-  readonly #behind = new TransitMap<Key, Behind>()
+  readonly #behind = new TransitMap<Key, LaggingHomes>()
   readonly #deadlines = new Deadlines<Key>()
 
   constructor(init: LateCopiesInit) {

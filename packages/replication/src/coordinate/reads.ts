@@ -5,13 +5,13 @@
 // origin's copy would add nothing, so it counts as read.
 import {
   type Cancel,
+  type CausalHistory,
   type Deadline,
   Deadlines,
   EMPTY_RECORD,
   type Failure,
   includes,
   type Key,
-  type Knowledge,
   type Millis,
   mergeToFit,
   type NodeId,
@@ -53,7 +53,7 @@ export interface ReadsInit {
 /** The versions that were durable at the request's origin (`by`), read after the request had begun. */
 export interface OriginKnowledge {
   readonly by: NodeId
-  readonly knows: Knowledge
+  readonly knows: CausalHistory
 }
 
 interface Read {

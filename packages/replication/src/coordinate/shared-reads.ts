@@ -8,7 +8,7 @@ import type { ReplicationEffect } from '../effects.ts'
 
 type Answer = ReplicationEffect & { type: 'reconciled' | 'unread' }
 
-interface Shared {
+interface SharedRead {
   /** Gets after this time do not join the read. The window is shorter than the time between two gets of one watcher. */
   readonly until: Millis
   /** The gets that wait for the read, by turn number, besides the one that began it. */
@@ -24,8 +24,8 @@ const KEYS = 32
 
 export class SharedReads {
   readonly #emit: (effect: Answer) => void
-  readonly #byKey = new LruMap<Key, Shared>(KEYS)
-  readonly #byTurn = new Map<number, Shared>()
+  readonly #byKey = new LruMap<Key, SharedRead>(KEYS)
+  readonly #byTurn = new Map<number, SharedRead>()
 
   constructor(emit: (effect: Answer) => void) {
     this.#emit = emit
@@ -35,7 +35,7 @@ export class SharedReads {
   joins(turn: number, key: Key, now: Millis): boolean {
     const shared = this.#byKey.get(key)
     if (shared === undefined || shared.hasFailed || shared.until <= now) {
-      const begun: Shared = { until: now + SHARED_MS, turns: [] }
+      const begun: SharedRead = { until: now + SHARED_MS, turns: [] }
       this.#byKey.set(key, begun)
       this.#byTurn.set(turn, begun)
       return false

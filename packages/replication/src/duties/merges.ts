@@ -12,15 +12,15 @@
 // A node that is not a home does not merge, because the homes will when they get its copy. It keeps checking, because it may become a home
 // when others are permanently gone.
 //
-// Waiting keys are kept in memory. They are also marked in the index, where a restart finds them again. Keys beyond KEYS_AT_MOST are merged
+// Waiting keys are kept in memory. They are also marked in the index, where a restart finds them again. Keys beyond MAX_KEYS are merged
 // by their next get.
 import {
   type Cancel,
   type Deadline,
   Deadlines,
-  isApart,
   type Key,
   type Millis,
+  needsMerge,
   type Prng
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
@@ -39,7 +39,7 @@ export interface MergesInit extends PrecedenceInit {
 }
 
 /** Maximum number of waiting keys: a megabyte or two. */
-const KEYS_AT_MOST = 10_000
+const MAX_KEYS = 10_000
 
 /** The average time until the first check of a key, and between two checks. So a burst of transfers leads to one merge. */
 const CHECK_MS = 1_000
@@ -86,7 +86,7 @@ export class Merges {
     // The copy has changed, so the merge may succeed now.
     else if (known?.phase === 'waiting' && known.failures > 0) this.#wait(known, CHECK_MS)
     if (known !== undefined) return
-    if (this.#pending.size >= KEYS_AT_MOST) return this.#init.counts.add('mergesLeft')
+    if (this.#pending.size >= MAX_KEYS) return this.#init.counts.add('mergesLeft')
     const pending: Pending = {
       key,
       phase: 'waiting',
@@ -149,7 +149,7 @@ export class Merges {
     replica.read(key, {
       refused: () => this.#checkAgain(pending),
       copied: ({ record }) => {
-        if (isApart(record, wall()))
+        if (needsMerge(record, wall()))
           return countHomesBefore(this.#init, key, record, (before) => this.#act(pending, before))
         this.#pending.delete(key)
         this.#ended()

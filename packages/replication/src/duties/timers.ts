@@ -16,9 +16,9 @@
 // stored before the horizon, it moves nearer. A node that is not a home of an object drops its timer from memory. It may become a home
 // later, so it reads all timers again after REVIEW_MS.
 import {
-  afterSetBack,
   type Cancel,
   compareWakes,
+  correctForClockRollback,
   type Deadline,
   Deadlines,
   earliest,
@@ -56,10 +56,10 @@ export interface TimersInit extends PrecedenceInit {
 
 /**
  * Timers of one page. The next page is read when less than half a page is in memory. The horizon moves nearer when there are more than
- * PAGES_AT_MOST pages.
+ * MAX_PAGES pages.
  */
 const PAGE = 1_000
-const PAGES_AT_MOST = 4
+const MAX_PAGES = 4
 
 /** The retry delay doubles with each failure, from twice the first value up to the second. */
 const RETRY_MS = 1_000
@@ -167,7 +167,7 @@ export class Timers {
     return this.#init.wall() - this.#init.now()
   }
 
-  /** The wall clock was set back. Repeating timers do not wait for it to catch up (see afterSetBack). */
+  /** The wall clock was set back. Repeating timers do not wait for it to catch up (see correctForClockRollback). */
   #makeAllDue(): void {
     for (const alarm of this.#alarms.values()) {
       if (alarm.phase !== 'waiting') continue
@@ -208,7 +208,10 @@ export class Timers {
 
   #wakesOf(key: Key, { record, local }: Copy): Wakes {
     const { self, wall } = this.#init
-    return wakesOf(self, key, { siblings: afterSetBack(liveSiblings(record, wall()), wall()), local })
+    return wakesOf(self, key, {
+      siblings: correctForClockRollback(liveSiblings(record, wall()), wall()),
+      local
+    })
   }
 
   #act(alarm: Alarm, { primary, replica }: Wakes, homesBefore: number | undefined): void {
@@ -257,7 +260,7 @@ export class Timers {
       this.#isFullyLoaded || (this.#horizon !== undefined && compareWakes(wake, this.#horizon) <= 0)
     if (!isNear) return
     this.#wait(wake, wake.due)
-    if (this.#alarms.size > PAGES_AT_MOST * PAGE) this.#moveHorizonNearer()
+    if (this.#alarms.size > MAX_PAGES * PAGE) this.#moveHorizonNearer()
   }
 
   #wait({ key, due }: Wake, at: Millis, deadlines = this.#dueTimes, tries = 0): void {
@@ -286,7 +289,7 @@ export class Timers {
     if (this.#isReading || this.#isFullyLoaded || this.#alarms.size >= PAGE / 2) return
     this.#isReading = true
     const after = this.#horizon
-    this.#init.emit({ type: 'storage.wakes', ...(after === undefined ? {} : { after }), most: PAGE })
+    this.#init.emit({ type: 'storage.wakes', ...(after === undefined ? {} : { after }), max: PAGE })
   }
 
   /** Reads all timers again, page by page: this node may have become a home of some that it had dropped. */

@@ -35,7 +35,7 @@ import { isOld } from '../replica/grace.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import type { Throttle } from '../throttle.ts'
-import { type Delivery, Hints, type HintsOptions, type KeptFor } from './hints.ts'
+import { type Delivery, Hints, type HintsOptions, type HomeHints } from './hints.ts'
 
 export interface HandoffInit {
   readonly self: NodeId
@@ -57,8 +57,8 @@ export interface HintsState {
   readonly homes: number
   /** The limits: hints in all, and for one home. */
   readonly allowed: { readonly copies: number; readonly copiesOfOneHome: number }
-  /** The homes with the most copies, SHOWN_AT_MOST of them. */
-  readonly kept: readonly (Omit<KeptFor, 'since'> & {
+  /** The homes with the most copies, MAX_SHOWN of them. */
+  readonly kept: readonly (Omit<HomeHints, 'since'> & {
     /** How long the oldest has been kept, in milliseconds; or how long this node has been running, if that is less. */
     readonly oldestMs: number
     /** Whether this node considers the home up. */
@@ -68,7 +68,7 @@ export interface HintsState {
   })[]
 }
 
-const SHOWN_AT_MOST = 100
+const MAX_SHOWN = 100
 
 /** The counter for the reason why a hint was dropped. */
 type HintEnd = 'hintsDelivered' | 'hintsRehomed' | 'hintsGivenUp'
@@ -174,7 +174,7 @@ export class Handoff {
       copies: this.size,
       homes: all.length,
       allowed: { copies: options.hintsAtMost, copiesOfOneHome: options.hintsOfOneHomeAtMost },
-      kept: all.slice(0, SHOWN_AT_MOST).map(({ home, copies, since, sending }) => ({
+      kept: all.slice(0, MAX_SHOWN).map(({ home, copies, since, sending }) => ({
         home,
         copies,
         sending,

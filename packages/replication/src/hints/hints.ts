@@ -24,7 +24,7 @@ export interface HintsOptions {
 }
 
 /** What is kept for one home. */
-export interface KeptFor {
+export interface HomeHints {
   readonly home: NodeId
   readonly copies: number
   /** When the oldest of them was kept, or when this node started, if that was later. */
@@ -94,7 +94,7 @@ export class Hints {
     return this.#size
   }
 
-  all(): KeptFor[] {
+  all(): HomeHints[] {
     return [...this.#waiting].map(([home, keys]) => ({
       home,
       copies: keys.size,

@@ -44,7 +44,7 @@ export interface ExtraCopiesInit {
 }
 
 /** A node's answer to a request to keep a copy. Without a failure it keeps one, as a home or under a lease. */
-export interface Given {
+export interface LeaseAnswer {
   readonly node: NodeId
   readonly failure?: Failure
 }
@@ -91,14 +91,14 @@ export class ExtraCopies {
   give(
     key: Key,
     nodes: readonly NodeId[],
-    given: (given: readonly Given[]) => void,
+    given: (given: readonly LeaseAnswer[]) => void,
     background = false
   ): void {
     const { replica, preferences, options, now, self } = this.#init
-    const all = new Map<NodeId, Given>()
-    const heard = (one: Given): void => {
+    const all = new Map<NodeId, LeaseAnswer>()
+    const heard = (one: LeaseAnswer): void => {
       all.set(one.node, one)
-      if (all.size === nodes.length) given(nodes.map((node) => all.get(node) as Given))
+      if (all.size === nodes.length) given(nodes.map((node) => all.get(node) as LeaseAnswer))
     }
     if (nodes.length === 0) given([])
     replica.read(key, {
@@ -178,7 +178,7 @@ export class ExtraCopies {
     node: NodeId,
     record: ObjectRecord,
     background: boolean,
-    heard: (given: Given) => void
+    heard: (given: LeaseAnswer) => void
   ): void {
     const { options, rpcs, now, isDown, counts } = this.#init
     const unanswered = (): void => {

@@ -8,7 +8,7 @@ import {
   compareBits64,
   EMPTY_RECORD,
   EVERYWHERE,
-  isNothing,
+  isEmptyRecord,
   type Key,
   LISTED_KEYS,
   type Millis,
@@ -32,12 +32,12 @@ export interface CollectInit {
 }
 
 /** Keys that are read at the same time. */
-const AT_ONCE = 16
+const CONCURRENCY = 16
 
 /** A page ends when its objects have more bytes than this. */
 const PAGE_BYTES = 2 * 1024 * 1024
 
-interface Found {
+interface FoundKey {
   readonly key: Key
   readonly position: Bits64
   /** The nodes with a copy, by the digest of the copy. */
@@ -98,7 +98,7 @@ function listKeys(
   done: (page: Page | undefined) => void
 ): void {
   const listing = { n, regions: [EVERYWHERE], ...(after === undefined ? {} : { after }) }
-  if (node === self) return listings.ask({ ...listing, most: LISTED_KEYS }, done)
+  if (node === self) return listings.ask({ ...listing, max: LISTED_KEYS }, done)
   rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'list', id, ...listing }), {
     answered: (answer) => done(pageIn(answer)),
     unanswered: () => done(undefined)
@@ -115,9 +115,9 @@ function isInOrder({ keys }: Page, after: Key | undefined): boolean {
 function findKeys(
   pages: readonly { readonly node: NodeId; readonly page: Page }[],
   end: Key | undefined
-): Found[] {
+): FoundKey[] {
   const last = end === undefined ? undefined : positionOf(end)
-  const found = new Map<Key, Found>()
+  const found = new Map<Key, FoundKey>()
   for (const { node, page } of pages) {
     for (const { key, digest } of page.keys) {
       const known = found.get(key) ?? { key, position: positionOf(key), holders: new Map() }
@@ -133,16 +133,16 @@ function findKeys(
 /** Reads the keys in their order, until they are all read or the page is full. */
 function readAll(
   init: CollectInit,
-  keys: readonly Found[],
+  keys: readonly FoundKey[],
   done: (objects: Collected['objects'], unread: readonly Key[]) => void
 ): void {
   const read: { readonly key: Key; readonly record: ObjectRecord | undefined }[] = []
   let [next, open, bytes] = [0, 0, 0]
   let isDone = false
   const advance = (): void => {
-    while (open < AT_ONCE && bytes < PAGE_BYTES && next < keys.length) {
+    while (open < CONCURRENCY && bytes < PAGE_BYTES && next < keys.length) {
       const at = next++
-      const found = keys[at] as Found
+      const found = keys[at] as FoundKey
       open++
       readMerged(init, found, (record) => {
         open--
@@ -165,7 +165,7 @@ function readAll(
 /** Reads one copy of each digest, and merges them. Undefined if one of them could not be read at any node that has it. */
 function readMerged(
   init: CollectInit,
-  { key, holders }: Found,
+  { key, holders }: FoundKey,
   done: (record: ObjectRecord | undefined) => void
 ): void {
   let merged: ObjectRecord | undefined = EMPTY_RECORD
@@ -189,7 +189,7 @@ function readOne(
   const failed = (): void => readOne(init, key, others, done)
   // The node may have handed its copy over since it listed it.
   const found = (record: ObjectRecord): void =>
-    isNothing(record) && others.length > 0 ? failed() : done(record)
+    isEmptyRecord(record) && others.length > 0 ? failed() : done(record)
   if (node === init.self)
     return init.replica.read(key, { copied: ({ record }) => found(record), refused: failed })
   init.rpcs.ask(node, init.rpcDeadline(), (id) => ({ type: 'read', id, key }), {

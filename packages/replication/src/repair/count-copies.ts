@@ -206,8 +206,8 @@ function tallyMissing(
 /** The sum with the most copies. On a tie, the one that most homes have. */
 function fullestOf(sums: readonly (Sum | undefined)[]): Sum | undefined {
   const known = sums.filter((sum) => sum !== undefined)
-  const most = Math.max(...known.map(({ count }) => count))
-  const full = known.filter(({ count }) => count === most)
+  const max = Math.max(...known.map(({ count }) => count))
+  const full = known.filter(({ count }) => count === max)
   const votes = full.map((sum) => full.filter((other) => sameSum(sum, other)).length)
   return full[votes.indexOf(Math.max(...votes))]
 }

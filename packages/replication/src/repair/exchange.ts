@@ -68,7 +68,7 @@ export type Transfer = 'learned' | 'given' | 'nothing' | 'failed'
 const FEW_KEYS = 8
 
 /** The maximum number of regions in one RPC. */
-const REGIONS_AT_ONCE = 64
+const REGIONS_PER_BATCH = 64
 
 /** While this many differing keys wait to be moved, no more are looked for. */
 const MAX_QUEUED_KEYS = 256
@@ -122,11 +122,11 @@ export class Exchange {
   #work(): void {
     const mayAsk = !this.#isRpcPending && !this.#isAtLimit && this.#toTransfer.length < MAX_QUEUED_KEYS
     const isTimeToList =
-      this.#toList.length >= REGIONS_AT_ONCE || (this.#toList.length > 0 && this.#toCompare.length === 0)
+      this.#toList.length >= REGIONS_PER_BATCH || (this.#toList.length > 0 && this.#toCompare.length === 0)
     if (mayAsk && this.#nextPage !== undefined) this.#list(this.#nextPage.regions, this.#nextPage.after)
-    else if (mayAsk && isTimeToList) this.#list(this.#toList.splice(0, REGIONS_AT_ONCE).sort(byPosition))
+    else if (mayAsk && isTimeToList) this.#list(this.#toList.splice(0, REGIONS_PER_BATCH).sort(byPosition))
     else if (mayAsk && this.#toCompare.length > 0)
-      this.#compare(this.#toCompare.splice(-REGIONS_AT_ONCE).reverse())
+      this.#compare(this.#toCompare.splice(-REGIONS_PER_BATCH).reverse())
     else this.#transfer()
   }
 
@@ -169,7 +169,7 @@ export class Exchange {
     const listing: Listing = {
       n: this.#plan.n,
       regions,
-      most: LISTED_KEYS,
+      max: LISTED_KEYS,
       ...(after === undefined ? {} : { after })
     }
     this.#steps.listThere(listing, (there) => {

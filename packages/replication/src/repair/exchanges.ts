@@ -7,7 +7,7 @@ import {
   type Deadline,
   digestOf,
   includes,
-  isNothing,
+  isEmptyRecord,
   type Key,
   type Millis,
   type NodeId,
@@ -249,8 +249,8 @@ export class Exchanges {
     const merge = (theirs: ObjectRecord): void => {
       const stored = (record: ObjectRecord): void => {
         const hasChanged = here === undefined || compareBits64(digestOf(key, record), here) !== 0
-        const outcome = hasChanged && !isNothing(record) ? 'learned' : 'nothing'
-        if (isNothing(theirs) || includes(theirs, record)) done(outcome)
+        const outcome = hasChanged && !isEmptyRecord(record) ? 'learned' : 'nothing'
+        if (isEmptyRecord(theirs) || includes(theirs, record)) done(outcome)
         else this.#give(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
       }
       replica.write(key, { record: theirs }, { stored, refused: failed })
@@ -259,7 +259,7 @@ export class Exchanges {
   }
 
   #give(peer: NodeId, key: Key, record: ObjectRecord, done: (outcome: Transfer) => void): void {
-    if (isNothing(record)) return done('nothing')
+    if (isEmptyRecord(record)) return done('nothing')
     this.#init.remote.write(peer, { key, record }, Number.POSITIVE_INFINITY, {
       stored: () => done('given'),
       failed: () => done('failed')

@@ -13,7 +13,7 @@
 import {
   COMPARED_REGIONS,
   type Deadline,
-  isNothing,
+  isEmptyRecord,
   type Key,
   type Millis,
   type NodeId,
@@ -188,7 +188,7 @@ export class Leftovers {
       this.#listings.push({
         n,
         regions: regions.slice(at, at + COMPARED_REGIONS),
-        most: PAGE_KEYS,
+        max: PAGE_KEYS,
         ...(goneBy === undefined ? {} : { goneBy })
       })
     }
@@ -241,7 +241,7 @@ export class Leftovers {
     replica.read(key, {
       refused: () => this.#done(),
       copied: ({ record }) => {
-        const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isNothing(record)
+        const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
         vouching.askAll(up, down, n, key, record, (all) => {
           if (!all || down > 0) return this.#done()

@@ -5,9 +5,9 @@
 // then "in doubt", and `Quarantine` checks each of them with the other homes before it is used.
 import {
   type Deadline,
+  endOfLife,
   type Failure,
-  goneSince,
-  isNothing,
+  isEmptyRecord,
   type Key,
   LruMap,
   type Millis,
@@ -232,12 +232,12 @@ export class Quarantine {
   /** Whether the other homes have to be asked about the copy before it is used. */
   doubts(key: Key, { record }: Copy): boolean {
     const { doubt } = this.#init.absence
-    if (doubt === undefined || isNothing(record) || this.#trusted.get(key) === true) return false
+    if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
     if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
     // Uptime notes are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the absence,
     // too.
     const before = doubt.since + this.#init.graceMs / 2
-    return goneSince(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < before)
+    return endOfLife(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < before)
   }
 
   /** The record of a copy that the homes are being asked about. They get it if they ask, because they may be in doubt themselves. */

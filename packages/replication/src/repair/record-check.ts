@@ -96,8 +96,7 @@ export class RecordCheck {
       this.#cell = (this.#cell + 1) % CELLS
       const region = regionOf(this.#cell, CELL_BITS)
       for (const n of sizes)
-        if (trees.tree(n).sum(region).count > 0)
-          this.#listings.push({ n, regions: [region], most: PAGE_KEYS })
+        if (trees.tree(n).sum(region).count > 0) this.#listings.push({ n, regions: [region], max: PAGE_KEYS })
     }
   }
 

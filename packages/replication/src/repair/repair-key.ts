@@ -2,7 +2,7 @@
 // sent the result. Anti-entropy and read repair do the same in time; this repair reports what it did.
 import {
   EMPTY_RECORD,
-  isNothing,
+  isEmptyRecord,
   type Key,
   type Millis,
   mergeToFit,
@@ -86,7 +86,7 @@ function writeAll(
   if (open === 0) return done({ homes: 0, repaired, failed })
   for (const [node, copy] of answers) {
     if (copy === undefined) refused()
-    else if (isNothing(record) || sameRecord(copy, record)) settled()
+    else if (isEmptyRecord(record) || sameRecord(copy, record)) settled()
     else if (node === self) replica.write(key, { record }, { stored, refused })
     else remote.write(node, { key, record }, Number.POSITIVE_INFINITY, { stored, failed: refused })
   }

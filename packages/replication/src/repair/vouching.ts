@@ -21,7 +21,7 @@
 //
 // A write that this node acknowledged alone (W = 1) while it was cut off is aged from the node's return. For other records this rule has
 // the same price as in long-absence.ts: the last surviving copy of an object is dropped if two homes are witnesses.
-import { includes, isNothing, type Key, type NodeId, type ObjectRecord } from '@halley/model'
+import { includes, isEmptyRecord, type Key, type NodeId, type ObjectRecord } from '@halley/model'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies } from '../rpc.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
@@ -101,9 +101,9 @@ export class Vouching {
         if (answer.type !== 'known' || !answer.home) return done(false)
         const known = { context: answer.context, siblings: answer.dots.map((dot) => ({ dot })) }
         if (sendTo === 'knowing' && !includes(record, known)) return this.#learnFrom(home, key, done)
-        if (includes(known, record) || (isNothing(known) && isPurgeable(record))) return done(true)
+        if (includes(known, record) || (isEmptyRecord(known) && isPurgeable(record))) return done(true)
         if (sendTo === 'none') return this.#learnFrom(home, key, done)
-        if (sendTo === 'knowing' && isNothing(known)) return done(false)
+        if (sendTo === 'knowing' && isEmptyRecord(known)) return done(false)
         remote.write(home, { key, record }, Number.POSITIVE_INFINITY, {
           stored: () => this.#ask(home, n, key, record, 'none', done),
           failed: () => done(false)

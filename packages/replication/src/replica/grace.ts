@@ -3,7 +3,7 @@
 // A deleted object leaves a tombstone behind, because a copy that missed the deletion would otherwise bring the object back. The tombstone
 // may only be purged when no such copy is expected any more, which is after `graceMs`. Two questions follow, and are asked all over this
 // package: may this record be purged, and is this record so old that its deletion may have been purged?
-import { goneSince, type Millis, type ObjectRecord } from '@halley/model'
+import { endOfLife, type Millis, type ObjectRecord } from '@halley/model'
 
 /**
  * Returns the test for whether a record may be purged: its last version was deleted, or expired, longer ago than the grace time. Such a
@@ -11,7 +11,7 @@ import { goneSince, type Millis, type ObjectRecord } from '@halley/model'
  */
 export function createIsPurgeable(graceMs: number, now: () => Millis): (record: ObjectRecord) => boolean {
   return (record) => {
-    const since = goneSince(record)
+    const since = endOfLife(record)
     return since !== undefined && since + graceMs <= now()
   }
 }

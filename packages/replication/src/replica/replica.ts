@@ -25,12 +25,12 @@ import {
   EMPTY_RECORD,
   type Failure,
   type IndexMark,
-  isApart,
-  isNothing,
+  isEmptyRecord,
   type Key,
   LruMap,
   type Millis,
   type NodeId,
+  needsMerge,
   type ObjectRecord,
   ownQuorum,
   positionOf,
@@ -84,7 +84,7 @@ interface Entry {
   dirty: Dirty
   /** Writers whose changes are in `latest`, and that the next store acknowledges. */
   unacknowledged: Acknowledgement[]
-  storing?: Storing
+  storing?: PendingStore
   /** Present if the copy on the disk must not be used. The next store replaces it, and removes its row of the index. */
   disowned?: { readonly row: Row | undefined }
 }
@@ -104,7 +104,7 @@ interface Acknowledgement {
 }
 
 /** A store in flight. */
-interface Storing {
+interface PendingStore {
   readonly copy: Copy
   readonly before: Row | undefined
   readonly after: Row | undefined
@@ -166,7 +166,7 @@ export class Replica {
   loaded(key: Key, copy: Copy): void {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.durable !== undefined) return
-    const isGone = isNothing(copy.record)
+    const isGone = isEmptyRecord(copy.record)
     if (isGone) this.#maybeDropped.delete(key)
     const found = isGone ? { ...this.#emptyCopy(), local: copy.local } : copy
     entry.durable = found
@@ -227,7 +227,7 @@ export class Replica {
     entry.durable = copy
     const isOwn = acknowledge.some(({ dots }) => dots.length > 0)
     if (hasChanged) changed(entry.key, copy.record, isOwn)
-    if (hasChanged && isApart(copy.record, BEFORE_ALL)) versionsMet(entry.key)
+    if (hasChanged && needsMerge(copy.record, BEFORE_ALL)) versionsMet(entry.key)
     if (timers !== undefined) timersChanged(entry.key, timers.wakesAt)
     trees.stored(before, after)
     for (const { growth } of acknowledge) trees.storage.release(growth)
@@ -295,7 +295,7 @@ export class Replica {
   #apply(entry: Entry, change: Change, writer: Writer): void {
     const { trees, mayBeForgotten, n } = this.#init
     const before = entry.latest as Copy
-    if (change.record !== undefined && isNothing(before.record) && mayBeForgotten(change.record))
+    if (change.record !== undefined && isEmptyRecord(before.record) && mayBeForgotten(change.record))
       return writer.refused(MAY_BE_FORGOTTEN)
     const was = { record: before.record, epoch: this.#markOf(before).epoch }
     const { record, merged, dots, epoch } = revise(was, change, this.#rules, () => this.#renewEpoch(before))
@@ -330,7 +330,7 @@ export class Replica {
     const copy = latest as Copy
     if (storing !== undefined || !isClean(dirty) || !sameRecord(copy.record, record))
       return writer.refused({ code: 'BUSY', message: 'the copy is in use, or has changed' })
-    if (!isNothing(record)) {
+    if (!isEmptyRecord(record)) {
       this.#renewEpoch(copy)
       entry.latest = this.#emptyCopy()
       dirty.forgotten = true

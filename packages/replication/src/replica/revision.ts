@@ -7,10 +7,10 @@
 import {
   type Actor,
   actorOf,
-  amend,
+  applyEdits,
   type Dot,
   firstReleaseActorOf,
-  isNothing,
+  isEmptyRecord,
   type Millis,
   merge,
   type ObjectRecord,
@@ -69,14 +69,14 @@ export function revise(
 
   const { record: incoming, edits = [] } = change
   const isPurgeableHere = (other: ObjectRecord): boolean =>
-    isNothing(record) && edits.length === 0 && isPurgeable(other)
+    isEmptyRecord(record) && edits.length === 0 && isPurgeable(other)
   const merged = incoming === undefined || isPurgeableHere(incoming) ? record : merge(record, incoming)
   replaceRecord(pruned(merged, vectors))
   if (edits.length === 0) return { record, merged, dots: [], epoch }
 
   const writer = actorOf(actor, epoch)
   const known = record.context[writer] ?? 0
-  const amended = amend(record, writer, edits, now())
+  const amended = applyEdits(record, writer, edits, now())
   const made = (amended.context[writer] ?? 0) - known
   replaceRecord(pruned(amended, vectors))
   const dots = Array.from({ length: made }, (_, at) => ({ actor: writer, counter: known + at + 1 }))

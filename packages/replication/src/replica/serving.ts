@@ -162,7 +162,7 @@ export class Serving {
 
   /** Answered by `listing`. */
   #list(from: NodeId, { id, n, regions, after }: Rpc<'list'>): void {
-    const listing = { n, regions, ...(after === undefined ? {} : { after }), most: LISTED_KEYS }
+    const listing = { n, regions, ...(after === undefined ? {} : { after }), max: LISTED_KEYS }
     this.#init.listings.ask(listing, ({ keys, more }) => {
       this.#answer(from, {
         type: 'listing',

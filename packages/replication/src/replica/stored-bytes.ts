@@ -5,12 +5,12 @@
 // acknowledged, or are about to, are counted but never refused: an acknowledged version must not vanish because one home is full.
 // A change that makes a copy smaller, or leaves its size as it is, always goes through.
 import {
+  bytesByOwner,
   type Failure,
-  type Holding,
-  holdingsOf,
   merge,
-  NOBODY,
+  NO_OWNER,
   type NodeId,
+  type OwnerBytes,
   type OwnerMark,
   ownerMark
 } from '@halley/model'
@@ -49,7 +49,7 @@ export function growthOf({ record: base, edits = [], local }: Change, before: Co
   if (isDeletion || (edits.length === 0 && local === undefined)) return NO_GROWTH
   const growth = new Map<OwnerMark, number>()
   const add = ({ record, local }: Copy, sign: 1 | -1): void => {
-    for (const { owner, bytes } of holdingsOf(record, local))
+    for (const { owner, bytes } of bytesByOwner(record, local))
       growth.set(owner, (growth.get(owner) ?? 0) + sign * bytes)
   }
   add(after, 1)
@@ -68,11 +68,11 @@ export class StoredBytes {
     this.#counts = counts
   }
 
-  add(held: readonly Holding[]): void {
+  add(held: readonly OwnerBytes[]): void {
     for (const { owner, bytes } of held) this.#durable.add(owner, bytes)
   }
 
-  remove(held: readonly Holding[]): void {
+  remove(held: readonly OwnerBytes[]): void {
     for (const { owner, bytes } of held) this.#durable.add(owner, -bytes)
   }
 
@@ -107,7 +107,7 @@ export class StoredBytes {
       all += bytes
       const allowed = this.#options.ownerStorageBytes
       const used = this.of(owner) + this.#reserved.of(owner) + bytes
-      if (bytes <= 0 || owner === NOBODY || used <= allowed) continue
+      if (bytes <= 0 || owner === NO_OWNER || used <= allowed) continue
       this.#counts.add('ownersFull')
       return exceeded('the objects of this owner', used, allowed)
     }
@@ -146,7 +146,7 @@ class BytesByOwner {
 
   ownersWithAtLeast(bytes: number): number {
     let count = 0
-    for (const [owner, sum] of this.#owners) if (owner !== NOBODY && sum >= bytes) count++
+    for (const [owner, sum] of this.#owners) if (owner !== NO_OWNER && sum >= bytes) count++
     return count
   }
 }

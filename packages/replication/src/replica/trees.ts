@@ -8,17 +8,17 @@
 // scan has not reached the key yet, the old copy is counted at once. In either case the scan skips that key.
 import {
   type Bits64,
+  bytesByOwner,
   compareBits64,
   digestOf,
-  goneSince,
-  type Holding,
-  holdingsOf,
+  endOfLife,
   type IndexEntry,
   type IndexMark,
-  isApart,
-  isNothing,
+  isEmptyRecord,
   type Key,
+  needsMerge,
   type ObjectRecord,
+  type OwnerBytes,
   positionOf
 } from '@halley/model'
 import { HashTree } from './hash-tree.ts'
@@ -29,13 +29,13 @@ export interface Row {
   readonly n: number
   readonly position: Bits64
   readonly digest: Bits64
-  readonly held: readonly Holding[]
+  readonly held: readonly OwnerBytes[]
 }
 
 /** The row of a copy that is indexed under `n`. An empty record has none. */
 export function rowOf(key: Key, record: ObjectRecord, local: Uint8Array | null, n: number): Row | undefined {
-  if (isNothing(record)) return undefined
-  return { n, position: positionOf(key), digest: digestOf(key, record), held: holdingsOf(record, local) }
+  if (isEmptyRecord(record)) return undefined
+  return { n, position: positionOf(key), digest: digestOf(key, record), held: bytesByOwner(record, local) }
 }
 
 /**
@@ -43,9 +43,16 @@ export function rowOf(key: Key, record: ObjectRecord, local: Uint8Array | null, 
  * concurrent versions wait for onMerge (`apart`).
  */
 export function indexMark({ n, digest, held }: Row, record: ObjectRecord, epoch: number): IndexMark {
-  const since = goneSince(record)
+  const since = endOfLife(record)
   const goneAt = since === undefined ? 0 : Math.max(1, Math.ceil(since / 1_000))
-  return { n, digest, epoch, goneAt, held, ...(isApart(record, BEFORE_ALL) ? { apart: true as const } : {}) }
+  return {
+    n,
+    digest,
+    epoch,
+    goneAt,
+    held,
+    ...(needsMerge(record, BEFORE_ALL) ? { apart: true as const } : {})
+  }
 }
 
 /** A time at which no version has expired yet, so that `apart` does not depend on the clock. */

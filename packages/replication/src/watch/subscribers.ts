@@ -20,7 +20,7 @@ import {
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Replica } from '../replica/replica.ts'
-import { presentOf } from './present.ts'
+import { summarize } from './copy-summary.ts'
 
 export interface SubscribersInit {
   readonly replica: Replica
@@ -75,7 +75,7 @@ export class Subscribers {
     const copiedAt = this.#byKey.get(key)?.get(from)?.copiedAt ?? Number.NEGATIVE_INFINITY
     this.#add(from, key, { id, until: now() + Math.min(forMs, LONGEST_MS), copiedAt })
     replica.read(key, {
-      copied: ({ record }) => send(from, { type: 'present', id, key, ...presentOf(record, wall()) }),
+      copied: ({ record }) => send(from, { type: 'present', id, key, ...summarize(record, wall()) }),
       refused: (failure) => send(from, { type: 'failed', id, failure })
     })
   }
@@ -85,7 +85,7 @@ export class Subscribers {
     const subscribers = this.#byKey.get(key)
     if (subscribers === undefined) return
     const { now, wall, send, counts, reads } = this.#init
-    const present = presentOf(record, wall())
+    const present = summarize(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
     const mayAttach = isOwn && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
@@ -122,8 +122,8 @@ export class Subscribers {
 
   /** Ends the oldest subscription of the node that has the most, unless that would leave it with fewer than `caller`. */
   #evictFor(caller: NodeId): boolean {
-    let [greediest, most] = [caller, (this.#byNode.get(caller)?.size ?? 0) + 1]
-    for (const [node, { size }] of this.#byNode) if (size > most) [greediest, most] = [node, size]
+    let [greediest, max] = [caller, (this.#byNode.get(caller)?.size ?? 0) + 1]
+    for (const [node, { size }] of this.#byNode) if (size > max) [greediest, max] = [node, size]
     if (greediest === caller) return false
     const [oldest] = this.#byNode.get(greediest) as Set<Key>
     this.#remove(oldest as Key, greediest)

@@ -12,6 +12,7 @@
 // sends no notices, so its copy is read at each renewal.
 import {
   type Cancel,
+  type CopySummary,
   type Deadline,
   Deadlines,
   descends,
@@ -24,13 +25,12 @@ import {
   type NodeId,
   type ObjectRecord,
   ownQuorum,
-  type Present,
   type Quorum
 } from '@halley/model'
 import type { PreferenceList, PreferenceLists } from '../preference-lists.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { RemoteCopies, Rpcs } from '../rpc.ts'
-import { isNewer, isSamePresent, presentOf, type Shown } from './present.ts'
+import { isNewer, isSameSummary, type SeenVersions, summarize } from './copy-summary.ts'
 
 export interface WatchedKeysInit {
   readonly self: NodeId
@@ -54,7 +54,7 @@ interface Followed {
   /** The nodes responsible for the key when it was renewed last. */
   list: PreferenceList
   /** The latest report of each node that was asked. */
-  reports: Map<NodeId, Present | undefined>
+  reports: Map<NodeId, CopySummary | undefined>
   /** The latest copy that came with a notice, until the next renewal. */
   copy: ObjectRecord | undefined
   /** When it is renewed next. */
@@ -96,7 +96,7 @@ export class WatchedKeys {
    *
    * It also counts as a change if no home has all that the watcher has seen: the object was lost, or deleted and then purged.
    */
-  newsFor(key: Key, shown: Shown): 'none' | 'unsettled' | 'settled' {
+  newsFor(key: Key, shown: SeenVersions): 'none' | 'unsettled' | 'settled' {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
     const newer = reports.filter((present) => present !== undefined && isNewer(present, shown)).length
     if (newer === 0) {
@@ -119,7 +119,7 @@ export class WatchedKeys {
   }
 
   /** The union of the homes' reports for the key. */
-  knownOf(key: Key): Shown {
+  knownOf(key: Key): SeenVersions {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])].filter(
       (present) => present !== undefined
     )
@@ -137,7 +137,7 @@ export class WatchedKeys {
   /** This node's own copy has changed. */
   changed(key: Key, record: ObjectRecord, isOwn: boolean): void {
     if (!this.#keys.has(key)) return
-    this.#store(this.#init.self, key, presentOf(record, this.#init.wall()), isOwn ? record : undefined)
+    this.#store(this.#init.self, key, summarize(record, this.#init.wall()), isOwn ? record : undefined)
   }
 
   /** The node is down, so another one takes its place; or it is up again, and may have lost the subscription. */
@@ -196,7 +196,7 @@ export class WatchedKeys {
 
   #askNode(node: NodeId, key: Key): void {
     const { self, replica, rpcs, remote, rpcDeadline, reads, wall } = this.#init
-    const copied = (record: ObjectRecord): void => this.#store(node, key, presentOf(record, wall()))
+    const copied = (record: ObjectRecord): void => this.#store(node, key, summarize(record, wall()))
     if (node === self) return replica.read(key, { copied: ({ record }) => copied(record), refused: () => {} })
     if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { copied, failed: () => {} })
     const forMs = 3 * this.#renewMs
@@ -205,18 +205,18 @@ export class WatchedKeys {
     rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'watch', id, key, forMs }), caller)
   }
 
-  #store(from: NodeId, key: Key, present: Present, copy?: ObjectRecord): void {
+  #store(from: NodeId, key: Key, present: CopySummary, copy?: ObjectRecord): void {
     const followed = this.#keys.get(key)
     if (followed?.reports.has(from) !== true) return
     const before = followed.reports.get(from)
     followed.reports.set(from, present)
     followed.copy = copy ?? followed.copy
     this.#awaitExpiry(followed, present)
-    if (before === undefined || !isSamePresent(before, present)) this.#init.news(key)
+    if (before === undefined || !isSameSummary(before, present)) this.#init.news(key)
   }
 
   // A home sends no notice when a version expires. It is asked at that time.
-  #awaitExpiry(followed: Followed, { expiresAt }: Present): void {
+  #awaitExpiry(followed: Followed, { expiresAt }: CopySummary): void {
     if (expiresAt === undefined) return
     const { now, wall } = this.#init
     const leftMs = expiresAt - wall()

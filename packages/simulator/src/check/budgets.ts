@@ -19,8 +19,8 @@ export const budgets: Checker = (story, plan) => [...overdrawn(story, plan), ...
 function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan): Violation[] {
   const objectMicros = options.objectCpuMs * MS
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
-  const objects = new Budgets({ most: objectMicros, perMs: objectMicros / MINUTE_MS })
-  const nodes = new Budgets({ most: nodeMicros, perMs: nodeMicros / MS })
+  const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
+  const nodes = new Budgets({ max: nodeMicros, perMs: nodeMicros / MS })
   const begun = new Set<string>()
   const paused = new Map<NodeId, Millis>()
   const keepsOverdrafts = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
@@ -94,20 +94,20 @@ function refusedAndStored({ operations, stores }: Story, plan: Plan): Violation[
 
 /** Token buckets, by name. */
 class Budgets {
-  readonly #most: number
+  readonly #max: number
   readonly #perMs: number
   readonly #accounts = new Map<string, { left: number; at: Millis }>()
 
-  constructor({ most, perMs }: { readonly most: number; readonly perMs: number }) {
-    this.#most = most
+  constructor({ max, perMs }: { readonly max: number; readonly perMs: number }) {
+    this.#max = max
     this.#perMs = perMs
   }
 
   left(name: string, at: Millis): number {
     const account = this.#accounts.get(name)
-    if (account === undefined) return this.#most
+    if (account === undefined) return this.#max
     const gained = ((at - account.at) * FASTEST_CLOCK + CLOCK_STEP_MS) * this.#perMs
-    return Math.min(this.#most, account.left + gained)
+    return Math.min(this.#max, account.left + gained)
   }
 
   spend(name: string, micros: number, at: Millis): void {

@@ -31,11 +31,11 @@ export const expiry: Checker = ({ events, operations, byCall }, plan) => {
     if (operation === undefined || operation.isRetry) continue
     const { coordinator, replies } = event.response
     const { key } = operation.request
-    const least = earliestReading(settings.get(coordinator) ?? [], operation.askedAt, at)
+    const min = earliestReading(settings.get(coordinator) ?? [], operation.askedAt, at)
     for (const tag of replies.flatMap(({ value }) => tagsIn(value))) {
       const expiresAt = expires.get(nameOf(key, tag))
-      if (expiresAt === undefined || least < expiresAt) continue
-      const message = `call ${event.call} is shown ${tag}, which had expired ${least - expiresAt} ms before`
+      if (expiresAt === undefined || min < expiresAt) continue
+      const message = `call ${event.call} is shown ${tag}, which had expired ${min - expiresAt} ms before`
       violations.push({ check: 'expiry', message, at })
     }
   }
@@ -48,10 +48,10 @@ function nameOf(key: Key, tag: string): string {
 
 /** The earliest time that the clock showed between the two moments. */
 function earliestReading(settings: readonly Setting[], from: Millis, to: Millis): Millis {
-  let least = Number.POSITIVE_INFINITY
+  let min = Number.POSITIVE_INFINITY
   settings.forEach(({ at, clock }, index) => {
     const until = settings[index + 1]?.at ?? Number.POSITIVE_INFINITY
-    if (at <= to && until >= from) least = Math.min(least, readingOf(clock, Math.max(at, from)))
+    if (at <= to && until >= from) min = Math.min(min, readingOf(clock, Math.max(at, from)))
   })
-  return least
+  return min
 }

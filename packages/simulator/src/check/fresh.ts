@@ -114,8 +114,8 @@ function missedEvent(
   for (const actor of new Set(vectors.flatMap((vector) => Object.keys(vector)))) {
     const counters = vectors.map((vector) => vector[actor] ?? 0).sort((a, b) => a - b)
     // Of two replicas, a quorum of two is both. So the answer covers what one of them knew.
-    const least = Math.max(0, Math.min(r - 1, counters.length - r))
-    const sure = Math.max(counters[least] ?? 0, own[actor] ?? 0)
+    const min = Math.max(0, Math.min(r - 1, counters.length - r))
+    const sure = Math.max(counters[min] ?? 0, own[actor] ?? 0)
     if ((context[actor] ?? 0) < sure) return `${actor}:${sure}`
   }
   return undefined

@@ -4,9 +4,9 @@
 // Deleting is always possible, and copies that other coordinators have written are always accepted. The checker computes the sizes from the
 // stores in the trace. budgets.ts checks that a refused put has written nothing.
 import {
-  holdingsOf,
+  bytesByOwner,
   type Millis,
-  NOBODY,
+  NO_OWNER,
   type NodeId,
   type ObjectRecord,
   type OwnerMark,
@@ -68,17 +68,17 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
     if (record !== undefined && (fresh.length === 0 || fresh.length < change.versions)) continue
     if (fresh.length > 0 && fresh.every(({ kind }) => kind === 'tombstone')) continue
     for (const [owner, bytes] of change.grown) {
-      if (owner === NOBODY || bytes <= 0) continue
+      if (owner === NO_OWNER || bytes <= 0) continue
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
-      const least = usage.least(owner, at)
-      if (least <= allowed) continue
+      const min = usage.min(owner, at)
+      if (min <= allowed) continue
       const replaced = replacedRemotely(usage.copyOf(key).record, change.before, ever)
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
       const what =
         record === undefined
           ? `keeps more local state of ${key}`
           : `makes a version of ${key} that takes more`
-      const message = `${node} ${what}, though ${least} bytes were there for a while and ${allowed} may be`
+      const message = `${node} ${what}, though ${min} bytes were there for a while and ${allowed} may be`
       found.push({ check: 'room', message, at })
     }
   }
@@ -110,7 +110,7 @@ function replacedRemotely(
 /** Bytes by owner, and of all owners together. */
 function sumsOf(siblings: readonly Sibling[], local: Uint8Array | null): Map<OwnerMark, number> {
   const sums = new Map<OwnerMark, number>()
-  for (const { owner, bytes } of holdingsOf({ siblings }, local))
+  for (const { owner, bytes } of bytesByOwner({ siblings }, local))
     for (const whose of [owner, ALL]) sums.set(whose, (sums.get(whose) ?? 0) + bytes)
   return sums
 }
@@ -171,7 +171,7 @@ class DiskUsage {
   }
 
   /** The smallest size of the owner's objects during the last FULL_FOR_MS. */
-  least(owner: OwnerMark, at: Millis): number {
+  min(owner: OwnerMark, at: Millis): number {
     if (at - this.#since < FULL_FOR_MS) return 0
     const recent = this.#past.filter((one) => one.at >= at - FULL_FOR_MS)
     return Math.min(...recent.map(({ sums }) => sums.get(owner) ?? 0))

@@ -3,7 +3,7 @@
 //
 // All nodes have the same room, but some are responsible for more keys than others. Objects are put until they would fill one and a half
 // times the room of all nodes.
-import { encodeValue, holdingsOf, type Millis, type NodeId } from '@halley/model'
+import { bytesByOwner, encodeValue, type Millis, type NodeId } from '@halley/model'
 import { type Figures, largeWorld } from './large-world.ts'
 
 export interface FillingOptions {
@@ -35,7 +35,7 @@ export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Fi
     node: { storageBytes, ownerStorageBytes: storageBytes },
     listen: (event) => {
       if (event.type !== 'stored' || event.record === undefined) return
-      const bytes = holdingsOf(event.record, null).reduce((sum, holding) => sum + holding.bytes, 0)
+      const bytes = bytesByOwner(event.record, null).reduce((sum, holding) => sum + holding.bytes, 0)
       const keys = held.get(event.node) ?? new Map()
       held.set(event.node, keys.set(event.key, bytes))
     }

@@ -4,7 +4,7 @@
 //      ▲      │ a majority's disks were destroyed
 //      └── the operator recovers
 import { createPrng, isOrdered, type Millis, type NodeId, type Prng } from '@halley/model'
-import { type GroupView, groupName, Ring, standingOf } from '@halley/node'
+import { type GroupView, groupName, Ring, ringStatusOf } from '@halley/node'
 import type { Violation } from '../check/story.ts'
 import type { ClientStep, Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'
@@ -215,7 +215,7 @@ export class Aftermath {
   get #live(): Host[] {
     const hosts = [...this.#world.hosts.values()]
     const hasLeft = (id: NodeId): boolean =>
-      hosts.some(({ isUp, disk }) => isUp && ['leaving', 'left'].includes(standingOf(disk.membership, id)))
+      hosts.some(({ isUp, disk }) => isUp && ['leaving', 'left'].includes(ringStatusOf(disk.membership, id)))
     return hosts.filter(({ id, isUp }) => isUp && !hasLeft(id))
   }
 

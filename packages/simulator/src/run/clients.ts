@@ -11,7 +11,7 @@ import {
   type PutRequest,
   type VersionVector
 } from '@halley/model'
-import type { Seen } from '@halley/node'
+import type { WatchCursor } from '@halley/node'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan/plan.ts'
 import { EPOCH_MS } from '../world/clock.ts'
 import { COLLECTING, OPENS, sourceOf } from '../world/programs.ts'
@@ -112,7 +112,7 @@ export class Watching {
   readonly #plan: WatcherPlan
   readonly #world: World
   readonly #name: string
-  #seen: Seen | undefined
+  #seen: WatchCursor | undefined
 
   constructor(plan: WatcherPlan, name: string, world: World) {
     this.#plan = plan
@@ -128,7 +128,7 @@ export class Watching {
       this.#seen = undefined
       agenda.after(RECONNECT_MS, () => this.begin())
     }
-    const shown = (seen: Seen): void => {
+    const shown = (seen: WatchCursor): void => {
       trace.add(node, { type: 'shown', watcher: this.#name, key, response: seen.response })
       this.#seen = seen
       this.begin()

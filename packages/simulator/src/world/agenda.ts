@@ -79,15 +79,15 @@ export class Agenda {
     const entry = heap[0] as Entry
     let at = 0
     for (;;) {
-      let least = 2 * at + 1
-      const left = heap[least]
+      let min = 2 * at + 1
+      const left = heap[min]
       if (left === undefined) break
-      const right = heap[least + 1]
+      const right = heap[min + 1]
       const child = right !== undefined && isBefore(right, left) ? right : left
-      if (child === right) least++
+      if (child === right) min++
       if (isBefore(entry, child)) break
       heap[at] = child
-      at = least
+      at = min
     }
     heap[at] = entry
   }

@@ -55,7 +55,7 @@ export class KeyIndex {
     return this.#sorted
   }
 
-  page({ n, regions, after, most, goneBy }: Listing): KeyPage {
+  page({ n, regions, after, max, goneBy }: Listing): KeyPage {
     const entries = this.entries()
     const behind = after === undefined ? undefined : positionOf(after)
     const keys: IndexEntry[] = []
@@ -68,7 +68,7 @@ export class KeyIndex {
         const entry = entries[at] as IndexEntry
         if (entry.n !== n || !inRegion(region, entry.position)) break
         if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
-        if (keys.length >= most) return { keys, more: entry.key }
+        if (keys.length >= max) return { keys, more: entry.key }
       }
     }
     return { keys }
@@ -86,7 +86,7 @@ function partitionPoint<T>(sorted: readonly T[], isBefore: (item: T) => boolean)
   return low
 }
 
-type TimerListing = Pick<Extract<Effect, { type: 'storage.wakes' }>, 'after' | 'most'>
+type TimerListing = Pick<Extract<Effect, { type: 'storage.wakes' }>, 'after' | 'max'>
 
 /** Timers that a node is given when it starts. The page is tiny, so that the node has to ask for more. */
 const FIRST_PAGE = 2
@@ -108,11 +108,11 @@ export class TimerIndex {
     return copy
   }
 
-  page({ after, most }: TimerListing = { most: FIRST_PAGE }): Input {
+  page({ after, max }: TimerListing = { max: FIRST_PAGE }): Input {
     const behind = [...this.#wakes.values()]
       .filter((wake) => after === undefined || compareWakes(wake, after) > 0)
       .sort(compareWakes)
-    return { type: 'storage.upcoming', wakes: behind.slice(0, most), last: behind.length <= most }
+    return { type: 'storage.upcoming', wakes: behind.slice(0, max), last: behind.length <= max }
   }
 }
 

@@ -28,8 +28,8 @@ import {
   Node,
   type NodeOptions,
   type RingStart,
-  type Seen,
-  standingOf
+  ringStatusOf,
+  type WatchCursor
 } from '@halley/node'
 import { Agenda } from './agenda.ts'
 import { Clock, type ClockOptions } from './clock.ts'
@@ -77,7 +77,7 @@ export interface Caller {
 
 /** A client that waits for the next state of an object. */
 export interface Watcher {
-  shown(seen: Seen): void
+  shown(seen: WatchCursor): void
   /** The node crashed before there was a new state. */
   broken(): void
 }
@@ -186,7 +186,7 @@ export class World {
     if (host.isUp || host.gone || host.left) return
     // As on a real machine, a node does not start if it has left the ring and holds no copies.
     const { membership, keys } = host.disk.state
-    if (standingOf(membership, id) === 'left' && keys === 0) return host.leave()
+    if (ringStatusOf(membership, id) === 'left' && keys === 0) return host.leave()
     this.links.nat.ended(id)
     host.start()
     this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
@@ -225,7 +225,7 @@ export class World {
   watch(
     node: NodeId,
     request: GetRequest,
-    seen: Seen | undefined,
+    seen: WatchCursor | undefined,
     watcher: Watcher,
     caller: Said['caller'] = { id: node }
   ): number | undefined {

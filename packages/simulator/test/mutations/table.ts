@@ -497,8 +497,8 @@ const ABSENCE: readonly Mutation[] = [
   {
     what: 'trusts its copies after a long absence',
     file: 'replication/src/repair/long-absence.ts',
-    find: 'doubt === undefined || isNothing',
-    replace: 'doubt === undefined || doubt.since > 0 || isNothing'
+    find: 'doubt === undefined || isEmptyRecord',
+    replace: 'doubt === undefined || doubt.since > 0 || isEmptyRecord'
   },
   {
     what: 'forgets at its start when it was last up',
@@ -573,8 +573,8 @@ const TIMERS: readonly Mutation[] = [
   {
     what: 'loses the timers of versions when it merges them',
     file: 'objects/src/events/merge.ts',
-    find: '...sorted(uniteTimers(versions))',
-    replace: '...sorted(uniteTimers([]))'
+    find: '...sorted(mergeTimers(versions))',
+    replace: '...sorted(mergeTimers([]))'
   },
   {
     what: 'never reads the timers from its disk',
@@ -624,8 +624,8 @@ const BUDGETS: readonly Mutation[] = [
   {
     what: 'exceeds the room of an owner',
     file: 'replication/src/replica/stored-bytes.ts',
-    find: 'owner === NOBODY || used <= allowed)',
-    replace: 'owner === NOBODY || used <= allowed + 1e9)'
+    find: 'owner === NO_OWNER || used <= allowed)',
+    replace: 'owner === NO_OWNER || used <= allowed + 1e9)'
   },
   {
     what: 'exceeds the room for all objects',

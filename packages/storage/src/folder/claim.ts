@@ -27,14 +27,14 @@ import { PRIVATE_DATABASE, PRIVATE_FILE } from './files.ts'
 const FILE = 'in-use.mdb'
 const HOLDER_FILE = 'in-use.json'
 
-interface Held {
+interface HeldLock {
   readonly table: lmdb.RootDatabase
   /** The entry of this process in the table: a read transaction that never ends. */
   entry?: object
 }
 
 /** The folders that this process uses. This also keeps the tables and entries from garbage collection, which would end the claims. */
-const claims = new Map<string, Held>()
+const claims = new Map<string, HeldLock>()
 
 export interface Claim {
   /** Releases the folder. May be called again. */
@@ -46,7 +46,7 @@ export async function claimFolder(folder: string): Promise<Claim> {
   const { dev, ino } = statSync(folder, { bigint: true })
   const id = `${dev}:${ino}`
   if (claims.has(id)) throw inUse(folder, process.pid)
-  const held: Held = { table: openTable(folder) }
+  const held: HeldLock = { table: openTable(folder) }
   claims.set(id, held)
   const release = async () => {
     if (claims.get(id) !== held) return

@@ -27,7 +27,7 @@ import { messageOf, StorageError } from '../errors.ts'
 import { createPrivately, PRIVATE_DATABASE } from '../folder/files.ts'
 import { MAP_BYTES, PAGE_BYTES } from '../limits.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
-import { type Demand, type Extent, Room } from './room.ts'
+import { type DatabaseSize, SpaceReserve, type WriteSize } from './room.ts'
 
 type Tree = Database<Uint8Array, Uint8Array>
 
@@ -52,7 +52,7 @@ export interface LmdbEngine extends Engine {
   readonly pageBytes: number
   has(space: Space, key: Uint8Array): boolean
   /** Reserves disk space for later calls of `commitReserved`. Resolves to whether there is enough. Must not be called during a `commit`. */
-  reserve(demand: Demand): Promise<boolean>
+  reserve(demand: WriteSize): Promise<boolean>
   /** Like `commit`, for changes whose disk space is reserved. The note is written in the same transaction. */
   commitReserved(changes: readonly Change[], note?: Note): Promise<void>
   /** Writes a durable copy without free pages to another file, notes included. Rejects with the errors of lmdb-js. */
@@ -98,7 +98,7 @@ export async function openLmdbEngine(
   const own: Tree = root.openDB({ name: 'halley', ...BYTES })
 
   const pageBytes = (own.getStats() as unknown as Stats).pageSize
-  const room = await Room.open(path, pageBytes)
+  const room = await SpaceReserve.open(path, pageBytes)
 
   /** A commit can be read, but may not be durable. */
   let unsynced: StorageError | undefined
@@ -197,7 +197,7 @@ export async function openLmdbEngine(
     return opened
   }
 
-  function extent(): Extent {
+  function extent(): DatabaseSize {
     const stats = [...Object.values(trees), own].map((tree) => tree.getStats() as unknown as Stats)
     const { lastPageNumber, root: main, free } = stats[0] as Stats
     const all: readonly TreeStats[] = [...stats, main, free]

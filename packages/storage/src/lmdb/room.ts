@@ -8,7 +8,7 @@
 //   | pages of the database, some of them free | tail: zeros, space for commits | ← end of the file
 //                                              ^ lastPage + 1
 //
-// A commit is made if the tail has space for the most pages that it can take (`mostPages`). As long as the disk has space, the tail is
+// A commit is made if the tail has space for the most pages that it can take (`maxPages`). As long as the disk has space, the tail is
 // longer than that by SPARE_PAGES. When the disk is full, these spare pages are used for commits that probably need none of them: those
 // that only remove keys, and those for which the database has free pages. So an operator can delete objects on a full disk.
 //
@@ -23,7 +23,7 @@ import { CHECKPOINT_BYTES, CHECKPOINT_CHANGES, PAGE_BYTES } from '../limits.ts'
 import type { Change } from '../port.ts'
 
 /** The size of the database. */
-export interface Extent {
+export interface DatabaseSize {
   readonly lastPage: number
   /** Pages that are not free. */
   readonly usedPages: number
@@ -34,7 +34,7 @@ export interface Extent {
 }
 
 /** How much is written by some changes, as far as it matters for the disk space that they need. */
-export interface Demand {
+export interface WriteSize {
   readonly pageBytes: number
   readonly changes: number
   /** Bytes in the leaves: keys, small values, and what LMDB adds to them. */
@@ -44,7 +44,7 @@ export interface Demand {
 }
 
 /** The demand of no changes. @param pageBytes the size of a page in the database */
-export function noDemand(pageBytes: number): Demand {
+export function emptyWriteSize(pageBytes: number): WriteSize {
   return { pageBytes, changes: 0, leafBytes: 0, overflowPages: 0 }
 }
 
@@ -66,16 +66,16 @@ const MAX_GROWTH_PAGES = 4096
 /** Values up to this part of a page are stored in the leaf with their key. Larger ones have overflow pages. */
 const LEAF_PART = 2000 / 4096
 
-export class Room {
+export class SpaceReserve {
   readonly #file: string
   readonly handle: FileHandle
   readonly #pageBytes: number
   /** How many pages the file has. */
   #pages: number
   /** The largest size that the database can have now, estimated from its last measured size and the commits since. */
-  #estimated: Extent | undefined
+  #estimated: DatabaseSize | undefined
   /** The exact size, if nothing was committed since it was measured. */
-  #measured: Extent | undefined
+  #measured: DatabaseSize | undefined
 
   private constructor(file: string, handle: FileHandle, pageBytes: number, pages: number) {
     this.#file = file
@@ -85,29 +85,29 @@ export class Room {
   }
 
   /** @param pageBytes the size of a page in the database */
-  static async open(file: string, pageBytes: number): Promise<Room> {
+  static async open(file: string, pageBytes: number): Promise<SpaceReserve> {
     const handle = await open(file, 'r+')
-    return new Room(file, handle, pageBytes, Math.floor((await handle.stat()).size / pageBytes))
+    return new SpaceReserve(file, handle, pageBytes, Math.floor((await handle.stat()).size / pageBytes))
   }
 
   /**
    * Reserves space for a commit of these changes. Throws DISK_FULL if there is not enough.
    * @param measure measures the database. That takes a while, so it is only called if the space may not suffice.
    */
-  async provide(changes: readonly Change[], measure: () => Extent): Promise<void> {
+  async provide(changes: readonly Change[], measure: () => DatabaseSize): Promise<void> {
     this.#measured = undefined
-    const demand = addDemand(noDemand(this.#pageBytes), changes)
+    const demand = addWriteSize(emptyWriteSize(this.#pageBytes), changes)
     if (this.#estimated !== undefined) {
-      const most = mostPages(demand, this.#estimated).all
+      const max = maxPages(demand, this.#estimated).all
       this.#estimated = {
         ...this.#estimated,
-        lastPage: this.#estimated.lastPage + most,
-        usedPages: this.#estimated.usedPages + most
+        lastPage: this.#estimated.lastPage + max,
+        usedPages: this.#estimated.usedPages + max
       }
       if (this.#pages >= this.#estimated.lastPage + 1 + SPARE_PAGES) return
     }
     const extent = measure()
-    const { own, all } = mostPages(demand, extent)
+    const { own, all } = maxPages(demand, extent)
     this.#estimated = { ...extent, lastPage: extent.lastPage + all, usedPages: extent.usedPages + all }
     const needed = extent.lastPage + 1 + all
     if (this.#pages >= needed + SPARE_PAGES) return
@@ -124,7 +124,7 @@ export class Room {
    * Reserves space for changes that will be written later, in several commits. Resolves to whether there is enough. The spare pages are not
    * used for that, because the caller can still refuse these changes.
    */
-  async reserve(demand: Demand, measure: () => Extent): Promise<boolean> {
+  async reserve(demand: WriteSize, measure: () => DatabaseSize): Promise<boolean> {
     this.#measured ??= measure()
     const needed = this.#measured.lastPage + 1 + pagesOfPieces(demand, this.#measured) + SPARE_PAGES
     if (this.#pages >= needed) return true
@@ -133,7 +133,7 @@ export class Room {
   }
 
   /** Writes to the last page of the tail. Rejects with the system's error if the disk fails, so that LMDB need not find that out. */
-  async tryDisk({ lastPage }: Extent): Promise<void> {
+  async tryDisk({ lastPage }: DatabaseSize): Promise<void> {
     this.forget()
     if (this.#pages <= lastPage + 1) return
     const zeros = new Uint8Array(this.#pageBytes)
@@ -148,7 +148,7 @@ export class Room {
   }
 
   /** Cuts off the tail. The database must be closed already. */
-  async close(extent: Extent): Promise<void> {
+  async close(extent: DatabaseSize): Promise<void> {
     const end = (extent.lastPage + 1) * this.#pageBytes
     if ((await this.handle.stat()).size > end) await this.handle.truncate(end)
     await this.handle.close()
@@ -158,7 +158,7 @@ export class Room {
    * Extends the file with zeros, to `needed` pages and some more. Returns the system's error if there is not enough space.
    * @throws StorageError WRITE_FAILED for other errors
    */
-  async #extend(needed: number, { lastPage }: Extent): Promise<Error | undefined> {
+  async #extend(needed: number, { lastPage }: DatabaseSize): Promise<Error | undefined> {
     const pages = needed + Math.min(MAX_GROWTH_PAGES, Math.max(MIN_GROWTH_PAGES, lastPage >> 3))
     const pageBytes = this.#pageBytes
     const zeros = new Uint8Array(Math.min(MIN_GROWTH_PAGES, Math.max(0, pages - this.#pages)) * pageBytes)
@@ -170,7 +170,7 @@ export class Room {
         // On a full disk a part may be written without an error. The next write fails and gives the reason.
         if (bytesWritten < pageBytes) await this.handle.write(zeros, 0, pageBytes, this.#pages * pageBytes)
       } catch (error) {
-        if (isNoRoom(error)) return error as Error
+        if (isDiskFull(error)) return error as Error
         throw new StorageError('WRITE_FAILED', `cannot write ${this.#file}: ${messageOf(error)}`, {}, error)
       }
     }
@@ -179,11 +179,11 @@ export class Room {
 }
 
 /** Rejects with DISK_FULL unless there is space for a new database. @param file a path where no file is */
-export async function tryRoom(file: string): Promise<void> {
+export async function checkFreeSpace(file: string): Promise<void> {
   try {
     writeFileSync(file, new Uint8Array((SPARE_PAGES + MIN_GROWTH_PAGES) * PAGE_BYTES))
   } catch (error) {
-    if (isNoRoom(error)) throw new StorageError('DISK_FULL', `no room to create ${file}`, {}, error)
+    if (isDiskFull(error)) throw new StorageError('DISK_FULL', `no room to create ${file}`, {}, error)
     throw error
   } finally {
     await removeFile(file)
@@ -191,7 +191,7 @@ export async function tryRoom(file: string): Promise<void> {
 }
 
 /** The most pages that a commit can take: `own` for the changed trees, and `all` with LMDB's overhead. */
-function mostPages(demand: Demand, { usedPages, depth }: Extent): { own: number; all: number } {
+function maxPages(demand: WriteSize, { usedPages, depth }: DatabaseSize): { own: number; all: number } {
   // LMDB copies the pages from the root to each changed entry. In the worst case no two changes share a page. No page is copied twice.
   const copied = Math.min(demand.changes * (depth + 1), usedPages)
   const own = copied + newPages(demand)
@@ -202,7 +202,7 @@ function mostPages(demand: Demand, { usedPages, depth }: Extent): { own: number;
  * The most pages for changes that are written in several commits. They come in key order, in at most two runs (the generations of
  * log/pending.ts). So no page is copied more than twice, except where one commit ends and the next one begins.
  */
-function pagesOfPieces(demand: Demand, { branchPages, depth, usedPages }: Extent): number {
+function pagesOfPieces(demand: WriteSize, { branchPages, depth, usedPages }: DatabaseSize): number {
   const bytes = demand.leafBytes + demand.overflowPages * demand.pageBytes
   const pieces = 1 + Math.ceil(demand.changes / CHECKPOINT_CHANGES) + Math.ceil(bytes / CHECKPOINT_BYTES)
   const added = newPages(demand)
@@ -214,20 +214,20 @@ function pagesOfPieces(demand: Demand, { branchPages, depth, usedPages }: Extent
 }
 
 /** The demand with that of further changes. */
-export function addDemand(demand: Demand, changes: readonly Change[]): Demand {
+export function addWriteSize(demand: WriteSize, changes: readonly Change[]): WriteSize {
   const { pageBytes } = demand
-  const mostInLeaf = pageBytes * LEAF_PART
+  const maxInLeaf = pageBytes * LEAF_PART
   let { leafBytes, overflowPages } = demand
   for (const { key, value } of changes) {
     const length = value?.length ?? 0
-    leafBytes += key.length + (length > mostInLeaf ? 0 : length) + 64
-    if (length > mostInLeaf) overflowPages += Math.ceil((length + 64) / pageBytes)
+    leafBytes += key.length + (length > maxInLeaf ? 0 : length) + 64
+    if (length > maxInLeaf) overflowPages += Math.ceil((length + 64) / pageBytes)
   }
   return { pageBytes, changes: demand.changes + changes.length, leafBytes, overflowPages }
 }
 
 /** Four times the bytes: when a full page is split, both new ones are half empty, or emptier if entries are large. */
-function newPages({ leafBytes, overflowPages, pageBytes }: Demand): number {
+function newPages({ leafBytes, overflowPages, pageBytes }: WriteSize): number {
   return overflowPages + Math.ceil((4 * leafBytes) / pageBytes)
 }
 
@@ -235,7 +235,7 @@ function newPages({ leafBytes, overflowPages, pageBytes }: Demand): number {
  * Whether the system's error means that there is no space: the disk is full, the file is too large, or a quota is used up. Node has names
  * for the first two. A quota has only a number, which is the system's own with a minus sign.
  */
-export function isNoRoom(error: unknown): boolean {
+export function isDiskFull(error: unknown): boolean {
   const { code, errno } = error as NodeJS.ErrnoException
   return code === 'ENOSPC' || code === 'EFBIG' || errno === -constants.errno.EDQUOT
 }

@@ -21,7 +21,7 @@
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
 import { Compaction, refused } from '../compaction.ts'
-import type { Alone, Engine } from '../engine.ts'
+import type { Engine, RunExclusive } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
 import { removeFile, renameFile, syncFolder } from '../folder/files.ts'
 import {
@@ -32,13 +32,13 @@ import {
   LOG_WAIT_MS
 } from '../limits.ts'
 import type { LmdbEngine } from '../lmdb/engine.ts'
-import { addDemand, type Demand, isNoRoom } from '../lmdb/room.ts'
+import { addWriteSize, isDiskFull, type WriteSize } from '../lmdb/room.ts'
 import type { Change } from '../port.ts'
 import { createLogFile, openLogFile } from './file.ts'
 import { frameLength } from './frame.ts'
 import { Log } from './log.ts'
 import { type Generation, mergedChunk, PendingChanges } from './pending.ts'
-import { closeLog, draftOf, logNote, pieces, recoverLog } from './recovery.ts'
+import { closeLog, commitBatches, logNote, recoverLog, temporaryName } from './recovery.ts'
 
 /**
  * Puts a log in front of the database. If there is a log already, its changes are written to the database first; see `recoverLog` for the
@@ -99,7 +99,7 @@ export async function createLoggedEngine(
     try {
       await log.append(changes, length)
     } catch (error) {
-      if (isNoRoom(error)) return false
+      if (isDiskFull(error)) return false
       throw failed(error)
     }
     pending.newer.add(changes)
@@ -108,8 +108,8 @@ export async function createLoggedEngine(
   }
 
   /** The room in the database for all pending changes and these. */
-  function demandWith(changes: readonly Change[]): Demand {
-    const newer = addDemand(pending.newer.demand, changes)
+  function demandWith(changes: readonly Change[]): WriteSize {
+    const newer = addWriteSize(pending.newer.demand, changes)
     const older = pending.older?.demand
     if (older === undefined) return newer
     return {
@@ -165,7 +165,7 @@ export async function createLoggedEngine(
   // The note goes with the last piece: the database says that it has the generation only when it has all of it.
   async function writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
     let last: Change[] = []
-    for (const piece of pieces(generation)) {
+    for (const piece of commitBatches(generation)) {
       if (last.length > 0) await base.commitReserved(last)
       last = piece
     }
@@ -199,13 +199,13 @@ export async function createLoggedEngine(
       draftSalt = salt
       return undefined
     }
-    await renameFile(draftOf(file), file, rename)
+    await renameFile(temporaryName(file), file, rename)
     return new Log(await openLogFile(file), salt, 0)
   }
 
   async function makeDraft(): Promise<void> {
     try {
-      draftSalt = await createLogFile(draftOf(file))
+      draftSalt = await createLogFile(temporaryName(file))
     } catch {
       // There is no room for a log. Commits continue without it, and another attempt follows.
       creatingLog = undefined
@@ -219,7 +219,7 @@ export async function createLoggedEngine(
     const ended = log
     log = undefined
     await ended?.close()
-    for (const name of [file, draftOf(file)]) await removeFile(name)
+    for (const name of [file, temporaryName(file)]) await removeFile(name)
     creatingLog = undefined
     draftSalt = undefined
     commits = 0
@@ -231,7 +231,7 @@ export async function createLoggedEngine(
     // The compacted file may have been renamed just before the failure; see `compact`.
     syncFolder(dirname(file))
     // Not `commitReserved`: the checkpoint that failed may have used a part of the reserved space.
-    for (const piece of pieces(pending.copy().newer)) await base.commit(piece)
+    for (const piece of commitBatches(pending.copy().newer)) await base.commit(piece)
     await endLog()
     pending.clear()
     broken = undefined
@@ -241,7 +241,7 @@ export async function createLoggedEngine(
     if (snapshots > 0) throw refused('a backup of it is being made')
   }
 
-  async function compact(alone: Alone, isClosing: () => boolean): Promise<void> {
+  async function compact(alone: RunExclusive, isClosing: () => boolean): Promise<void> {
     const old = base
     const compaction = await alone(async () => {
       await checkpointed()

@@ -5,7 +5,7 @@
 // newer one. It does no harm that the database already has a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
 import type { Span } from '../engine.ts'
-import { addDemand, type Demand, noDemand } from '../lmdb/room.ts'
+import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
 import { SortedMap, toText } from '../sorted-map.ts'
 
@@ -13,15 +13,15 @@ const EVERYTHING: Span = { after: undefined, before: undefined }
 
 export class Generation {
   readonly #spaces = new Map(SPACES.map((space) => [space, new SortedMap<Change>()]))
-  #demand: Demand
+  #demand: WriteSize
 
   /** @param pageBytes the size of a page in the database to which the changes will be written */
   constructor(pageBytes: number) {
-    this.#demand = noDemand(pageBytes)
+    this.#demand = emptyWriteSize(pageBytes)
   }
 
   /** The most room that these changes can take in the database. */
-  get demand(): Demand {
+  get demand(): WriteSize {
     return this.#demand
   }
 
@@ -32,7 +32,7 @@ export class Generation {
   /** Adds changes without copying them. Of several changes to one key the last one counts. */
   add(changes: readonly Change[]): void {
     for (const change of changes) this.in(change.space).set(toText(change.key), change)
-    this.#demand = addDemand(this.#demand, changes)
+    this.#demand = addWriteSize(this.#demand, changes)
   }
 
   /** The changes in one space, by key. */
@@ -121,7 +121,7 @@ type ReadChunk = (span: Span, entries: number, bytes: number) => Entry[]
 
 /** If all entries of a chunk were removed by pending changes, the next chunk is this many times as large. */
 const GROWTH = 4
-const MOST_ENTRIES = 1_000
+const MAX_ENTRIES = 1_000
 
 /** Like the `chunk` of an engine: the entries of the database with the pending changes applied. */
 export function mergedChunk(
@@ -142,7 +142,7 @@ export function mergedChunk(
     const found = merge(stored, changes, entries, bytes)
     if (found.length > 0 || end === undefined) return found
     after = end
-    wanted = Math.min(MOST_ENTRIES, wanted * GROWTH)
+    wanted = Math.min(MAX_ENTRIES, wanted * GROWTH)
   }
 }
 

@@ -33,7 +33,7 @@ export function logNote(salt: Uint8Array, applied: number, state: 'open' | 'clos
 }
 
 /** The name under which a log is made. */
-export function draftOf(file: string): string {
+export function temporaryName(file: string): string {
   return `${file}.new`
 }
 
@@ -43,9 +43,9 @@ export function draftOf(file: string): string {
  */
 export async function recoverLog(base: LmdbEngine, file: string): Promise<Log | undefined> {
   const note = readNote(base)
-  if (note?.isOpen && !existsSync(file) && saltOf(draftOf(file)) === note.salt)
-    await renameFile(draftOf(file), file)
-  await removeFile(draftOf(file))
+  if (note?.isOpen && !existsSync(file) && saltOf(temporaryName(file)) === note.salt)
+    await renameFile(temporaryName(file), file)
+  await removeFile(temporaryName(file))
   if (!existsSync(file)) {
     if (note?.isOpen) throw damaged(file, 'is missing, and it may have changes that the database lacks')
     return undefined
@@ -93,13 +93,13 @@ async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied:
   if (last === applied) return last
   // A further frame may have been begun. Its number is not used again.
   last++
-  for (const piece of pieces(pending)) await base.commit(piece)
+  for (const piece of commitBatches(pending)) await base.commit(piece)
   await base.notes.set(...logNote(salt, last))
   return last
 }
 
 /** The changes in pieces, each for one commit to the database. */
-export function* pieces(generation: Generation): Generator<Change[]> {
+export function* commitBatches(generation: Generation): Generator<Change[]> {
   let piece: Change[] = []
   let bytes = 0
   for (const change of generation.ordered()) {

@@ -146,8 +146,8 @@ class Trouble {
   /** Most nodes crash at once, as in a power failure. */
   readonly #blackout: Strike = (atMs) => {
     const nodes = this.#shuffled()
-    const least = Math.floor(nodes.length / 2) + 1
-    const count = least + this.#prng.below(nodes.length - least + 1)
+    const min = Math.floor(nodes.length / 2) + 1
+    const count = min + this.#prng.below(nodes.length - min + 1)
     return nodes.slice(0, count).map((node) => ({ atMs, do: 'crash', node, forMs: this.#lasts() }))
   }
 

@@ -42,8 +42,8 @@ export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {
   const world = drawWorld(prng.fork('world'), { nodes: count, calm, forgetAfterMs })
   // Nodes join and die, but enough of them stay for the largest N.
   const joins = count > 3 && prng.chance(0.4) ? 1 + prng.below(Math.min(3, count - 3)) : 0
-  const most = Math.max(world.node.quorum.n, ...keys.map(({ quorum }) => quorum?.n ?? 0))
-  const deaths = calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - most))
+  const max = Math.max(world.node.quorum.n, ...keys.map(({ quorum }) => quorum?.n ?? 0))
+  const deaths = calm || prng.chance(0.5) ? 0 : Math.min(1 + prng.below(2), Math.max(0, count - max))
   const clients = drawClients(prng.fork('clients'), { nodes, keys, slowness: long ? 4 : 1 })
   const times = {
     // Shorter than the time after which the overlay forgets a node, so that a home that is down for a while stays a home.
@@ -79,8 +79,8 @@ export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {
     faults: isRing ? [...faults, ...ringSteps].sort((a, b) => a.atMs - b.atMs) : faults
   }
   const isLasting = calm || long || deaths > 0 || isRing
-  const away = isLasting ? 0 : Math.min(1, count - joins - most)
-  const rested = withSleep(prng.fork('sleep'), plan, { most: away, spanMs: spanOf(clients) })
+  const away = isLasting ? 0 : Math.min(1, count - joins - max)
+  const rested = withSleep(prng.fork('sleep'), plan, { max: away, spanMs: spanOf(clients) })
   const vary = (whole: Plan): Plan =>
     Object.entries(VARIATIONS).reduce((varied, [name, add]) => add(prng.fork(name), varied), whole)
   if (calm || rested !== plan) return vary(rested)

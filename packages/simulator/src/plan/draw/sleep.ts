@@ -9,7 +9,7 @@ import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan.t
 
 export interface SleepWishes {
   /** The largest number of nodes that may sleep. */
-  readonly most: number
+  readonly max: number
   /** The time in which faults begin. */
   readonly spanMs: Millis
 }
@@ -18,12 +18,12 @@ export interface SleepWishes {
 const SLEEPING = 0.3
 
 /** Returns the plan as it is, or with nodes that sleep. */
-export function withSleep(prng: Prng, plan: Plan, { most, spanMs }: SleepWishes): Plan {
-  if (most <= 0 || !prng.chance(SLEEPING)) return plan
+export function withSleep(prng: Prng, plan: Plan, { max, spanMs }: SleepWishes): Plan {
+  if (max <= 0 || !prng.chance(SLEEPING)) return plan
   const { world, nodes, founders, faults } = plan
   // Longer than any other fault, so that no other node is away past the grace time.
   const graceMs = world.overlay.forgetAfterMs + 10_000 + prng.below(20_000)
-  const sleepers = new Set(Array.from({ length: most }, () => prng.pick(nodes.slice(0, founders))))
+  const sleepers = new Set(Array.from({ length: max }, () => prng.pick(nodes.slice(0, founders))))
   // Vectors must not drop entries within minutes, because superseded versions would then come back.
   const { vectorKeep, vectorGraceMs } = NODE_DEFAULTS
   // All sleepers fall asleep at about the same time, so that they may hold copies of the same objects.

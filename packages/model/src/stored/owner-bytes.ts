@@ -8,17 +8,17 @@ import type { ObjectRecord } from '../record/record.ts'
 /** The mark of an owner: a whole number below 2^53. */
 export type OwnerMark = number
 
-export interface Holding {
+export interface OwnerBytes {
   readonly owner: OwnerMark
   readonly bytes: number
 }
 
 /** The mark for versions without an owner. */
-export const NOBODY: OwnerMark = 0
+export const NO_OWNER: OwnerMark = 0
 
 /** 52 bits of a hash of the name. To get the same mark as another owner, an attacker would have to try about 10^15 names. */
 export function ownerMark(owner: string | undefined): OwnerMark {
-  if (owner === undefined) return NOBODY
+  if (owner === undefined) return NO_OWNER
   if (owner !== last.owner) last = markOf(owner)
   return last.mark
 }
@@ -32,10 +32,10 @@ function markOf(owner: string): { readonly owner: string; readonly mark: OwnerMa
 let last = markOf('')
 
 /** The disk space that a copy takes, for each owner of its versions. */
-export function holdingsOf(
+export function bytesByOwner(
   { siblings }: Pick<ObjectRecord, 'siblings'>,
   local: Uint8Array | null
-): readonly Holding[] {
+): readonly OwnerBytes[] {
   const [only] = siblings
   if (only !== undefined && siblings.length === 1) {
     return [{ owner: ownerMark(only.owner), bytes: siblingBytes(only) + (local?.length ?? 0) }]

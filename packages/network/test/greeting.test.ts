@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { isProven, keyOf, type Meeting, prove, readProofs } from '../src/cluster/secret.ts'
-import { type Greeting, judge, NO_ID, readGreeting } from '../src/cluster/terms.ts'
+import { compareGreetings, type Greeting, NO_ID, readGreeting } from '../src/cluster/greeting.ts'
+import { isProven, keyOf, prove, readProofs, type Transcript } from '../src/cluster/secret.ts'
 
 function greeting(more: Partial<Greeting> = {}): Greeting {
   return { former: [], isFree: false, placement: 'xor', nonce: 'n', ...more }
@@ -45,11 +45,11 @@ const CASES: readonly (readonly [
 describe('two nodes that meet', () => {
   for (const [what, own, other, is] of CASES)
     it(`${what}: ${is}`, () => {
-      const judgement = judge(greeting(own), greeting(other))
+      const judgement = compareGreetings(greeting(own), greeting(other))
       const found =
         judgement.is === 'refused'
           ? judgement.clash
-          : `${judgement.is}${judgement.is === 'one' && judgement.takes ? ', taking over' : ''}`
+          : `${judgement.is}${judgement.is === 'one' && judgement.adoptsId ? ', taking over' : ''}`
       assert.equal(found, is)
     })
 
@@ -71,11 +71,11 @@ describe('two nodes that meet', () => {
       )
     fc.assert(
       fc.property(any, any, (a: Greeting, b: Greeting) => {
-        const [atA, atB] = [judge(a, b), judge(b, a)]
+        const [atA, atB] = [compareGreetings(a, b), compareGreetings(b, a)]
         assert.equal(atA.is, atB.is)
         if (atA.is === 'refused') assert.deepEqual(atA, atB)
-        if (atA.is === 'one' && atB.is === 'one') assert.ok(!(atA.takes && atB.takes))
-        if (atA.is === 'one' && atB.is === 'one' && a.id !== b.id) assert.ok(atA.takes || atB.takes)
+        if (atA.is === 'one' && atB.is === 'one') assert.ok(!(atA.adoptsId && atB.adoptsId))
+        if (atA.is === 'one' && atB.is === 'one' && a.id !== b.id) assert.ok(atA.adoptsId || atB.adoptsId)
       })
     )
   })
@@ -98,7 +98,7 @@ describe('two nodes that meet', () => {
 
 describe('a proof of the secret', () => {
   const [key, other] = [keyOf('s3cret'), keyOf('s3cret ')]
-  const meeting: Meeting = { ids: ['A', 'B'], greetings: ['{"nonce":"1"}', '{"nonce":"2"}'] }
+  const meeting: Transcript = { ids: ['A', 'B'], greetings: ['{"nonce":"1"}', '{"nonce":"2"}'] }
   const proofs = prove([key], meeting, 0)
 
   it('is valid where one secret is common', () => {

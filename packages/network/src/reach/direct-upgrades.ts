@@ -7,7 +7,7 @@ import { hangUp } from '../faults.ts'
 import type { Host } from '../libp2p/host.ts'
 import { HALLEY_PROTOCOL } from '../protocol.ts'
 import { ipOf, OwnNetworks } from './own-networks.ts'
-import type { Told } from './reachability.ts'
+import type { IdentifyInfo } from './reachability.ts'
 import { isRelayed } from './relayed-transport.ts'
 
 /** A replaced connection is closed when nothing was sent there for this long. */
@@ -17,7 +17,7 @@ const DIAL_MS = 5_000
 const TRIES = 3
 const RETRY_MS = 60_000
 
-export class Shortcuts {
+export class DirectUpgrades {
   readonly #host: Host
   readonly #leave: (connection: Connection) => void
   readonly #punch: (relayed: Connection) => Promise<boolean>
@@ -37,7 +37,7 @@ export class Shortcuts {
   }
 
   /** A peer of the same cluster is connected. */
-  met(connection: Connection, { listenAddrs }: Told): void {
+  met(connection: Connection, { listenAddrs }: IdentifyInfo): void {
     const open = this.#host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
     const relayed = open.filter(({ direct }) => !direct)
     if (relayed.length === 0) return

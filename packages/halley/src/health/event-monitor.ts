@@ -4,7 +4,7 @@
 import { type Millis, type Quorum, showDuration } from '@halley/model'
 import type { CopiesView } from '../api.ts'
 import { COUNTERS, type CounterName, TROUBLE } from '../counters.ts'
-import { Condition } from './condition.ts'
+import { DebouncedCondition } from './condition.ts'
 import { copiesText } from './copies.ts'
 import type { DiskRefusal } from './disk-health.ts'
 
@@ -25,7 +25,7 @@ export interface LogEvent {
 }
 
 /** A log event before it gets its timestamp. */
-export type Said = Omit<LogEvent, 'at'>
+export type UntimedEvent = Omit<LogEvent, 'at'>
 
 /** The state of the node at one check. */
 export interface Snapshot {
@@ -84,21 +84,21 @@ const OTHER_TROUBLE = (Object.keys(COUNTERS) as CounterName[]).filter(
 
 /** The log messages for a condition. */
 interface Messages {
-  readonly begins: () => Said
-  readonly ends: (lastedMs: Millis) => Said
+  readonly begins: () => UntimedEvent
+  readonly ends: (lastedMs: Millis) => UntimedEvent
 }
 
-export class Watch {
-  readonly #log: (event: Said) => void
-  readonly #peers = new Map<string, Condition>()
-  readonly #conditions = new Map<string, Condition>()
+export class EventMonitor {
+  readonly #log: (event: UntimedEvent) => void
+  readonly #peers = new Map<string, DebouncedCondition>()
+  readonly #conditions = new Map<string, DebouncedCondition>()
   /** The warnings that hold at present, by the names of their conditions. */
   readonly #warnings = new Map<string, string>()
   /** The counters at the last check, and their values when each condition began. */
   #counters: Snapshot['counters'] | undefined
   readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
 
-  constructor(say: (event: Said) => void) {
+  constructor(say: (event: UntimedEvent) => void) {
     this.#log = say
   }
 
@@ -111,7 +111,7 @@ export class Watch {
     ])
   }
 
-  look(snapshot: Snapshot, now: Millis): void {
+  check(snapshot: Snapshot, now: Millis): void {
     this.#checkPeers(snapshot, now)
     this.#checkDisk(snapshot, now)
     this.#checkQuorums(snapshot, now)
@@ -133,11 +133,11 @@ export class Watch {
       if (condition === undefined) {
         // Outside a ring, a node that this one has never been connected to is not reported as down.
         if (!isRing && up !== true) continue
-        condition = new Condition(DOWN_MS, 0)
+        condition = new DebouncedCondition(DOWN_MS, 0)
         this.#peers.set(id, condition)
         joined.push(id)
       }
-      const change = condition.look(up === undefined ? undefined : !up, now)
+      const change = condition.check(up === undefined ? undefined : !up, now)
       if (change === 'begins') down.push(peer)
       if (change !== 'ends') continue
       back.push(id)
@@ -148,7 +148,12 @@ export class Watch {
     for (const id of [...left, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 
     const up = countUp(peers)
-    const say = (event: string, ids: readonly string[], what: string, rest: Partial<Said> = {}): void => {
+    const say = (
+      event: string,
+      ids: readonly string[],
+      what: string,
+      rest: Partial<UntimedEvent> = {}
+    ): void => {
       if (ids.length === 0) return
       const message = `${nodes(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
       this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
@@ -225,7 +230,7 @@ export class Watch {
   }
 
   #checkQuorums(snapshot: Snapshot, now: Millis): void {
-    const missing = shortage(snapshot)
+    const missing = quorumShortage(snapshot)
     this.#track('alone', missing !== undefined, STARTUP_MS, now, {
       begins: () => ({
         level: 'error',
@@ -343,10 +348,10 @@ export class Watch {
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
       if (!holds) return
-      condition = new Condition(afterMs, CALM_MS)
+      condition = new DebouncedCondition(afterMs, CALM_MS)
       this.#conditions.set(name, condition)
     }
-    const change = condition.look(holds, now)
+    const change = condition.check(holds, now)
     if (change === 'ends') {
       this.#warnings.delete(name)
       this.#log(ends(condition.lastedMs))
@@ -362,7 +367,7 @@ export class Watch {
 }
 
 /** Why no quorum can be reached, if so: too few nodes are up. */
-export function shortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
+export function quorumShortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
   const need = Math.max(quorum.r, quorum.w)
   const up = countUp(peers)
   if (up >= need) return undefined
@@ -370,7 +375,7 @@ export function shortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>):
 }
 
 /** Why no quorum could be reached any more with one node less, if so. */
-export function shortageWithoutOne({
+export function quorumShortageWithoutOne({
   peers,
   quorum
 }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {

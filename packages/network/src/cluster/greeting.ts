@@ -13,7 +13,7 @@
 export const NO_ID = 'none'
 
 /** What a node remembers of its cluster from one start to the next. */
-export interface Kept {
+export interface StoredCluster {
   /** Undefined: the node has joined no cluster yet, and founded none. */
   readonly id?: string
   /** Earlier ids of this node's cluster. A node that still has one of them belongs to it. */
@@ -25,7 +25,7 @@ export interface Kept {
 }
 
 /** N, R and W for objects without their own, and whether the quorum is strict: fallbacks do not count. */
-export type QuorumTerms = readonly [n: number, r: number, w: number, strict?: 'strict']
+export type QuorumSettings = readonly [n: number, r: number, w: number, strict?: 'strict']
 
 /** See peers/probe.ts. */
 export interface ProbeFrames {
@@ -37,7 +37,7 @@ export interface ProbeFrames {
 
 export interface ClusterOptions {
   /** What the node remembers of its cluster. */
-  readonly kept: Kept
+  readonly kept: StoredCluster
   readonly name?: string
   /** Secrets of the cluster. A peer has to know one of them. */
   readonly secrets?: readonly string[]
@@ -46,7 +46,7 @@ export interface ClusterOptions {
   /** How keys are assigned to nodes: the same text at all nodes of a cluster. */
   readonly placement: string
   /** N, R and W for objects without their own. */
-  readonly quorum?: QuorumTerms
+  readonly quorum?: QuorumSettings
   /** What a peer has to answer before it counts as a node. Default: it is enough to speak the protocol. */
   readonly probe?: ProbeFrames
   /** Nodes that this one knew at its last stop. */
@@ -54,7 +54,7 @@ export interface ClusterOptions {
   /** Whether the node has no objects. */
   readonly isEmpty: () => boolean
   /** Stores what the node has to remember. */
-  readonly keep: (kept: Kept) => void
+  readonly keep: (kept: StoredCluster) => void
 }
 
 /** A node's description of its cluster, sent in the handshake. */
@@ -66,7 +66,7 @@ export interface Greeting {
   readonly name?: string
   /** How keys are assigned to nodes, such as `xor` or `ring 4096`. */
   readonly placement: string
-  readonly quorum?: QuorumTerms
+  readonly quorum?: QuorumSettings
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
   /** Without an id: the smallest peer id of all nodes that wait for one together, as far as the node knows. */
@@ -78,16 +78,16 @@ export interface Greeting {
 }
 
 /** The kind of a cluster mismatch. */
-export type Clash = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
+export type MismatchKind = 'cluster' | 'name' | 'placement' | 'secret' | 'quorum'
 
-export type Judgement =
-  /** The same cluster. With `takes`, this node adopts the peer's id. */
-  | { readonly is: 'one'; readonly takes: boolean }
+export type Comparison =
+  /** The same cluster. With `adoptsId`, this node adopts the peer's id. */
+  | { readonly is: 'one'; readonly adoptsId: boolean }
   | { readonly is: 'waiting' }
-  | { readonly is: 'refused'; readonly clash: Clash }
+  | { readonly is: 'refused'; readonly clash: MismatchKind }
 
-export function judge(own: Greeting, other: Greeting): Judgement {
-  const isOne = areRelated(own, other)
+export function compareGreetings(own: Greeting, other: Greeting): Comparison {
+  const isOne = isSameCluster(own, other)
   const isEitherFree = own.isFree || other.isFree
   if (!isOne && !isEitherFree) return { is: 'refused', clash: 'cluster' }
   // While a cluster is being given a name, some of its nodes have none yet. A joining node must have the same name as the others.
@@ -96,11 +96,11 @@ export function judge(own: Greeting, other: Greeting): Judgement {
   if (own.placement !== other.placement) return { is: 'refused', clash: 'placement' }
   if (lacksSecret(own, other) || lacksSecret(other, own)) return { is: 'refused', clash: 'secret' }
   if (own.id === undefined && other.id === undefined) return { is: 'waiting' }
-  return { is: 'one', takes: isOne ? isBehind(own, other) : takesOver(own, other) }
+  return { is: 'one', adoptsId: isOne ? hasOutdatedId(own, other) : shouldAdoptId(own, other) }
 }
 
 /** Whether two greetings already belong to one cluster, before any id is adopted. */
-export function areRelated(own: Greeting, other: Greeting): boolean {
+export function isSameCluster(own: Greeting, other: Greeting): boolean {
   if (own.id === undefined || other.id === undefined) return false
   return own.id === other.id || isFormer(own.id, other) || isFormer(other.id, own)
 }
@@ -110,13 +110,13 @@ function isFormer(id: string, { former }: Greeting): boolean {
 }
 
 /** Whether the cluster has changed its id, and this node does not know it yet. If each has the other's former id, the smaller id stays. */
-export function isBehind(own: Greeting, other: Greeting): boolean {
+export function hasOutdatedId(own: Greeting, other: Greeting): boolean {
   const [ownId, otherId] = [own.id as string, other.id as string]
   if (ownId === otherId || !isFormer(ownId, other)) return false
   return !isFormer(otherId, own) || otherId < ownId
 }
 
-function takesOver(own: Greeting, other: Greeting): boolean {
+function shouldAdoptId(own: Greeting, other: Greeting): boolean {
   if (own.id === undefined || other.id === undefined) return own.id === undefined
   return own.isFree && (!other.isFree || other.id < own.id)
 }
@@ -126,7 +126,7 @@ function lacksSecret(node: Greeting, other: Greeting): boolean {
 }
 
 /** The description of a mismatch for operators. */
-export interface Explained {
+export interface MismatchText {
   readonly message: string
   readonly remedy: string
   /** The message without the names of the clusters, for clients. */
@@ -137,9 +137,14 @@ export interface Explained {
  * Describes a mismatch. Both nodes get the same text, with the roles swapped.
  * @param peer the id and the address of the other node
  */
-export function explain(clash: Clash, own: Greeting, other: Greeting | undefined, peer: string): Explained {
+export function explainMismatch(
+  clash: MismatchKind,
+  own: Greeting,
+  other: Greeting | undefined,
+  peer: string
+): MismatchText {
   const its = other ?? FIRST_RELEASE
-  const explained = (reason: string, remedy: string): Explained => ({
+  const explained = (reason: string, remedy: string): MismatchText => ({
     message: `${reason}. That node is of ${clusterOf(its)}, this one of ${clusterOf(own)}`,
     remedy,
     reason
@@ -163,7 +168,7 @@ export function explain(clash: Clash, own: Greeting, other: Greeting | undefined
       )
     case 'secret':
       return explained(
-        `${refused}: ${secretClash(own, its, other === undefined)}`,
+        `${refused}: ${secretMismatch(own, its, other === undefined)}`,
         'Start all nodes of a cluster with the same --secret-file'
       )
     case 'quorum':
@@ -174,7 +179,7 @@ export function explain(clash: Clash, own: Greeting, other: Greeting | undefined
   }
 }
 
-function secretClash(own: Greeting, other: Greeting, isFirstRelease: boolean): string {
+function secretMismatch(own: Greeting, other: Greeting, isFirstRelease: boolean): string {
   if (isFirstRelease) return 'its version is 0.1, which knows no secrets'
   if (own.secret === undefined) return 'it requires a secret, and this node has none'
   if (other.secret === undefined) return 'it has no secret, and this node requires one'
@@ -189,41 +194,41 @@ function clusterOf({ id, name }: Pick<Greeting, 'id' | 'name'>): string {
   return `${called} (id ${id ?? 'not known yet'})`
 }
 
-export function showQuorum([n, r, w, ...strict]: QuorumTerms = [0, 0, 0]): string {
+export function showQuorum([n, r, w, ...strict]: QuorumSettings = [0, 0, 0]): string {
   return [`N=${n} R=${r} W=${w}`, ...strict].join(' ')
 }
 
 /** Most characters of a name, which other nodes show in their logs. */
 export const NAME_CHARACTERS = 100
-const FORMER_AT_MOST = 16
+const MAX_FORMER = 16
 
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
 export function readGreeting(text: string): Greeting {
-  const said = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
-  const { former, quorum, secret } = said
-  if (!Array.isArray(former) || former.length > FORMER_AT_MOST)
+  const parsed = (JSON.parse(text) ?? {}) as Partial<Record<keyof Greeting, unknown>>
+  const { former, quorum, secret } = parsed
+  if (!Array.isArray(former) || former.length > MAX_FORMER)
     throw new Error('the greeting has no list of former ids')
-  const id = wordOf(said.id)
-  const name = wordOf(said.name)
-  const founder = wordOf(said.founder)
-  const maker = wordOf(said.maker)
+  const id = readName(parsed.id)
+  const name = readName(parsed.name)
+  const founder = readName(parsed.founder)
+  const maker = readName(parsed.maker)
   return {
     ...(id === undefined ? {} : { id }),
     ...(name === undefined ? {} : { name }),
     ...(founder === undefined ? {} : { founder }),
     ...(maker === undefined ? {} : { maker }),
-    former: former.map((word) => wordOf(word) ?? ''),
-    isFree: said.isFree === true,
-    placement: wordOf(said.placement) ?? '',
+    former: former.map((word) => readName(word) ?? ''),
+    isFree: parsed.isFree === true,
+    placement: readName(parsed.placement) ?? '',
     ...(isQuorum(quorum) ? { quorum } : {}),
     ...(secret === 'optional' || secret === 'required' ? { secret } : {}),
-    nonce: wordOf(said.nonce) ?? ''
+    nonce: readName(parsed.nonce) ?? ''
   }
 }
 
-function wordOf(said: unknown): string | undefined {
-  if (said === undefined) return undefined
-  if (typeof said === 'string' && isName(said)) return said
+function readName(parsed: unknown): string | undefined {
+  if (parsed === undefined) return undefined
+  if (typeof parsed === 'string' && isName(parsed)) return parsed
   throw new Error('the greeting has a word that is too long, or not printable')
 }
 
@@ -232,7 +237,7 @@ export function isName(text: string): boolean {
   return text.length <= NAME_CHARACTERS && /^[^\p{C}\p{Zl}\p{Zp}]+$/u.test(text)
 }
 
-function isQuorum(said: unknown): said is QuorumTerms {
-  if (!Array.isArray(said) || said.length < 3 || said.length > 4) return false
-  return said.every((term, at) => (at === 3 ? term === 'strict' : Number.isSafeInteger(term) && term > 0))
+function isQuorum(parsed: unknown): parsed is QuorumSettings {
+  if (!Array.isArray(parsed) || parsed.length < 3 || parsed.length > 4) return false
+  return parsed.every((term, at) => (at === 3 ? term === 'strict' : Number.isSafeInteger(term) && term > 0))
 }

@@ -1,7 +1,7 @@
 // Groups items by the source that holds them, so that one can be taken from the source with the most.
 import type { Source } from '@halley/model'
 
-export class Holdings<T> {
+export class BySource<T> {
   readonly #bySource = new Map<Source, Set<T>>()
   size = 0
 
@@ -25,12 +25,12 @@ export class Holdings<T> {
 
   /** The items of the source that has the most, oldest first. */
   largest(): ReadonlySet<T> {
-    return greatest(this.#bySource.values(), ({ size }) => size) ?? new Set()
+    return maxBy(this.#bySource.values(), ({ size }) => size) ?? new Set()
   }
 }
 
 /** The item with the greatest measure; the first one if there is a tie. */
-export function greatest<T>(items: Iterable<T>, measure: (item: T) => number): T | undefined {
+export function maxBy<T>(items: Iterable<T>, measure: (item: T) => number): T | undefined {
   let found: T | undefined
   for (const item of items) if (found === undefined || measure(item) > measure(found)) found = item
   return found

@@ -4,23 +4,23 @@
 /** The longest interval between polls, in milliseconds. */
 const INTERVAL = 100
 
-export interface Seen {
+export interface ProgressSample {
   /** Changes whenever the worker makes progress. */
   readonly progress: number
   /** The running job's timeout in milliseconds. Undefined if the worker is idle. */
   readonly timeoutMs: number | undefined
 }
 
-export class Watch {
-  readonly #look: () => Seen
+export class Watchdog {
+  readonly #sample: () => ProgressSample
   readonly #stuck: () => void
   #timer: NodeJS.Timeout | undefined
   #progress: number | undefined
   #waited = 0
 
   /** @param stuck called when there was no progress for the running job's timeout */
-  constructor(look: () => Seen, stuck: () => void) {
-    this.#look = look
+  constructor(sample: () => ProgressSample, stuck: () => void) {
+    this.#sample = sample
     this.#stuck = stuck
   }
 
@@ -41,7 +41,7 @@ export class Watch {
   }
 
   #tick(interval: number): void {
-    const { progress, timeoutMs } = this.#look()
+    const { progress, timeoutMs } = this.#sample()
     this.#waited = progress === this.#progress ? this.#waited + interval : 0
     this.#progress = progress
     if (timeoutMs === undefined) this.end()

@@ -1,6 +1,6 @@
 // RPC to a web worker of the page: sends requests, and matches responses by id.
 
-interface Answered {
+interface WorkerReply {
   readonly id: number
   readonly error?: { readonly code: string; readonly message: string }
   /** Further answers follow. */
@@ -8,7 +8,7 @@ interface Answered {
 }
 
 /** @typeParam Q a request, without its id */
-export class Courier<Q extends object, A extends Answered> {
+export class WorkerClient<Q extends object, A extends WorkerReply> {
   readonly #script: string
   readonly #waiting = new Map<number, { done(answer: A): void; part(answer: A): void }>()
   #worker: Worker | undefined

@@ -1,7 +1,13 @@
 // What the log of a node says, and how often: the watch is shown one scene after the other.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Said, type SeenPeer, type Snapshot, shortageWithoutOne, Watch } from '../src/health/watch.ts'
+import {
+  EventMonitor,
+  quorumShortageWithoutOne,
+  type SeenPeer,
+  type Snapshot,
+  type UntimedEvent
+} from '../src/health/event-monitor.ts'
 
 const UP: Omit<SeenPeer, 'id'> = { up: true, connected: true }
 const GONE: Omit<SeenPeer, 'id'> = { up: false, connected: false }
@@ -22,8 +28,8 @@ const CALM: Snapshot = {
 
 /** A watch that looks once a second. */
 class Watched {
-  readonly said: Said[] = []
-  readonly watch = new Watch((event) => this.said.push(event))
+  readonly said: UntimedEvent[] = []
+  readonly watch = new EventMonitor((event) => this.said.push(event))
   #now = 0
 
   constructor() {
@@ -35,7 +41,7 @@ class Watched {
     this.said.length = 0
     for (let left = seconds; left > 0; left--) {
       this.#now += 1_000
-      this.watch.look({ ...CALM, ...snapshot }, this.#now)
+      this.watch.check({ ...CALM, ...snapshot }, this.#now)
     }
     return this.said.map(({ event }) => event)
   }
@@ -93,7 +99,7 @@ test('a disk that refuses writes is told with what to do, and when it takes them
   const watched = new Watched()
   const disk = { code: 'DISK_FULL', message: 'no room to write halley.mdb' }
   assert.deepEqual(watched.see({ disk, counters: { storesRefused: 100 } }, 100), ['disk-refuses'])
-  const [{ level, cause, remedy } = {} as Said] = watched.said
+  const [{ level, cause, remedy } = {} as UntimedEvent] = watched.said
   assert.deepEqual([level, cause], ['error', 'no room to write halley.mdb'])
   assert.match(remedy ?? '', /Make room/)
   assert.deepEqual(watched.see({ counters: { storesRefused: 100 } }, 100), ['disk-writes'])
@@ -114,13 +120,13 @@ test('requests that miss their quorums are told, and in the end how many there w
 })
 
 test('a node may be stopped while more nodes are up than quorums need', () => {
-  assert.equal(shortageWithoutOne(CALM), undefined)
+  assert.equal(quorumShortageWithoutOne(CALM), undefined)
   assert.match(
-    shortageWithoutOne({ ...CALM, peers: CALM.peers.slice(1) })!,
+    quorumShortageWithoutOne({ ...CALM, peers: CALM.peers.slice(1) })!,
     /need 2 nodes, and no more are up/
   )
   const alone = { peers: [], quorum: { n: 1, r: 1, w: 1 } }
-  assert.equal(shortageWithoutOne(alone), 'this is the only node that is up')
+  assert.equal(quorumShortageWithoutOne(alone), 'this is the only node that is up')
 })
 
 test('a repair is told when it begins and when it is over', () => {
@@ -135,7 +141,7 @@ test('a repair is told when it begins and when it is over', () => {
 test('counters of trouble are told with their own sentences', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }), ['trouble'])
-  const [{ message, remedy } = {} as Said] = watched.said
+  const [{ message, remedy } = {} as UntimedEvent] = watched.said
   assert.match(message ?? '', /^copiesDamaged grows: copies found permanently damaged on the disk/)
   assert.equal(remedy, 'Replace the disk')
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }, 60), ['trouble-over'])

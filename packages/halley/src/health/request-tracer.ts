@@ -20,7 +20,7 @@ import {
 } from '@halley/model'
 import type { Input } from '@halley/node'
 import { steadyNow } from '../adapters/clock.ts'
-import type { Said } from './watch.ts'
+import type { UntimedEvent } from './event-monitor.ts'
 
 /** A client's request, as logs name it. */
 export interface RequestName {
@@ -52,26 +52,26 @@ const NETWORK_FAILURES: ReadonlySet<string> = new Set([
   'CHAIN_TIMEOUT'
 ])
 
-interface Served {
+interface TracedRpc {
   readonly request: string
   readonly since: Millis
   /** `put "k"`; absent until the RPC itself has arrived. */
   what?: string
 }
 
-export class Followed {
-  readonly #say: (event: Said) => void
+export class RequestTracer {
+  readonly #say: (event: UntimedEvent) => void
   /** Inputs that belong to followed requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
   /** RPCs that this node has sent for such requests, by node and id. */
   readonly #asked = new LruMap<string, string>(MAX_TRACKED_RPCS)
   /** RPCs that it has received for them. */
-  readonly #served = new LruMap<string, Served>(MAX_TRACKED_RPCS)
+  readonly #served = new LruMap<string, TracedRpc>(MAX_TRACKED_RPCS)
   readonly #traced = new TokenBucket(TRACED)
   readonly #failed = new TokenBucket(FAILED)
   readonly #tracedByPeers = new TokenBucket(TRACED_BY_PEERS)
 
-  constructor(say: (event: Said) => void) {
+  constructor(say: (event: UntimedEvent) => void) {
     this.#say = say
   }
 

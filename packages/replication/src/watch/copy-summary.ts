@@ -1,24 +1,24 @@
 // Decides whether a watcher (a client that follows an object's changes) is out of date. It compares two summaries of the object's versions:
-// what a node reports about its copy (`Present`), and what the watcher has been sent so far (`Shown`).
+// what a node reports about its copy (`CopySummary`), and what the watcher has been sent so far (`SeenVersions`).
 import {
+  type CopySummary,
   descends,
   distinctSiblings,
   liveSiblings,
   type Millis,
   type ObjectRecord,
-  type Present,
   type VersionVector
 } from '@halley/model'
 
 /** What a watcher has seen of an object. */
-export interface Shown {
+export interface SeenVersions {
   readonly context: VersionVector
   /** The number of versions in the answer; for a failure, the number that a home had. Absent: not known. */
   readonly versions?: number
 }
 
 /** @param wall the wall clock, which decides whether a version has expired */
-export function presentOf(record: ObjectRecord, wall: Millis): Present {
+export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
   const live = liveSiblings(record, wall)
   const expiries = live.flatMap(({ expiresAt }) => expiresAt ?? [])
   return {
@@ -29,11 +29,11 @@ export function presentOf(record: ObjectRecord, wall: Millis): Present {
 }
 
 /** Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version. */
-export function isNewer({ context, versions }: Present, shown: Shown): boolean {
+export function isNewer({ context, versions }: CopySummary, shown: SeenVersions): boolean {
   if (!descends(shown.context, context)) return true
   return shown.versions !== undefined && shown.versions !== versions && descends(context, shown.context)
 }
 
-export function isSamePresent(a: Present, b: Present): boolean {
+export function isSameSummary(a: CopySummary, b: CopySummary): boolean {
   return a.versions === b.versions && descends(a.context, b.context) && descends(b.context, a.context)
 }

@@ -10,7 +10,7 @@ const MESSAGE_BYTES = 4_096
 /** Most bytes that a peer may send ahead of what is read. */
 const BUFFER_BYTES = 4 * MESSAGE_BYTES
 
-export class Talk {
+export class JsonChannel {
   readonly #stream: Stream
   readonly #messages: LengthPrefixedStream<Stream>
   readonly #signal: AbortSignal
@@ -22,12 +22,12 @@ export class Talk {
     this.#signal = AbortSignal.timeout(ms)
   }
 
-  say(message: object): Promise<void> {
+  send(message: object): Promise<void> {
     return this.#messages.write(Buffer.from(JSON.stringify(message)), { signal: this.#signal })
   }
 
   /** @throws Error if the peer sends no valid message in time; the stream is aborted then */
-  async hear<Message>(parse: Parser<Message>): Promise<Message> {
+  async receive<Message>(parse: Parser<Message>): Promise<Message> {
     try {
       const bytes = await this.#messages.read({ signal: this.#signal })
       return parsed(Buffer.from(bytes.subarray()).toString(), parse)
