@@ -16,7 +16,7 @@ const check = 'budgets'
 export const budgets: Checker = (story, plan) => [...overdrawn(story, plan), ...refusedAndStored(story, plan)]
 
 /** Handlers that ran although a budget was overdrawn. */
-function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan): Violation[] {
+function overdrawn({ only }: Story, { faults, world: { node: options } }: Plan): Violation[] {
   const objectMicros = options.objectCpuMs * MS
   const nodeMicros = (options.handlerPercent / 100) * MS * MS
   const objects = new Budgets({ max: objectMicros, perMs: objectMicros / MINUTE_MS })
@@ -28,7 +28,7 @@ function overdrawn({ events }: Story, { faults, world: { node: options } }: Plan
   // An owner's put may run despite an overdraft, and may begin with a merge. So a merge over budget is held back here, by turn (one event
   // at one node). It is excused if the turn's next handler shows that it was part of such a put.
   const merging = new Map<string, Violation>()
-  for (const event of events) {
+  for (const event of only('paused', 'crashed', 'clock', 'invoking', 'invoked')) {
     const { node, at } = event
     switch (event.type) {
       case 'paused':

@@ -62,9 +62,9 @@ export const healing: Checker = (story, plan) => {
 const SWEEP_MS = 10_000
 
 /** The copies on all disks at the end of the healing phase, by key and node. */
-function disksWhenHealed({ events }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
+function disksWhenHealed({ only }: Story): Map<Key, Map<NodeId, ObjectRecord>> {
   const disks = new Map<Key, Map<NodeId, ObjectRecord>>()
-  for (const event of events) {
+  for (const event of only('phase', 'stored')) {
     if (event.type === 'phase' && event.name === 'reading') break
     if (event.type !== 'stored') continue
     const copies = disks.get(event.key) ?? new Map<NodeId, ObjectRecord>()

@@ -5,11 +5,11 @@ import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'
 import { nameOf } from './versions.ts'
 
-export const dots: Checker = ({ events }) => {
+export const dots: Checker = ({ only }) => {
   const contents = new Contents()
   // The answer to a read does not contain the key, so the key of the read is kept.
   const asked = new Map<string, Key>()
-  for (const event of events) {
+  for (const event of only('stored', 'sent')) {
     if (event.type === 'stored') {
       if (event.record !== undefined) contents.observe(event.key, event.record, event)
     } else if (event.type === 'sent') {

@@ -9,10 +9,10 @@ import { readingOf } from '../world/clock.ts'
 import type { Checker, Operation, Violation } from './story.ts'
 import { AHEAD, joined, knows, nameOf } from './versions.ts'
 
-export const durability: Checker = ({ events, byCall }, plan) => {
+export const durability: Checker = ({ only, byCall }, plan) => {
   const disks = new Map<Key, Map<NodeId, VersionVector>>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of only('stored', 'answered')) {
     if (event.type === 'stored' && event.record !== undefined) {
       const known = disks.get(event.key) ?? new Map<NodeId, VersionVector>()
       disks.set(event.key, known.set(event.node, joined(known.get(event.node), event.record.context)))

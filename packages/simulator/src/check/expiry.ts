@@ -10,7 +10,7 @@ interface Setting {
   readonly clock: ClockOptions
 }
 
-export const expiry: Checker = ({ events, operations, byCall }, plan) => {
+export const expiry: Checker = ({ only, operations, byCall }, plan) => {
   const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const expires = new Map<string, Millis>()
   for (const { request } of operations) {
@@ -21,7 +21,7 @@ export const expiry: Checker = ({ events, operations, byCall }, plan) => {
   if (expires.size === 0) return []
   const settings = new Map<NodeId, Setting[]>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of only('started', 'clock', 'answered')) {
     const { at, node } = event
     if (event.type === 'started' || event.type === 'clock')
       settings.set(node, [...(settings.get(node) ?? []), { at, clock: event.clock }])

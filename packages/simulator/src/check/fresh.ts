@@ -18,7 +18,7 @@ type Disks = Map<NodeId, VersionVector>
 const NOTHING: VersionVector = {}
 
 export const fresh: Checker = (story, plan) => {
-  const { events, byCall } = story
+  const { only, byCall } = story
   const absences = new Absences(story, plan)
   const disks = new Map<Key, Map<NodeId, VersionVector>>()
   /** For each open get, what the replicas covered when it began. */
@@ -28,7 +28,7 @@ export const fresh: Checker = (story, plan) => {
   /** The nodes that a coordinator read, by `coordinator key`. */
   const reads = new Map<string, { readonly at: Millis; readonly from: NodeId }[]>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of only('stored', 'damaged', 'asked', 'sent', 'answered')) {
     if (event.type === 'stored' || event.type === 'damaged') {
       if (event.type === 'stored' && event.record === undefined && event.forgotten !== true) continue
       if (event.type === 'stored' && event.record !== undefined)

@@ -26,7 +26,7 @@ const EMPTY: ObjectRecord = { context: NOTHING, siblings: [] }
 
 export const hints: Checker = (story, plan) => {
   const tracker = new HintTracker(story, plan)
-  for (const event of story.events) {
+  for (const event of story.only('started', 'clock', 'stored', 'located', 'members', 'received', 'sent')) {
     if (event.type === 'started' || event.type === 'clock') tracker.clockSet(event)
     else if (event.type === 'stored') tracker.stored(event)
     else if (event.type === 'located') tracker.located(event)

@@ -15,8 +15,7 @@ export class Holders {
   constructor(story: Story, plan: Plan) {
     this.#story = story
     this.#absences = new Absences(story, plan)
-    for (const event of story.events) {
-      if (event.type !== 'stored') continue
+    for (const event of story.only('stored')) {
       const { key, node, record } = event
       const nodes = this.#knew.get(key) ?? new Map<NodeId, VersionVector>()
       // A node also removes a damaged copy. That one still counts as held.
@@ -43,15 +42,16 @@ export class Holders {
     const stores = this.#story.stores.filter((event) => event.key === key && knows(event.record.context, dot))
     const [first] = stores
     if (first === undefined || stores.some(({ node }) => node !== first.node)) return []
-    const gaveUp = this.#story.events.some(
-      (event) =>
-        event.type === 'stored' &&
-        event.forgotten === true &&
-        event.key === key &&
-        event.node === first.node &&
-        !this.#absences.cutOff.has(event.node) &&
-        this.#absences.isFromBefore(first.record, event.node, event.at)
-    )
+    const gaveUp = this.#story
+      .only('stored')
+      .some(
+        (event) =>
+          event.forgotten === true &&
+          event.key === key &&
+          event.node === first.node &&
+          !this.#absences.cutOff.has(event.node) &&
+          this.#absences.isFromBefore(first.record, event.node, event.at)
+      )
     return gaveUp ? [first.node] : []
   }
 }

@@ -32,8 +32,8 @@ function ringOf(story: Story, plan: Plan): Ring {
 }
 
 /** When the last member of a ring learnt of the others. Until then, there are several rings. */
-export function ringFoundedAt({ events }: Story): Millis {
+export function ringFoundedAt({ only }: Story): Millis {
   let last = 0
-  for (const { type, at } of events) if (type === 'members') last = at
+  for (const { at } of only('members')) last = at
   return last
 }

@@ -24,7 +24,7 @@ interface LeaseRequest {
 export const leases: Checker = (story, plan) => {
   const granted = new GrantedLeases(plan)
   const violations: Violation[] = []
-  for (const event of story.events) {
+  for (const event of story.only('sent', 'received', 'stored', 'crashed')) {
     if (event.type === 'stored' && event.forgotten === true) {
       const { node, key, at } = event
       const left = (granted.of(node, key)?.keepUntil ?? 0) - at
@@ -39,9 +39,9 @@ export const leases: Checker = (story, plan) => {
 }
 
 /** Returns until when a node may keep its copy of a key because of a lease, as of the end of the healing phase. */
-export function promisedWhenHealed({ events }: Story, plan: Plan): (node: NodeId, key: Key) => Millis {
+export function promisedWhenHealed({ only }: Story, plan: Plan): (node: NodeId, key: Key) => Millis {
   const granted = new GrantedLeases(plan)
-  for (const event of events) {
+  for (const event of only('sent', 'received', 'stored', 'crashed', 'phase')) {
     if (event.type === 'phase' && event.name === 'reading') break
     granted.note(event)
   }

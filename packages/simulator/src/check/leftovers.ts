@@ -13,7 +13,7 @@ import type { Checker, Violation } from './story.ts'
 import { knows, knowsAll, remembered, supersedes, unlessPurgeable } from './versions.ts'
 
 export const leftovers: Checker = (story, plan) => {
-  const { events, damages } = story
+  const { only, damages } = story
   const disks = new Map<string, ObjectRecord>()
   const lists = new Map<string, { readonly at: Millis; readonly list: readonly NodeId[] }[]>()
   const violations: Violation[] = []
@@ -34,7 +34,7 @@ export const leftovers: Checker = (story, plan) => {
     const known = disks.get(`${home} ${key}`)?.context ?? {}
     return damages.has(`${home} ${key}`) || knowsAll(known, remembered(context, known, plan))
   }
-  for (const event of events) {
+  for (const event of only('located', 'stored')) {
     if (event.type === 'located') {
       const name = `${event.node} ${event.key}`
       const found = lists.get(name)

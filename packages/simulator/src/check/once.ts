@@ -68,7 +68,7 @@ function ledgerRuns(story: Story, plan: Plan): Violation[] {
     }
   }
   // The node that first sends or stores a version has made it.
-  for (const event of story.events) {
+  for (const event of story.only('sent', 'stored')) {
     const written = event.type === 'sent' && event.message.type === 'write' ? event.message : undefined
     const { key, record } = event.type === 'stored' ? event : (written ?? {})
     if (key === LEDGER && record !== undefined) checkRecord(event.node, record, event.at)

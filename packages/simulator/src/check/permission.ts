@@ -15,7 +15,7 @@ import { Makers, nameOf } from './versions.ts'
  * 3. A delete without a context needs permission, unless the coordinator is also the client's node. All attempts at a call get the
  *    answer to the one that was carried out, and that may be a retry which has overtaken the first.
  */
-export const permission: Checker = ({ events, byCall }, plan) => {
+export const permission: Checker = ({ only, byCall }, plan) => {
   // Requests are compared by identity, which is lost when messages are encoded.
   if (plan.world.bytes) return []
   const violations: Violation[] = []
@@ -27,7 +27,7 @@ export const permission: Checker = ({ events, byCall }, plan) => {
   const wanted = new Map<string, ClientRequest>()
   /** The coordinator that has permission. */
   const granted = new Map<ClientRequest, NodeId>()
-  for (const event of events) {
+  for (const event of only('received', 'sent')) {
     if (event.type === 'received' && event.message.type === 'confirm') {
       const request = handed.get(`${event.node} ${event.message.request}`)
       if (request !== undefined) wanted.set(`${event.node} ${event.from} ${event.message.id}`, request)
@@ -61,7 +61,7 @@ export const permission: Checker = ({ events, byCall }, plan) => {
  * A put that reaches a paused node is not executed when the node resumes, if the client has had its answer by then. Puts are recognised by
  * their unique text (tags.ts). Objects with handlers are left out, because their later versions may contain the same tag.
  */
-export const late: Checker = ({ events, operations, byCall }, plan) => {
+export const late: Checker = ({ only, operations, byCall }, plan) => {
   const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const answeredAt = new Map<string, Millis>()
   for (const { request, answers } of operations) {
@@ -89,7 +89,7 @@ export const late: Checker = ({ events, operations, byCall }, plan) => {
     const message = `${node} stood still, and then makes ${tag} under ${key}, though its client had been answered`
     violations.push({ check: 'late', message, at: askedAt })
   }
-  for (const event of events) {
+  for (const event of only('paused', 'crashed', 'phase', 'sent', 'received', 'stored')) {
     const { node, at } = event
     makers.note(event)
     if (event.type === 'paused') resumesAt.set(node, Math.max(resumesAt.get(node) ?? 0, at + event.ms))
@@ -115,11 +115,11 @@ export const late: Checker = ({ events, operations, byCall }, plan) => {
 }
 
 /** At each node, the events of an object run one at a time. This includes handlers that wait for an answer from the network. */
-export const serial: Checker = ({ events }) => {
+export const serial: Checker = ({ only }) => {
   /** The turn whose handler runs, by `node key`. */
   const running = new Map<string, number>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of only('invoked', 'given up', 'crashed', 'invoking')) {
     if (event.type === 'invoked' && event.outcome === WAITS) continue
     if (event.type === 'invoked' || event.type === 'given up') running.delete(`${event.node} ${event.key}`)
     else if (event.type === 'crashed') {

@@ -2,9 +2,9 @@
 import { VERIFIER } from '../world/users.ts'
 import type { Checker, Violation } from './story.ts'
 
-export const proofs: Checker = ({ events, byCall }) =>
-  events.flatMap((event): Violation[] => {
-    if (event.type !== 'asked' || event.proof === undefined) return []
+export const proofs: Checker = ({ only, byCall }) =>
+  only('asked').flatMap((event): Violation[] => {
+    if (event.proof === undefined) return []
     const [answer] = byCall.get(event.call)?.answers ?? []
     if (answer === undefined) return []
     const [header, claims, signature = ''] = event.proof.split('.')

@@ -6,12 +6,12 @@ import { liveNodes } from './homes.ts'
 import type { Checker, Story, Violation } from './story.ts'
 
 export const residue: Checker = (story, plan) => {
-  const { events, gone } = story
+  const { only, gone } = story
   const check = 'residue'
   const mayRetryForever = isScarce(plan) || triesForEver(story, plan)
   const violations: Violation[] = []
   const excused = new Map<string, number>()
-  for (const event of events) {
+  for (const event of only('keeps', 'load')) {
     if (event.type === 'keeps') {
       const { node, home, keys } = event
       if (gone.has(home)) excused.set(node, (excused.get(node) ?? 0) + keys.length)

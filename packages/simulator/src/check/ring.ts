@@ -46,13 +46,13 @@ function notJoined(story: Story): Violation[] {
 }
 
 /** Requests to a node that has left, although all nodes have had the time to learn of it. */
-function askedAfterLeaving({ events, members }: Story): Violation[] {
+function askedAfterLeaving({ only, members }: Story): Violation[] {
   const known = [...members.values()].flat()
   const joined = new Set(known.filter(({ status }) => status === 'joined').map(({ id }) => id))
   const left = new Set(known.flatMap(({ id }) => (joined.has(id) ? [] : [id])))
   const violations: Violation[] = []
   let late = false
-  for (const event of events) {
+  for (const event of only('phase', 'sent')) {
     if (event.type === 'phase' && event.name === 'reading') late = true
     if (!late || event.type !== 'sent' || !left.has(event.to)) continue
     const { message } = event
@@ -67,10 +67,10 @@ function askedAfterLeaving({ events, members }: Story): Violation[] {
 }
 
 /** Copies that a node still held when it left. */
-function heldAfterLeaving({ events }: Story): Violation[] {
+function heldAfterLeaving({ only }: Story): Violation[] {
   const disks = new Map<NodeId, Set<Key>>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of only('stored', 'left')) {
     if (event.type === 'stored') {
       const keys = disks.get(event.node) ?? new Set<Key>()
       disks.set(event.node, keys)

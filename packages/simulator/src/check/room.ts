@@ -27,7 +27,7 @@ const ALL: OwnerMark = -1
 /** A quota that no run reaches. */
 const PLENTY = 100_000_000
 
-export const room: Checker = ({ events }, { world: { node: options } }) => {
+export const room: Checker = ({ only }, { world: { node: options } }) => {
   if (Math.min(options.storageBytes, options.ownerStorageBytes) > PLENTY) return []
   const disks = new Map<NodeId, DiskUsage>()
   /** All records that any disk ever held, by key. */
@@ -38,7 +38,7 @@ export const room: Checker = ({ events }, { world: { node: options } }) => {
   /** Versions that were sent to other nodes, by `node key` of their makers. */
   const sent = new Map<string, Set<string>>()
   const found: Violation[] = []
-  for (const event of events) {
+  for (const event of only('started', 'clock', 'paused', 'sent', 'unstored', 'stored')) {
     const { node, at } = event
     const usage = disks.get(node) ?? new DiskUsage()
     disks.set(node, usage)

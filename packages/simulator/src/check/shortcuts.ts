@@ -7,13 +7,13 @@ import type { Checker, Violation } from './story.ts'
 import { knowsAll, nameOf } from './versions.ts'
 
 /** In a checked get, the answer from the coordinator's own copy reaches the client only if it covers the copy of the second home. */
-export const checked: Checker = ({ events }) => {
+export const checked: Checker = ({ only }) => {
   /** The version vectors in the answers to reads, by `origin rpc`. The origin is the client's node. */
   const copies = new Map<string, VersionVector>()
   /** For each answer from a coordinator's own copy: the read of the second home, which the origin sent just before the request. */
   const checks = new Map<readonly Reply[], string>()
   const violations: Violation[] = []
-  for (const event of events) {
+  for (const event of only('received', 'answered')) {
     if (event.type === 'received') {
       const { node, message } = event
       const name = `${node} ${message.id}`
@@ -33,10 +33,10 @@ export const checked: Checker = ({ events }) => {
 }
 
 /** The versions that an origin sends along with a get are those on its disk. Faults are left out, because they can make it disown a copy. */
-export const withCopy: Checker = ({ events }, plan) => {
+export const withCopy: Checker = ({ only }, plan) => {
   if (!isCalm(plan)) return []
   const latest = new Map<string, TraceEvent & { type: 'stored' }>()
-  return events.flatMap((event): Violation[] => {
+  return only('stored', 'sent').flatMap((event): Violation[] => {
     const { node, at } = event
     if (event.type === 'stored') latest.set(`${node} ${event.key}`, event)
     if (event.type !== 'sent' || event.message.type !== 'request') return []
@@ -51,7 +51,7 @@ export const withCopy: Checker = ({ events }, plan) => {
 }
 
 /** The hedge of an old node is not answered from a version with `onGet`, because the first coordinator runs that handler too. */
-export const oldHedge: Checker = ({ events, stores }, plan) => {
+export const oldHedge: Checker = ({ only, stores }, plan) => {
   if (plan.world.presence.forms === undefined) return []
   const active = new Set(
     stores.flatMap(({ key, record }) =>
@@ -63,8 +63,7 @@ export const oldHedge: Checker = ({ events, stores }, plan) => {
   /** The keys of hedges, by `origin id`. */
   const hedges = new Map<string, Key>()
   const violations: Violation[] = []
-  for (const event of events) {
-    if (event.type !== 'sent') continue
+  for (const event of only('sent')) {
     const { node, to, message, at } = event
     if (message.type === 'request' && message.via === 'old-hedge')
       hedges.set(`${node} ${message.id}`, message.request.key)

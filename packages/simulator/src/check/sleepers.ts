@@ -63,11 +63,10 @@ function seemingNewcomers({ nodes, clocks, faults }: Plan): NodeId[] {
 }
 
 /** Nodes that once received no message for longer than `ms`. */
-function unreached({ events }: Story, ms: Millis): Set<NodeId> {
+function unreached({ only }: Story, ms: Millis): Set<NodeId> {
   const heardAt = new Map<NodeId, Millis>()
   const nodes = new Set<NodeId>()
-  for (const { type, node, at } of events) {
-    if (type !== 'received') continue
+  for (const { node, at } of only('received')) {
     if (at - (heardAt.get(node) ?? at) > ms) nodes.add(node)
     heardAt.set(node, at)
   }
@@ -76,14 +75,14 @@ function unreached({ events }: Story, ms: Millis): Set<NodeId> {
 
 /** Whether a sleeper once kept copies of the key for all other homes. Then it cannot know that any home has received the key. */
 export function wasKeptForAll(
-  { events }: Story,
+  { only }: Story,
   sleepers: ReadonlySet<NodeId>,
   key: Key,
   homes: readonly NodeId[]
 ): boolean {
   const hinted = new Map<NodeId, Set<NodeId>>()
-  for (const event of events) {
-    if (event.type !== 'stored' || event.key !== key || !sleepers.has(event.node)) continue
+  for (const event of only('stored')) {
+    if (event.key !== key || !sleepers.has(event.node)) continue
     const kept = hinted.get(event.node) ?? new Set()
     hinted.set(event.node, kept)
     for (const home of event.hints) kept.add(home)

@@ -21,6 +21,8 @@ export interface Violation {
 
 export interface Story {
   readonly events: readonly TraceEvent[]
+  /** The events of these types, in order. This is much faster than skipping the others, most of which are messages. */
+  readonly only: <T extends TraceEvent['type']>(...types: T[]) => Extract<TraceEvent, { type: T }>[]
   /** All calls, in the order in which they were made. A call that was retried lasts from its first attempt to the answer to its last. */
   readonly operations: readonly Operation[]
   /** Every attempt at a call, by its number. */
@@ -48,7 +50,8 @@ export interface Story {
 export type Stored = TraceEvent & { type: 'stored'; record: ObjectRecord }
 
 export function readStory(events: readonly TraceEvent[]): Story {
-  const byCall = gatherOperations(events)
+  const only = indexByType(events)
+  const byCall = gatherOperations(only('phase', 'asked', 'answered', 'crashed', 'paused', 'clock'))
   const nodes = new Set<NodeId>()
   const starts: TraceEvent[] = []
   const gone = new Set<NodeId>()
@@ -62,7 +65,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
   const noteClock = (at: Millis, clock: ClockOptions | undefined): void => {
     if (clock !== undefined) latestReading = Math.max(latestReading, readingOf(clock, at))
   }
-  for (const event of events) {
+  for (const event of only('started', 'clock', 'gone', 'left', 'members', 'damaged', 'stored', 'holds')) {
     switch (event.type) {
       case 'started':
         nodes.add(event.node)
@@ -99,6 +102,7 @@ export function readStory(events: readonly TraceEvent[]): Story {
   const operations = joinAttempts(byCall.values())
   return {
     events,
+    only,
     operations,
     byCall,
     nodes,
@@ -111,6 +115,15 @@ export function readStory(events: readonly TraceEvent[]): Story {
     damages,
     latestReading
   }
+}
+
+function indexByType(events: readonly TraceEvent[]): Story['only'] {
+  const positions = Map.groupBy(events.keys(), (at) => events[at]?.type)
+  return <T extends TraceEvent['type']>(...types: T[]) =>
+    ([] as number[])
+      .concat(...types.map((type) => positions.get(type) ?? []))
+      .sort((a, b) => a - b)
+      .map((at) => events[at] as Extract<TraceEvent, { type: T }>)
 }
 
 /** One request of a client, with its answers. */

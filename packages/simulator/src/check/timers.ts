@@ -21,11 +21,11 @@ export const timers: Checker = (story, plan) => [
 ]
 
 /** Events of objects that ran twice, in a run without faults. */
-function runTwice({ events }: Story): Violation[] {
+function runTwice({ only }: Story): Violation[] {
   const ran = new Set<string>()
   const found: Violation[] = []
-  for (const event of events) {
-    if (event.type !== 'invoking' || event.tick?.on !== 'primary') continue
+  for (const event of only('invoking')) {
+    if (event.tick?.on !== 'primary') continue
     const { key, node, at, tick } = event
     const name = `the timer event of ${key} that was due at ${tick.due}`
     if (ran.has(name)) found.push({ check, message: `${name} runs again, at ${node}`, at })
@@ -35,9 +35,9 @@ function runTwice({ events }: Story): Violation[] {
 }
 
 /** Events of replicas that ran again, although their result was durable. */
-function repeated({ events }: Story): Violation[] {
-  return events.flatMap((event): Violation[] => {
-    if (event.type !== 'stored' || event.local === undefined || event.local === null) return []
+function repeated({ only }: Story): Violation[] {
+  return only('stored').flatMap((event): Violation[] => {
+    if (event.local === undefined || event.local === null) return []
     const ticks = ticksIn(event.local)
     const again = ticks.find((due, at) => at > 0 && due <= (ticks[at - 1] as number))
     if (again === undefined) return []
@@ -49,8 +49,7 @@ function repeated({ events }: Story): Violation[] {
 /** Timers that have been long overdue at the end, although enough nodes are left for a quorum. */
 function overdue(story: Story, plan: Plan): Violation[] {
   const clocks = new Map<string, ClockOptions>()
-  for (const event of story.events)
-    if (event.type === 'started' || event.type === 'clock') clocks.set(event.node, event.clock)
+  for (const event of story.only('started', 'clock')) clocks.set(event.node, event.clock)
   const end = story.events.at(-1)?.at ?? 0
   const found: Violation[] = []
   const live = liveNodes(story)

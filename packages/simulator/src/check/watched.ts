@@ -12,12 +12,11 @@ const SOON_MS = 6_000
 export const watched: Checker = (story, plan) => {
   // Without a budget, onGet does not run for watchers.
   if (plan.watchers.length === 0 || isScarce(plan)) return []
-  const { events, operations, stores, held, latestReading } = story
+  const { events, only, operations, stores, held, latestReading } = story
   const live = liveNodes(story)
   const end = events.at(-1)?.at ?? 0
   const last = new Map<string, string>()
-  for (const event of events) {
-    if (event.type !== 'shown') continue
+  for (const event of only('shown')) {
     const { response } = event
     const dots = response.ok && response.op === 'get' ? response.replies.map(({ dot }) => dot) : undefined
     last.set(event.watcher, dots === undefined ? 'a failure' : textOf(dots))
@@ -42,9 +41,9 @@ export const watched: Checker = (story, plan) => {
 /** Less than the time between two checks of a watched key, so that only a notice can be the reason. */
 const PROMPT_MS = 2_000
 
-export const prompt: Checker = ({ events, operations }, plan) => {
+export const prompt: Checker = ({ only, operations }, plan) => {
   if (plan.watchers.length === 0 || !isCalm(plan)) return []
-  const shown = events.filter((event) => event.type === 'shown')
+  const shown = only('shown')
   const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   return operations.flatMap((operation): Violation[] => {
     const { request } = operation
