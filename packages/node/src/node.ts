@@ -104,6 +104,8 @@ export class Node {
   readonly #calls: Calls
   readonly #watchers: Watchers
   readonly #ordered: Ordered
+  /** The cores that have deadlines, in the order in which they get `time.reached`. */
+  readonly #timed: readonly { deadline(): Deadline | undefined; tick(now: Millis): void }[]
   /** Why this node does not fit into its cluster. */
   #clusterMismatch: string | undefined
   #effects: Effect[] = []
@@ -238,6 +240,16 @@ export class Node {
         isDown: (node) => this.isDown(node),
         emit: (effect) => this.#onMembership(effect)
       })
+    this.#timed = [
+      this.peers,
+      this.membership,
+      this.#objects,
+      this.#intake.replies,
+      this.#origin,
+      this.#replication,
+      this.#ordered.order,
+      this.#watchers
+    ].filter((core) => core !== undefined)
   }
 
   /**
@@ -264,21 +276,7 @@ export class Node {
 
   /** When the input `time.reached` is due, and why. */
   deadline(): Deadline | undefined {
-    return earliest(...this.#timed.map((core) => core?.deadline()))
-  }
-
-  /** The cores that have deadlines, in the order in which they get `time.reached`. */
-  get #timed() {
-    return [
-      this.peers,
-      this.membership,
-      this.#objects,
-      this.#intake.replies,
-      this.#origin,
-      this.#replication,
-      this.#ordered.order,
-      this.#watchers
-    ]
+    return earliest(...this.#timed.map((core) => core.deadline()))
   }
 
   /** Whether this node considers the other one down. */
@@ -417,7 +415,7 @@ export class Node {
         this.#coordinator.repeats.resumed(now)
         return this.#objects.resumed(now)
       case 'time.reached':
-        for (const core of this.#timed) core?.tick(now)
+        for (const core of this.#timed) core.tick(now)
     }
   }
 

@@ -248,7 +248,8 @@ export class Order {
         emit({ type: 'message.send', to, message: { type: 'ordered', id: 0, body } })
       this.#outbox.delete(to)
     }
-    this.#urgent.clear()
+    // Clearing allocates, even if the set is empty.
+    if (this.#urgent.size > 0) this.#urgent.clear()
     const changes = this.#seats?.journal.take()
     if (changes !== undefined) emit({ type: 'order.write', changes })
   }

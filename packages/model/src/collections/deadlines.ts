@@ -29,22 +29,28 @@ export class Deadlines<T> {
   #runs: Run<T>[] = []
   #order = 0
   #cancelled = 0
+  /** Cache of `next`, which a driver calls after every input. Null if the deadlines have changed since. */
+  #next: Deadline | undefined | null
 
   /** Sets a deadline. Deadlines with the same time are due in the order in which they were set. */
   set(at: Millis, reason: string, item: T): Cancel {
     const entry: Entry<T> = { at, order: this.#order++, reason, item, cancelled: false }
     this.#insert(entry)
+    this.#next = null
     return () => {
       if (entry.cancelled) return
       entry.cancelled = true
+      this.#next = null
       if (++this.#cancelled > 64) this.#sweep()
     }
   }
 
   /** The earliest deadline, if any. */
   next(): Deadline | undefined {
+    if (this.#next !== null) return this.#next
     const first = this.#earliest()?.first
-    return first === undefined ? undefined : { at: first.at, reason: first.reason }
+    this.#next = first === undefined ? undefined : { at: first.at, reason: first.reason }
+    return this.#next
   }
 
   /** Removes and returns everything that is due at `now`, earliest first. */
@@ -56,6 +62,7 @@ export class Deadlines<T> {
       if (run === undefined || first === undefined || first.at > now) return items
       run.shift()
       first.cancelled = true
+      this.#next = null
       items.push(first.item)
     }
   }

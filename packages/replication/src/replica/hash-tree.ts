@@ -48,8 +48,8 @@ export class HashTree {
     const depth = Math.floor(bits / STEP_BITS)
     const rest = bits - depth * STEP_BITS
     if (rest === 0 && depth > 0) return this.#sumOf(region >>> STEP_BITS, depth - 1, region % FANOUT, 1)
-    const width = 2 ** (STEP_BITS - rest)
-    return this.#sumOf(region >>> rest, depth, (region % 2 ** rest) * width, width)
+    const width = 1 << (STEP_BITS - rest)
+    return this.#sumOf(region >>> rest, depth, (region % (1 << rest)) * width, width)
   }
 
   /** Memory that the tree takes. */
@@ -108,8 +108,8 @@ export class HashTree {
 export function partsOf(region: Region): Region[] {
   const bits = regionBits(region)
   if (bits >= REGION_BITS) return []
-  const more = STEP_BITS - (bits % STEP_BITS)
-  return Array.from({ length: 2 ** more }, (_, part) => region * 2 ** more + part)
+  const length = 1 << (STEP_BITS - (bits % STEP_BITS))
+  return Array.from({ length }, (_, part) => region * length + part)
 }
 
 export function sameSum(a: Sum, b: Sum): boolean {

@@ -84,9 +84,9 @@ interface Entry {
   dirty: Dirty
   /** Writers whose changes are in `latest`, and that the next store acknowledges. */
   unacknowledged: Acknowledgement[]
-  storing?: PendingStore
+  storing?: PendingStore | undefined
   /** Present if the copy on the disk must not be used. The next store replaces it, and removes its row of the index. */
-  disowned?: { readonly row: Row | undefined }
+  disowned?: { readonly row: Row | undefined } | undefined
 }
 
 interface Dirty {
@@ -220,8 +220,8 @@ export class Replica {
     this.#isDiskRefusing = false
     const { changed, versionsMet, timersChanged, trees } = this.#init
     const { copy, acknowledge, before, after, timers } = entry.storing
-    delete entry.storing
-    delete entry.disowned
+    entry.storing = undefined
+    entry.disowned = undefined
     this.#maybeDropped.delete(entry.key)
     const hasChanged = entry.durable?.record !== copy.record
     entry.durable = copy
@@ -246,7 +246,7 @@ export class Replica {
     this.#isDiskRefusing = true
     const refused = [...entry.storing.acknowledge, ...entry.unacknowledged]
     if (entry.storing.forgets && entry.disowned === undefined) this.#maybeDropped.add(entry.key)
-    delete entry.storing
+    entry.storing = undefined
     entry.unacknowledged = []
     entry.dirty = clean()
     entry.latest = entry.durable as Copy
