@@ -169,8 +169,8 @@ class MeteredSandbox implements Sandbox {
     const limits = resolveLimits(this.#limits, invocation.limits)
     if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)
     try {
-      const told = encodeInvocation(invocation, limits, isAttempt)
-      return { code, hash, type, ...told, time, seed: seedOf(seed), limits, chain: this.#next++ }
+      const encoded = encodeInvocation(invocation, limits, isAttempt)
+      return { code, hash, type, ...encoded, time, seed: seedOf(seed), limits, chain: this.#next++ }
     } catch (error) {
       return rejected(error)
     }

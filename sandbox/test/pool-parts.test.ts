@@ -195,9 +195,9 @@ test('the reader is called once until it has come', (context) => {
   const { here, there } = ring(context)
   const sender = new ReplySender(there)
   const receiver = new ReplyReceiver(here)
-  assert.deepEqual([sender.calls(), sender.calls()], [true, false])
-  receiver.heard()
-  assert.ok(sender.calls())
+  assert.deepEqual([sender.needsNotify(), sender.needsNotify()], [true, false])
+  receiver.rearm()
+  assert.ok(sender.needsNotify())
 })
 
 test('a reader that is woken for nothing sleeps on', async () => {

@@ -36,7 +36,7 @@ export interface Bittorrent {
   /** HOST:PORT of all trackers. */
   readonly trackers: readonly string[]
   /** Counters and gauges for metrics. */
-  readonly figures: readonly Metric[]
+  readonly metrics: readonly Metric[]
   /** Takes no more requests. Resolves when all pending announcements are durable. Idempotent. */
   stop(): Promise<void>
 }
@@ -74,7 +74,7 @@ export async function startBittorrent(node: HalleyNode, options: BittorrentOptio
   let stopped: Promise<void> | undefined
   return {
     mainline: mainline?.addresses ?? [],
-    figures: metricsOf(counts, {
+    metrics: metricsOf(counts, {
       swarms: () => swarms.remembered.swarms,
       peers: () => swarms.remembered.peers,
       nodes: () => mainline?.nodes() ?? 0

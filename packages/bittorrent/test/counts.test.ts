@@ -71,8 +71,8 @@ test('counts: connections beyond the limit of the tracker are counted', async (t
 test('counts: each count is a figure for metrics', async () => {
   const counts = new BittorrentCounts()
   counts.add('getPeers', 5)
-  const figures = metricsOf(counts, { swarms: () => 1, peers: () => 2, nodes: () => 3 })
-  const read = Object.fromEntries(figures.map(({ name, read }) => [name, read()]))
+  const metrics = metricsOf(counts, { swarms: () => 1, peers: () => 2, nodes: () => 3 })
+  const read = Object.fromEntries(metrics.map(({ name, read }) => [name, read()]))
   assert.equal(read.bittorrent_get_peers, 5)
   assert.deepEqual([read.bittorrent_swarms, read.bittorrent_peers, read.bittorrent_mainline_nodes], [1, 2, 3])
 })

@@ -59,10 +59,10 @@ const MISSED_HEARTBEATS = 3
  * Sends the request once.
  * @throws CliError with the node's own code and details, or NODE_UNREACHABLE, NOT_A_NODE, FILE_UNREADABLE, FILE_INVALID
  */
-export async function ask(target: Target, question: ApiRequest): Promise<Reply> {
-  const response = await exchange(target, question)
+export async function ask(target: Target, apiRequest: ApiRequest): Promise<Reply> {
+  const response = await exchange(target, apiRequest)
   const { statusCode: status = 0, headers } = response
-  const body = await bodyOf(target, question, response)
+  const body = await bodyOf(target, apiRequest, response)
   const context = headers['halley-context']
   const sentAt = Date.parse(headers.date ?? '')
   return { status, body, ...(typeof context === 'string' && { context }), ...(sentAt > 0 && { sentAt }) }
@@ -74,11 +74,11 @@ export async function* download(
   type: string,
   wanted: Omit<ApiRequest, 'method'>
 ): AsyncGenerator<Uint8Array> {
-  const question = { ...wanted, method: 'GET' } as const
-  const response = await exchange(target, question)
+  const apiRequest = { ...wanted, method: 'GET' } as const
+  const response = await exchange(target, apiRequest)
   const { statusCode: status = 0, headers } = response
   if (status !== 200 || !headers['content-type']?.startsWith(type)) {
-    await bodyOf(target, question, response)
+    await bodyOf(target, apiRequest, response)
     throw notANode(target.node, status)
   }
   // Older nodes state no interval. Theirs is half of ANSWER_MS.
@@ -87,7 +87,7 @@ export async function* download(
   try {
     yield* response
   } catch (error) {
-    throw unreachable(target.node, question, error)
+    throw unreachable(target.node, apiRequest, error)
   }
 }
 
@@ -138,8 +138,8 @@ export function conditionQuery({
 }
 
 /** Resolves when the answer begins. */
-async function exchange({ node, token }: Target, question: ApiRequest): Promise<IncomingMessage> {
-  const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = question
+async function exchange({ node, token }: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
+  const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = apiRequest
   const { hostname, port, protocol, pathname } = new URL(node)
   // Most nodes are reached without TLS, and commands start faster without loading it.
   const isSecure = protocol === 'https:'
@@ -150,7 +150,7 @@ async function exchange({ node, token }: Target, question: ApiRequest): Promise<
     port: port || (isSecure ? 443 : 80),
     method,
     path: `${pathname.replace(/\/$/, '')}${path}`,
-    headers: headersOf(question, token?.startsWith('@') ? await readToken(token.slice(1)) : token, text),
+    headers: headersOf(apiRequest, token?.startsWith('@') ? await readToken(token.slice(1)) : token, text),
     // This also replaces the 5 s of Node's global agent.
     timeout: silenceMs,
     ...(isOneOfMany ? {} : { agent: false })
@@ -161,7 +161,7 @@ async function exchange({ node, token }: Target, question: ApiRequest): Promise<
       response = begun
       resolve(begun)
     })
-    asking.on('error', (error) => reject(unreachable(node, question, error)))
+    asking.on('error', (error) => reject(unreachable(node, apiRequest, error)))
     const giveUp = (): void => {
       const seconds = (asking.socket?.timeout ?? silenceMs) / 1_000
       const silent = response ?? asking
@@ -172,11 +172,11 @@ async function exchange({ node, token }: Target, question: ApiRequest): Promise<
 }
 
 function headersOf(
-  question: ApiRequest,
+  apiRequest: ApiRequest,
   token: string | undefined,
   body: string | undefined
 ): Record<string, string | number> {
-  const { path, context, pin, lastEvent, update, heartbeatMs, attempt } = question
+  const { path, context, pin, lastEvent, update, heartbeatMs, attempt } = apiRequest
   // Commands do not repeat a request for an always-writable object, but a proxy may.
   const mayRunHandler = /^\/v1\/objects\/[^/?]+(?:\/code)?(?:\?|$)/.test(path)
   return {
@@ -198,15 +198,15 @@ function headersOf(
 /** The JSON of a successful answer. @throws CliError for any other */
 async function bodyOf(
   { node }: Target,
-  question: ApiRequest,
+  apiRequest: ApiRequest,
   response: IncomingMessage
 ): Promise<Record<string, unknown>> {
   const { statusCode: status = 0 } = response
-  const text = await readAll(response).catch((error) => Promise.reject(unreachable(node, question, error)))
+  const text = await readAll(response).catch((error) => Promise.reject(unreachable(node, apiRequest, error)))
   const body = parsed(text)
   if (body !== undefined && status < 400) return body
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
-  if (lacksOrdered(question, code, message))
+  if (lacksOrdered(apiRequest, code, message))
     throw new CliError(
       'ORDERED_ABSENT',
       `the node at ${node} runs a version without ordered objects; update it`
@@ -216,7 +216,7 @@ async function bodyOf(
   if (!FROM_PROXY.has(status)) throw notANode(node, status)
   throw new CliError(
     'NODE_UNREACHABLE',
-    `no node answers at ${node}: a proxy says ${status}${doubtOf(question)}`,
+    `no node answers at ${node}: a proxy says ${status}${doubtOf(apiRequest)}`,
     { node, status }
   )
 }
@@ -266,7 +266,7 @@ function doubtOf({ method, isOneOfMany }: ApiRequest): string {
   return method === 'GET' || isOneOfMany ? '' : '; the request may have been carried out'
 }
 
-function unreachable(node: string, question: ApiRequest, error: unknown): CliError {
+function unreachable(node: string, apiRequest: ApiRequest, error: unknown): CliError {
   const { code, message } = error as NodeJS.ErrnoException
   let why = message
   if (code === 'ECONNREFUSED') why = 'connection refused; "halley start" starts one, --node names another'
@@ -275,6 +275,6 @@ function unreachable(node: string, question: ApiRequest, error: unknown): CliErr
   if (code === 'EPROTO') why = 'it does not speak TLS; write http instead of https'
   if (code !== undefined && /SELF_SIGNED|UNABLE_TO_(?:VERIFY|GET_ISSUER)/.test(code))
     why = 'its certificate is unknown here; NODE_EXTRA_CA_CERTS=FILE makes it known'
-  if (BROKEN_OFF.has(code)) why += doubtOf(question)
+  if (BROKEN_OFF.has(code)) why += doubtOf(apiRequest)
   return new CliError('NODE_UNREACHABLE', `no node answers at ${node}: ${why}`, { node }, error)
 }

@@ -8,11 +8,11 @@ import { printableLine } from './print.ts'
 export const LOG_FORMATS = ['text', 'json'] as const
 export type LogFormat = (typeof LOG_FORMATS)[number]
 
-export function logLine({ at, details, ...said }: LogEvent, form: LogFormat): string {
+export function logLine({ at, details, ...fields }: LogEvent, format: LogFormat): string {
   const time = new Date(at).toISOString()
-  const { level, message, cause, remedy } = said
-  // `said` comes again, so that no detail can replace a part of it.
-  if (form === 'json') return oneLine(JSON.stringify({ time, ...said, ...details, ...said }))
+  const { level, message, cause, remedy } = fields
+  // `fields` comes again, so that no detail can replace a part of it.
+  if (format === 'json') return oneLine(JSON.stringify({ time, ...fields, ...details, ...fields }))
   const why = cause === undefined ? '' : `: ${cause}`
   const advice = remedy === undefined ? '' : `. ${remedy}`
   return printableLine(`${time} ${level.padEnd(5)} ${message}${why}${advice}`)

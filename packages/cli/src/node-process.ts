@@ -41,11 +41,11 @@ const STOP_MS = 20_000
 export async function runNode(options: NodeProcess, stop: StopRequest, terminal: Terminal): Promise<void> {
   const { gateway: http, json, logForm, drainMs, bittorrent, ...node } = options
   const log = (event: LogEvent): void => terminal.err(logLine(event, logForm))
-  const say = (said: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...said })
+  const logNow = (entry: Omit<LogEvent, 'at'>): void => log({ at: wallMs(), ...entry })
   const warn = (event: string, warning: string): void =>
-    say({ level: 'warn', event, message: warning, details: { warning } })
+    logNow({ level: 'warn', event, message: warning, details: { warning } })
   const onFault = (fault: unknown): void =>
-    say({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
+    logNow({ level: 'error', event: 'fault', message: faultText(fault), remedy: 'Please report it' })
   const warning = remoteFolder(options.data)
   if (warning !== undefined) warn('remote-folder', warning)
   const running = await createNode({ ...node, log })
@@ -61,15 +61,15 @@ export async function runNode(options: NodeProcess, stop: StopRequest, terminal:
         bittorrent === undefined
           ? undefined
           : await beginBittorrent(running, { ...bittorrent, folder: options.data, onFault })
-      gateway.show(torrents?.figures ?? [])
+      gateway.show(torrents?.metrics ?? [])
       try {
         announce(running, gateway, torrents, options, terminal)
-        say(started(running, gateway, options))
+        logNow(started(running, gateway, options))
         globalThis.setTimeout(settleMemory, SETTLED_MS).unref()
         const why = await Promise.race([stop.requested, running.departed.then(() => 'left' as const)])
         if (why === 'left') await setTimeout(LEFT_MS)
         if (!json) terminal.out(why === 'left' ? LEFT : 'stopping, after open requests have finished')
-        say({
+        logNow({
           level: 'info',
           event: 'stopping',
           message: why === 'left' ? LEFT : 'the node was asked to stop'

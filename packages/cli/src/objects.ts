@@ -13,11 +13,11 @@ const RETRY_PERIOD_MS = 10_000
 /** A hint is not worth a longer wait. */
 const HINT_MS = 1_000
 
-/** @param question its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
-export async function askObject(options: ObjectOptions, key: string, question: ApiRequest): Promise<Reply> {
+/** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */
+export async function askObject(options: ObjectOptions, key: string, apiRequest: ApiRequest): Promise<Reply> {
   const send = options.ordered ? askUntilAnswered : ask
   try {
-    return await send(options, { ...question, path: objectPath(key, question.path, options.ordered) })
+    return await send(options, { ...apiRequest, path: objectPath(key, apiRequest.path, options.ordered) })
   } catch (error) {
     if (!(error instanceof CliError) || error.code !== 'NOT_FOUND') throw error
     if (options.json || !(await isInOtherSpace(options, key))) throw error
@@ -28,14 +28,14 @@ export async function askObject(options: ObjectOptions, key: string, question: A
   }
 }
 
-async function askUntilAnswered(options: ObjectOptions, question: ApiRequest): Promise<Reply> {
+async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest): Promise<Reply> {
   const id = randomUUID()
   const startMs = steadyMs()
   let mayHaveRun = false
   const attempt = async (): Promise<Reply> => {
     const elapsedMs = mayHaveRun ? Math.floor(steadyMs() - startMs) + 1 : 0
     try {
-      return await ask(options, { ...question, attempt: { id, elapsedMs } })
+      return await ask(options, { ...apiRequest, attempt: { id, elapsedMs } })
     } catch (error) {
       mayHaveRun ||= leavesDoubt(error)
       throw error

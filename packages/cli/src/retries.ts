@@ -50,14 +50,14 @@ export class Retries {
   }
 
   /** Sends an idempotent request. @throws CliError as `ask` */
-  ask(question: ApiRequest): Promise<Reply> {
-    return this.run(() => ask(this.#target, { ...question, isOneOfMany: true }))
+  ask(apiRequest: ApiRequest): Promise<Reply> {
+    return this.run(() => ask(this.#target, { ...apiRequest, isOneOfMany: true }))
   }
 
   /** Sends a request that may run a handler, so it is retried only if it was refused. @throws CliError as `ask` */
-  askAtMostOnce(question: ApiRequest): Promise<Reply> {
+  askAtMostOnce(apiRequest: ApiRequest): Promise<Reply> {
     return this.run(
-      () => ask(this.#target, question),
+      () => ask(this.#target, apiRequest),
       ({ code }) => REFUSED.has(code)
     )
   }
@@ -75,14 +75,14 @@ export class Retries {
         if (!this.#hasAnswered || !isTransient(error) || !isSafe(error)) throw error
         deadline ??= steadyMs() + this.#retryPeriodMs
         if (steadyMs() >= deadline) throw error
-        if (pause === LONGEST_PAUSE_MS) this.#tell(error)
+        if (pause === LONGEST_PAUSE_MS) this.#warn(error)
         await setTimeout(pause)
       }
     }
   }
 
   /** Says why the command is slow: once, however many requests are in flight. */
-  #tell({ message }: CliError): void {
+  #warn({ message }: CliError): void {
     if (steadyMs() - this.#warnedAt < this.#retryPeriodMs) return
     this.#warnedAt = steadyMs()
     this.#terminal.err(`halley: ${printableLine(message)}; trying again`)

@@ -223,9 +223,9 @@ export class Connection implements Transport {
     } else request.done(reply)
   }
 
-  #retry(request: Request, error: HalleyError, leastMs: number): void {
+  #retry(request: Request, error: HalleyError, minMs: number): void {
     request.error = error
-    request.nextMs = steadyMs() + Math.max(leastMs, backoffMs(request.attempts++))
+    request.nextMs = steadyMs() + Math.max(minMs, backoffMs(request.attempts++))
     if (request.nextMs > request.endMs) request.done(lastError(request, error))
     else this.#waiting.add(request)
   }

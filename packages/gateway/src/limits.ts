@@ -71,7 +71,7 @@ export const GATEWAY_LIMITS = {
   /** Interval between the heartbeats of a watch. Many proxies time out after a minute. */
   heartbeatMs: 15_000,
   /** The shortest heartbeat interval that a client may ask for. */
-  leastHeartbeatMs: 1_000,
+  minHeartbeatMs: 1_000,
   /** A watching client that reads nothing for this long is disconnected. */
   unreadMs: 60_000,
   /** Minimum delay before a watching client reconnects. The maximum is twice this. */

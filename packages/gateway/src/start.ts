@@ -63,7 +63,7 @@ export interface Gateway {
   /** Reads the tokens and the certificate again. This also happens every few seconds. */
   reload(): Promise<void>
   /** Adds metrics from other parts of the process to `/metrics`. */
-  show(figures: readonly ExternalMetric[]): void
+  show(external: readonly ExternalMetric[]): void
   /** Refuses new requests, lets those in flight finish, and closes all connections. Idempotent. */
   stop(): Promise<void>
 }

@@ -110,7 +110,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     getCache,
     refusals: health.refusals,
-    say: health.say
+    log: health.log
   }
   const driver = new Driver(parts)
   closers.push(() => driver.stop())
@@ -183,7 +183,7 @@ function identityOf({ data }: CreateNodeOptions): Promise<Identity> {
 async function storageOf(
   { data, refill = false, compact = false, moved = false }: CreateNodeOptions,
   { id }: Identity,
-  { say }: Health
+  { log }: Health
 ): Promise<Storage> {
   return data === undefined
     ? createMemoryStorage({ actor: randomBytes(8).toString('hex') })
@@ -196,9 +196,9 @@ async function storageOf(
         // A backup is taken from a running node, so it is never a moved folder.
         whenCopied: async (storage, isBackup) => {
           if (moved && !isBackup) return
-          await dropLocals(storage, say)
+          await dropLocals(storage, log)
           await forgetMaker(storage, id)
-          if ((await dropSeats(storage)) > 0) say(SEATS_DROPPED)
+          if ((await dropSeats(storage)) > 0) log(SEATS_DROPPED)
         }
       })
 }

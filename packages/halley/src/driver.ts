@@ -41,7 +41,7 @@ export interface DriverInit extends Running {
   readonly membership: MembershipFile
   readonly requests: OperatorRequests
   /** Gets lines for the log. Absent: there is none. */
-  readonly say?: (event: UntimedEvent) => void
+  readonly log?: (event: UntimedEvent) => void
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals
 }
@@ -63,9 +63,9 @@ export class Driver {
   readonly #handlers: { readonly effect: Run; readonly request: string | undefined }[] = []
   /** Inputs are held back, because the process has just resumed after a pause. */
   #isHeld = false
-  readonly #logFault = faultLog((said) => this.#init.say?.(said), steadyMs)
+  readonly #logFault = faultLog((entry) => this.#init.log?.(entry), steadyMs)
   readonly #unwatch: () => void
-  readonly #followed: RequestTracer
+  readonly #tracer: RequestTracer
   /** For each peer, when the node was last told that a large message is being transferred. */
   readonly #progressAt = new LruMap<NodeId, number>(PEERS)
   /** The RPCs that requests wait for, and when each was sent. */
@@ -73,7 +73,7 @@ export class Driver {
 
   constructor(init: DriverInit) {
     this.#init = init
-    this.#followed = new RequestTracer(init.say ?? (() => {}))
+    this.#tracer = new RequestTracer(init.log ?? (() => {}))
     this.#alarm = new Alarm(init.node, () => this.feed({ type: 'time.reached' }))
     this.#unwatch = watchWallClock(() => this.feed({ type: 'time.reached' }))
   }
@@ -87,7 +87,7 @@ export class Driver {
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed(peer),
     onMismatch: ({ clash, message, remedy }) =>
-      this.#init.say?.({
+      this.#init.log?.({
         level: 'warn',
         event: clash === 'quorum' ? 'quorum-differs' : 'node-refused',
         message,
@@ -118,18 +118,18 @@ export class Driver {
   ): Promise<ClientResponse> {
     if (this.#stopped) return Promise.resolve(STOPPING)
     const since = steadyNow()
-    const isFollowed = name !== undefined && this.#followed.begins(name)
+    const isTraced = name !== undefined && this.#tracer.begins(name)
     return new Promise((resolve) => {
       const id = this.#nextClient++
       const gone = (): void => this.feed({ type: 'client.gone', id })
       signal?.addEventListener('abort', gone)
       this.#clients.set(id, (response) => {
         signal?.removeEventListener('abort', gone)
-        if (name !== undefined) this.#followed.ended(name, isFollowed, request, response, since)
+        if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
         resolve(response)
       })
       const input: Input = { type: 'client.request', id, request, caller, waitMs }
-      this.feed(input, isFollowed ? name.id : undefined)
+      this.feed(input, isTraced ? name.id : undefined)
     })
   }
 
@@ -186,7 +186,7 @@ export class Driver {
     const notice = this.#init.refusals?.received(from, message)
     if (notice !== undefined && this.#network !== undefined)
       this.#send(from, notice, this.#network, undefined)
-    const request = this.#followed.received(from, message)
+    const request = this.#tracer.received(from, message)
     if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }
 
@@ -217,7 +217,7 @@ export class Driver {
   feed(input: Input, request?: string): void {
     if (!this.#stepping) this.#pauseDetector.check()
     this.#inputs.add(input)
-    if (request !== undefined) this.#followed.add(input, request)
+    if (request !== undefined) this.#tracer.add(input, request)
     this.#run()
   }
 
@@ -236,7 +236,7 @@ export class Driver {
     this.#stepping = true
     try {
       for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
-        const cause = this.#followed.take(next)
+        const cause = this.#tracer.take(next)
         for (const effect of this.#init.node.step(next, steadyNow(), wallMs()))
           this.#carryOut(effect, this.#network, cause)
       }
@@ -270,7 +270,7 @@ export class Driver {
         return this.#later(writeOrder(storage, effect))
       case 'order.damaged':
       case 'order.foreign':
-        return this.#init.say?.(orderEvent(effect))
+        return this.#init.log?.(orderEvent(effect))
       case 'storage.owe':
         return storeDebts(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
@@ -284,7 +284,7 @@ export class Driver {
       case 'operator.listed':
         return this.#init.requests.note(effect)
       case 'invariant.broken':
-        return this.#init.say?.({
+        return this.#init.log?.({
           level: 'error',
           event: 'invariant-broken',
           message: effect.message,
@@ -325,7 +325,7 @@ export class Driver {
     // Logged with the key, because the counter of damaged copies cannot say which objects need attention.
     if (answer.type === 'storage.unloaded' && answer.damage !== undefined) {
       const isOnly = answer.damage.mark?.n === 1
-      this.#init.say?.({
+      this.#init.log?.({
         level: 'error',
         event: isOnly ? 'object-lost' : 'copy-damaged',
         message: `the ${isOnly ? 'only ' : ''}copy of ${JSON.stringify(answer.key)} on this disk is damaged and is dropped`,
@@ -350,7 +350,7 @@ export class Driver {
     if (this.#asked.size >= MAX_TRACKED_RPCS) this.#asked.clear()
     if (isWaitedFor(message)) this.#asked.set(message.id, { type: message.type, at: steadyMs() })
     const { versions } = this.#init.node.peers
-    const before = this.#followed.sent(to, message, request, () => versions.formsOf([to]))
+    const before = this.#tracer.sent(to, message, request, () => versions.formsOf([to]))
     this.#init.counters.add('messagesSent', before === undefined ? 1 : 2)
     if (before !== undefined) network.send(to, encodeMessage(before))
     if (network.send(to, ...encodeMessageInPieces(message))) return

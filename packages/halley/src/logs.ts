@@ -65,15 +65,15 @@ export class Logs {
     return { lines: kept.lines.filter(({ seq }) => seq > after), lost: kept.lostUpTo > after }
   }
 
-  #add(key: string, said: Pick<LogLine, 'event' | 'text' | 'failed'>): void {
+  #add(key: string, entry: Pick<LogLine, 'event' | 'text' | 'failed'>): void {
     const at = this.#now()
     // Numbers follow the clock, so that a reader can continue after a restart of the node.
     this.#last = Math.max(this.#last + 1, at * 1_000)
     const kept = this.#byKey.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
     this.#byKey.delete(key)
     this.#byKey.set(key, kept)
-    kept.lines.push({ seq: this.#last, at, ...said })
-    this.#count(kept, sizeOf(said))
+    kept.lines.push({ seq: this.#last, at, ...entry })
+    this.#count(kept, sizeOf(entry))
     while (kept.lines.length > LINES || kept.characters > CHARACTERS) this.#dropOldestLine(kept)
     this.#makeRoom()
   }

@@ -13,7 +13,7 @@ import {
   type Quorum,
   RING_PARTITIONS
 } from '@halley/model'
-import { MOST_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
+import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@halley/node'
 import type { DeclaredOptions } from './declared-options.ts'
 import { HalleyError } from './errors.ts'
 import type { LogEvent } from './health/event-monitor.ts'
@@ -81,10 +81,10 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
       `${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`
     )
   }
-  if ((tuning.orderedGroups ?? 0) > MOST_GROUPS)
+  if ((tuning.orderedGroups ?? 0) > MAX_GROUPS)
     throw new HalleyError(
       'TUNING_INVALID',
-      `${tuning.orderedGroups} groups; at most ${MOST_GROUPS} are allowed`
+      `${tuning.orderedGroups} groups; at most ${MAX_GROUPS} are allowed`
     )
   return {
     ...NODE_DEFAULTS,

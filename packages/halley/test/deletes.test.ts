@@ -81,9 +81,9 @@ describe('comet.delete', () => {
       }
     }`
     await client.put('broom', { code, signature: signCode(code, privateKey) })
-    const said = (await client.get('broom')).value as unknown[]
-    assert.equal(said.filter((each) => each === true).length, 20)
-    assert.equal(said.filter((each) => each === 'OPERATIONS_EXCEEDED').length, 10)
+    const logged = (await client.get('broom')).value as unknown[]
+    assert.equal(logged.filter((each) => each === true).length, 20)
+    assert.equal(logged.filter((each) => each === 'OPERATIONS_EXCEEDED').length, 10)
   })
 
   it('reaches no other key from code that nobody has signed', async () => {

@@ -27,7 +27,7 @@ test('an object whose only copy was damaged stays in the warnings', () => {
   const health = new Health(new DiskHealth(undefined, new Timings()), () => {})
   assert.deepEqual(health.warnings, [])
   for (const key of ['a', 'b', 'b', 'c', 'd'])
-    health.say({ level: 'error', event: 'object-lost', message: '', details: { key } })
+    health.log({ level: 'error', event: 'object-lost', message: '', details: { key } })
   assert.deepEqual(health.warnings, [
     'since the start, the disk has damaged the only copy of "a", "b", "c" and 1 more'
   ])

@@ -60,25 +60,25 @@ test('copies for a node that is down are told by home, and counted until it has 
 test('a damaged copy that nobody reads is found, and the log names its object', async () => {
   await using cluster = createCluster(3, sandbox, { quorum: { n: 3, r: 1, w: 3 }, checkEveryMs: 50 })
   await cluster.member(0).client.put('quiet', { value: 'x' })
-  const { storage, said } = cluster.member(2)
+  const { storage, logged } = cluster.member(2)
   assert.ok(storage.faults.flipBit('record', keyBytes('quiet')))
-  await until(() => said.length > 0 && storage.count('record') === 0)
+  await until(() => logged.length > 0 && storage.count('record') === 0)
   assert.deepEqual(
-    said.map(({ event, details }) => [event, details]),
+    logged.map(({ event, details }) => [event, details]),
     [['copy-damaged', { key: 'quiet' }]]
   )
 })
 
 test('a failed assertion is logged and counted, and the node keeps running', async () => {
   await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 } })
-  const { client, driver, said, node, id } = cluster.member(0)
+  const { client, driver, logged, node, id } = cluster.member(0)
   // Only a faulty driver gives two requests the same number. The second is refused at once, so the answer to the first is one too many.
   const input = { type: 'client.request', id: 1_000, request: { op: 'get', key: 'k' } } as const
   driver.feed({ ...input, caller: { id } })
   driver.feed({ ...input, caller: { id, proof: 'none' } })
-  await until(() => said.length > 0)
+  await until(() => logged.length > 0)
   assert.deepEqual(
-    said.map(({ level, event }) => [level, event]),
+    logged.map(({ level, event }) => [level, event]),
     [['error', 'invariant-broken']]
   )
   await client.put('k', { value: 1 })
@@ -88,11 +88,11 @@ test('a failed assertion is logged and counted, and the node keeps running', asy
 test('an object whose only copy is damaged is told as lost', async () => {
   await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, checkEveryMs: 50 })
   await cluster.member(0).client.put('alone', { value: 'x', n: 1 })
-  const { storage, said } = cluster.member(0)
+  const { storage, logged } = cluster.member(0)
   assert.ok(storage.faults.flipBit('record', keyBytes('alone')))
-  await until(() => said.length > 0)
+  await until(() => logged.length > 0)
   assert.deepEqual(
-    said.map(({ event, details }) => [event, details]),
+    logged.map(({ event, details }) => [event, details]),
     [['object-lost', { key: 'alone' }]]
   )
 })

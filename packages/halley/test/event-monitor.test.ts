@@ -28,8 +28,8 @@ const CALM: Snapshot = {
 
 /** A watch that looks once a second. */
 class Watched {
-  readonly said: UntimedEvent[] = []
-  readonly watch = new EventMonitor((event) => this.said.push(event))
+  readonly logged: UntimedEvent[] = []
+  readonly watch = new EventMonitor((event) => this.logged.push(event))
   #now = 0
 
   constructor() {
@@ -38,12 +38,12 @@ class Watched {
 
   /** The scene stays for some seconds. Returns the kinds of the events. */
   see(snapshot: Partial<Snapshot>, seconds = 1): string[] {
-    this.said.length = 0
+    this.logged.length = 0
     for (let left = seconds; left > 0; left--) {
       this.#now += 1_000
       this.watch.check({ ...CALM, ...snapshot }, this.#now)
     }
-    return this.said.map(({ event }) => event)
+    return this.logged.map(({ event }) => event)
   }
 }
 
@@ -52,13 +52,13 @@ test('a node that is down is told once, with cause and remedy, and so is its ret
   const peers = [{ id: 'b', ...GONE }, CALM.peers[1]!]
   assert.deepEqual(watched.see({ peers }, 2), [])
   assert.deepEqual(watched.see({ peers }, 100), ['node-down'])
-  const [down] = watched.said
+  const [down] = watched.logged
   assert.equal(down?.message, 'b is down; 2 nodes are up')
   assert.equal(down?.cause, 'the connection is gone')
   assert.match(down?.remedy ?? '', /Start it again/)
   assert.deepEqual([...watched.watch.warnings.values()], ['b is down'])
   assert.deepEqual(watched.see({}, 100), ['node-up'])
-  assert.equal(watched.said[0]?.message, 'b is back after 102 s; 3 nodes are up')
+  assert.equal(watched.logged[0]?.message, 'b is back after 102 s; 3 nodes are up')
   assert.equal(watched.watch.warnings.size, 0)
 })
 
@@ -75,7 +75,7 @@ test('many nodes that go at once make one line', () => {
   const ids = Array.from({ length: 20 }, (_, at) => `node${at}`)
   assert.deepEqual(watched.see({ peers: ids.map((id) => ({ id, ...UP })) }), ['node-joined'])
   assert.deepEqual(watched.see({ peers: ids.map((id) => ({ id, ...GONE })) }, 9), ['node-down'])
-  assert.equal(watched.said[0]?.message, 'node0, node1, node2 and 17 more are down; 1 node is up')
+  assert.equal(watched.logged[0]?.message, 'node0, node1, node2 and 17 more are down; 1 node is up')
 })
 
 test('a connection that breaks again and again for a day does not fill the log', () => {
@@ -92,14 +92,14 @@ test('in a ring, members that join and leave are told', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ isRing: true, peers: [...CALM.peers, { id: 'd', ...UP }] }), ['node-joined'])
   assert.deepEqual(watched.see({ isRing: true }), ['node-left'])
-  assert.equal(watched.said[0]?.message, 'd is out of the ring for good; 3 nodes are up')
+  assert.equal(watched.logged[0]?.message, 'd is out of the ring for good; 3 nodes are up')
 })
 
 test('a disk that refuses writes is told with what to do, and when it takes them again', () => {
   const watched = new Watched()
   const disk = { code: 'DISK_FULL', message: 'no room to write halley.mdb' }
   assert.deepEqual(watched.see({ disk, counters: { storesRefused: 100 } }, 100), ['disk-refuses'])
-  const [{ level, cause, remedy } = {} as UntimedEvent] = watched.said
+  const [{ level, cause, remedy } = {} as UntimedEvent] = watched.logged
   assert.deepEqual([level, cause], ['error', 'no room to write halley.mdb'])
   assert.match(remedy ?? '', /Make room/)
   assert.deepEqual(watched.see({ counters: { storesRefused: 100 } }, 100), ['disk-writes'])
@@ -115,7 +115,7 @@ test('requests that miss their quorums are told, and in the end how many there w
     'requests-served',
     'quorums-lost'
   ])
-  assert.match(watched.said[1]?.message ?? '', /; 12 failed in/)
+  assert.match(watched.logged[1]?.message ?? '', /; 12 failed in/)
   assert.deepEqual(watched.see({ counters: failed }, 20), ['node-up', 'quorums-back'])
 })
 
@@ -135,13 +135,13 @@ test('a repair is told when it begins and when it is over', () => {
   assert.deepEqual(watched.see({ counters: { transfers: 500 } }), ['repair-begins'])
   assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }), [])
   assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }, 20), ['repair-ends'])
-  assert.match(watched.said[0]?.message ?? '', /^1000 copies were repaired/)
+  assert.match(watched.logged[0]?.message ?? '', /^1000 copies were repaired/)
 })
 
 test('counters of trouble are told with their own sentences', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }), ['trouble'])
-  const [{ message, remedy } = {} as UntimedEvent] = watched.said
+  const [{ message, remedy } = {} as UntimedEvent] = watched.logged
   assert.match(message ?? '', /^copiesDamaged grows: copies found permanently damaged on the disk/)
   assert.equal(remedy, 'Replace the disk')
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }, 60), ['trouble-over'])
@@ -150,6 +150,6 @@ test('counters of trouble are told with their own sentences', () => {
 test('a wrong clock is told until it agrees with the others', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ clockAheadMs: -300_000 }, 60), ['clock-off'])
-  assert.equal(watched.said[0]?.message, 'the clock of this machine is 5 min behind those of most nodes')
+  assert.equal(watched.logged[0]?.message, 'the clock of this machine is 5 min behind those of most nodes')
   assert.deepEqual(watched.see({}, 60), ['clock-right'])
 })

@@ -22,7 +22,7 @@ function finished(...texts: string[]): Finished {
   }
 }
 
-function say(logs: Logs, key: string, ...texts: string[]): void {
+function log(logs: Logs, key: string, ...texts: string[]): void {
   logs.heard(key, 'get', finished(...texts))
 }
 
@@ -31,8 +31,8 @@ const textsOf = (logs: Logs, key: string, after?: number) =>
 
 it('lines are read in order, and from any of them on', () => {
   const logs = new Logs(() => 5)
-  say(logs, 'k', 'a', 'b')
-  say(logs, 'k', 'c')
+  log(logs, 'k', 'a', 'b')
+  log(logs, 'k', 'c')
   const { lines, lost } = logs.read('k')
   assert.deepEqual(
     lines.map(({ at, event, text }) => [at, event, text]),
@@ -64,33 +64,33 @@ it('a handler that waited is heard when it has come to its end, and one that fai
 
 it('who has read up to a line before a restart reads on after it', () => {
   const before = new Logs(() => 1_000)
-  say(before, 'k', 'before')
+  log(before, 'k', 'before')
   const after = new Logs(() => 1_001)
-  say(after, 'k', 'after')
+  log(after, 'k', 'after')
   assert.deepEqual(textsOf(after, 'k', before.read('k').lines.at(-1)?.seq), ['after'])
 })
 
 it('of an object that says too much the last lines are kept, and that some are gone is told', () => {
   const logs = new Logs(() => 5)
-  for (let n = 0; n < 300; n++) say(logs, 'k', `${n}`)
+  for (let n = 0; n < 300; n++) log(logs, 'k', `${n}`)
   assert.equal(textsOf(logs, 'k').length, 256)
   assert.equal(textsOf(logs, 'k')[0], '44')
   assert.equal(logs.read('k').lost, true)
   assert.equal(logs.read('k', logs.read('k').lines[0]?.seq).lost, false)
-  for (let n = 0; n < 300; n++) say(logs, 'k', 'x'.repeat(2_048))
+  for (let n = 0; n < 300; n++) log(logs, 'k', 'x'.repeat(2_048))
   assert.equal(textsOf(logs, 'k').length, 102)
 })
 
 it('of all objects together those go first that were silent for longest', async () => {
   const logs = new Logs(() => 5)
   const flood = async (key: string) => {
-    for (let n = 0; n < 110; n++) say(logs, key, 'x'.repeat(2_048))
+    for (let n = 0; n < 110; n++) log(logs, key, 'x'.repeat(2_048))
   }
-  say(logs, 'quiet', 'once')
-  say(logs, 'steady', 'first')
+  log(logs, 'quiet', 'once')
+  log(logs, 'steady', 'first')
   for (let n = 0; n < 34; n++) {
     await flood(`flood ${n}`)
-    say(logs, 'steady', `${n}`)
+    log(logs, 'steady', `${n}`)
   }
   assert.deepEqual(textsOf(logs, 'quiet'), [])
   assert.equal(textsOf(logs, 'flood 0').length, 0)

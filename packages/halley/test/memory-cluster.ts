@@ -34,7 +34,7 @@ export interface Member {
   readonly storage: MemoryStorage
   readonly node: Node
   /** What its log says. */
-  readonly said: readonly UntimedEvent[]
+  readonly logged: readonly UntimedEvent[]
   /** Tells the node its neighbours, which starts the repair of copies. */
   meetNeighbours(): void
 }
@@ -87,7 +87,7 @@ export function createCluster(
     })
     const counters = new Counters()
     const membership = new MembershipFile(storage, () => {})
-    const said: UntimedEvent[] = []
+    const logged: UntimedEvent[] = []
     const driver = new Driver({
       node,
       storage,
@@ -99,7 +99,7 @@ export function createCluster(
       operators,
       logs: new Logs(wallMs),
       getCache: new GetCache(),
-      say: (event) => said.push(event)
+      log: (event) => logged.push(event)
     })
     const network = hub.createNode({
       id,
@@ -117,7 +117,7 @@ export function createCluster(
     const client = new Client(driver, id, DEFAULT_QUORUM, counters)
     const meetNeighbours = () =>
       driver.feed({ type: 'placement.neighbours', neighbours: network.neighbours() })
-    return { meetNeighbours, id, client, counters, driver, storage, node, said }
+    return { meetNeighbours, id, client, counters, driver, storage, node, logged }
   }
   const members = disks.map((_, at) => start(at))
   const stop = async () => {

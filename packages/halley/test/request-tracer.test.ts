@@ -11,10 +11,11 @@ test('each node that a traced request touches logs it under its id', async (t) =
   // By then the nodes know each other's versions.
   await cluster.member(0).client.put('other', { value: 1 })
   await cluster.member(0).client.put('k', { value: 1, requestId: 'order-7', traced: true })
-  const lines = () => [0, 1, 2].map((at) => cluster.member(at).said.map(({ message }) => message))
+  const lines = () => [0, 1, 2].map((at) => cluster.member(at).logged.map(({ message }) => message))
   // The last copy may come after the answer.
-  for (let left = 10_000; left > 0 && lines().some((said) => said.length === 0); left--) await setImmediate()
-  for (const said of lines()) for (const line of said) assert.match(line, /^request order-7: .* "k"/)
+  for (let left = 10_000; left > 0 && lines().some((logged) => logged.length === 0); left--)
+    await setImmediate()
+  for (const logged of lines()) for (const line of logged) assert.match(line, /^request order-7: .* "k"/)
   assert.match(lines()[0]!.at(-1)!, /^request order-7: put "k": answered after \d+ ms$/)
 })
 
@@ -24,7 +25,7 @@ test('a request that succeeds without a trace is logged nowhere', async (t) => {
   await client.put('other', { value: 1 })
   await client.put('k', { value: 1, requestId: 'first' })
   await client.get('k', { requestId: 'second' })
-  for (const at of [0, 1, 2]) assert.deepEqual(cluster.member(at).said, [])
+  for (const at of [0, 1, 2]) assert.deepEqual(cluster.member(at).logged, [])
 })
 
 test('a request that the network fails is logged with its cause', async (t) => {
@@ -35,8 +36,8 @@ test('a request that the network fails is logged with its cause', async (t) => {
     await assert.rejects(cluster.member(0).client.get('k', { requestId: `r${times}` }), {
       code: 'READ_QUORUM_UNMET'
     })
-  const { said } = cluster.member(0)
-  assert.match(said[0]!.message, /^request r0: get "k": failed with READ_QUORUM_UNMET after/)
-  assert.match(said[0]!.cause!, /^no node that answered|^the read needs/)
-  assert.ok(said.length < 50, `${said.length} lines`)
+  const { logged } = cluster.member(0)
+  assert.match(logged[0]!.message, /^request r0: get "k": failed with READ_QUORUM_UNMET after/)
+  assert.match(logged[0]!.cause!, /^no node that answered|^the read needs/)
+  assert.ok(logged.length < 50, `${logged.length} lines`)
 })

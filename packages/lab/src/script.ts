@@ -22,7 +22,7 @@ export type ClientOperation =
 
 /** Event kinds, with the meaning of their argument. */
 const PHASE = 0 // the phase
-const COME = 1 // the node
+const ARRIVE = 1 // the node
 const LEAVE = 2 // the node
 const WORK = 3 // the phase
 
@@ -85,7 +85,7 @@ export class Script {
     while (queue.next() && queue.now < this.lasts) {
       const { now: at, argument } = queue
       if (queue.kind === PHASE) yield* this.#beginPhase(argument)
-      else if (queue.kind === COME) {
+      else if (queue.kind === ARRIVE) {
         this.#enter(argument, this.#trace?.[argument]?.shift()?.to)
         yield { at, type: 'come', node: argument }
       } else if (queue.kind === WORK) yield* this.#work(argument)
@@ -108,7 +108,7 @@ export class Script {
       for (const sessions of this.#trace) {
         const node = this.#create()
         if (sessions[0]?.from === 0) this.#enter(node, sessions.shift()?.to)
-        else this.#comeAgain(node)
+        else this.#rejoin(node)
       }
       return
     }
@@ -121,7 +121,7 @@ export class Script {
     )) {
       const node = this.#create()
       if (isOnline) this.#enter(node, left)
-      else this.#queue.add(left, COME, node)
+      else this.#queue.add(left, ARRIVE, node)
     }
   }
 
@@ -140,19 +140,19 @@ export class Script {
     if (!isForGood) {
       const next = isSame ? node : this.#create()
       if (this.#trace === undefined)
-        this.#queue.add(at + (this.#absence?.(this.#random.churn) ?? 0), COME, next)
+        this.#queue.add(at + (this.#absence?.(this.#random.churn) ?? 0), ARRIVE, next)
       else {
         this.#trace[next] = this.#trace[node] as Session[]
-        this.#comeAgain(next)
+        this.#rejoin(next)
       }
     }
     return { at, type: 'leave', node, isLost: !isSame }
   }
 
   /** Schedules the next session of a trace. */
-  #comeAgain(node: number): void {
+  #rejoin(node: number): void {
     const from = this.#trace?.[node]?.[0]?.from
-    if (from !== undefined) this.#queue.add(from, COME, node)
+    if (from !== undefined) this.#queue.add(from, ARRIVE, node)
   }
 
   *#beginPhase(number: number): Generator<ScriptStep> {

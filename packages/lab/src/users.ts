@@ -62,7 +62,7 @@ export function payloadOf(payload: string): Value {
 }
 
 /** The most values of a reply that are examined. */
-const MOST = 1_000
+const MAX_CONTEXTS = 1_000
 
 /** The numbers in what a program answered, and the nodes that it names. */
 export function contentOf(
@@ -72,13 +72,13 @@ export function contentOf(
   const [numbers, nodes]: [number[], Set<string>] = [[], new Set()]
   if (typeof answer === 'number') numbers.push(answer)
   else if (Array.isArray(answer))
-    numbers.push(...answer.slice(0, MOST).filter((one) => typeof one === 'number'))
+    numbers.push(...answer.slice(0, MAX_CONTEXTS).filter((one) => typeof one === 'number'))
   const open: Value[] = [answer]
-  for (let seen = 0; open.length > 0 && seen < MOST; seen++) {
+  for (let seen = 0; open.length > 0 && seen < MAX_CONTEXTS; seen++) {
     const value = open.shift()
     if (typeof value === 'string' && isNode(value)) nodes.add(value)
     else if (typeof value === 'object' && value !== null && !(value instanceof Uint8Array))
-      open.push(...Object.values(value).slice(0, MOST))
+      open.push(...Object.values(value).slice(0, MAX_CONTEXTS))
   }
   return { numbers, nodes: [...nodes] }
 }

@@ -29,7 +29,7 @@ it('finds all nodes of a kad-dht, with their programs and tables, and those that
     progress: () => {}
   }
   const { signal } = new AbortController()
-  await crawlBy(walker, { rate: 1_000, limit: 100, enough: signal })(settings, 1, recorder, signal)
+  await crawlBy(walker, { rate: 1_000, limit: 100, stopEarly: signal })(settings, 1, recorder, signal)
   const ids = await Promise.all(nodes.map(async (_, number) => (await identityOf(1, number)).id))
   assert.deepEqual(found.map(({ id }) => id).sort(), ids.sort())
   for (const { agent, entries } of found) {

@@ -18,8 +18,8 @@ export interface Coordinate {
 export function distance(a: Coordinate, b: Coordinate): number {
   let sum = 0
   for (let at = 0; at < COORDINATE_DIMENSIONS; at++) {
-    const apart = (a.vector[at] as number) - (b.vector[at] as number)
-    sum += apart * apart
+    const difference = (a.vector[at] as number) - (b.vector[at] as number)
+    sum += difference * difference
   }
   return Math.sqrt(sum) + a.height + b.height
 }

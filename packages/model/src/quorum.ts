@@ -13,20 +13,20 @@ export interface Quorum {
 export const DEFAULT_QUORUM: Quorum = Object.freeze({ n: 3, r: 2, w: 2 })
 
 /**
- * Checks the numbers in `wished`. Missing ones are taken from `base`; R and W are made smaller if N is smaller than they are.
+ * Checks the numbers in `requested`. Missing ones are taken from `base`; R and W are made smaller if N is smaller than they are.
  * @throws ModelError QUORUM_INVALID unless 1 ≤ R, W ≤ N ≤ REPLICAS, all whole numbers
  */
 export function parseQuorum(
-  wished: { n?: unknown; r?: unknown; w?: unknown },
+  requested: { n?: unknown; r?: unknown; w?: unknown },
   base: Quorum = DEFAULT_QUORUM
 ): Quorum {
-  const n = whole('N', wished.n ?? base.n, REPLICAS)
-  const r = whole('R', wished.r ?? Math.min(base.r, n), n)
-  const w = whole('W', wished.w ?? Math.min(base.w, n), n)
+  const n = checkCount('N', requested.n ?? base.n, REPLICAS)
+  const r = checkCount('R', requested.r ?? Math.min(base.r, n), n)
+  const w = checkCount('W', requested.w ?? Math.min(base.w, n), n)
   return { n, r, w }
 }
 
-function whole(name: string, value: unknown, max: number): number {
+function checkCount(name: string, value: unknown, max: number): number {
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max) return value
   throw new ModelError(
     'QUORUM_INVALID',

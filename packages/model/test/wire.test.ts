@@ -13,11 +13,11 @@ describe('parts', () => {
   it('whole numbers have seven bits in each byte', () => {
     const sizes = [0, 127, 128, 2 ** 14 - 1, 2 ** 14, 2 ** 31, 2 ** 32, 2 ** 49 - 1, 2 ** 49, 2 ** 53 - 1]
     const to = new Writer()
-    for (const number of sizes) to.whole(number)
+    for (const number of sizes) to.varint(number)
     const bytes = to.copied()
     assert.equal(bytes.length, 1 + 1 + 2 + 2 + 3 + 5 + 5 + 7 + 8 + 8)
     const from = new Reader(bytes)
-    for (const number of sizes) assert.equal(from.whole('it'), number)
+    for (const number of sizes) assert.equal(from.varint('it'), number)
     from.end()
   })
 
@@ -35,13 +35,13 @@ describe('parts', () => {
       fc.property(parts, (list) => {
         const to = new Writer()
         for (const part of list) {
-          if (typeof part === 'number') to.whole(part)
+          if (typeof part === 'number') to.varint(part)
           else if (typeof part === 'string') to.text(part)
           else to.bytes(part)
         }
         const from = new Reader(to.shared())
         for (const part of list) {
-          if (typeof part === 'number') assert.equal(from.whole('it'), part)
+          if (typeof part === 'number') assert.equal(from.varint('it'), part)
           else if (typeof part === 'string') assert.equal(from.utf8('it', 10_000), part)
           else assert.deepEqual(from.bytes('it', 200), part)
         }
@@ -52,12 +52,12 @@ describe('parts', () => {
   })
 
   const table: [string, string, (from: Reader) => unknown][] = [
-    ['a number in more bytes than it takes', '8000', (from) => from.whole('it')],
-    ['a number above 2^53 - 1', '8080808080808010', (from) => from.whole('it')],
-    ['a number of nine bytes', '808080808080808001', (from) => from.whole('it')],
-    ['a number that ends early', '80', (from) => from.whole('it')],
-    ['a number that is too small', '00', (from) => from.whole('it', 1)],
-    ['a number that is too large', '05', (from) => from.whole('it', 0, 4)],
+    ['a number in more bytes than it takes', '8000', (from) => from.varint('it')],
+    ['a number above 2^53 - 1', '8080808080808010', (from) => from.varint('it')],
+    ['a number of nine bytes', '808080808080808001', (from) => from.varint('it')],
+    ['a number that ends early', '80', (from) => from.varint('it')],
+    ['a number that is too small', '00', (from) => from.varint('it', 1)],
+    ['a number that is too large', '05', (from) => from.varint('it', 0, 4)],
     ['text that ends early', '0261', (from) => from.text('it', 10)],
     ['text of too many characters', '03616263', (from) => from.text('it', 2)],
     ['text of too many bytes', '02c3bc', (from) => from.utf8('it', 1)],

@@ -191,9 +191,9 @@ class Libp2pNetwork implements Network {
       events,
       onConnection: (peer) => this.#links.endBackoff(peer),
       probe: async (peer) => probe === undefined || probe.ask(peer, PROBE_MS),
-      onMet: (connection, told) => {
-        reachability.met(connection, told)
-        shortcuts.met(connection, told)
+      onMet: (connection, identified) => {
+        reachability.met(connection, identified)
+        shortcuts.met(connection, identified)
         this.#moves.met(connection)
       },
       onNewNode: (peer) => this.#overlay.onNewNode(peer),

@@ -23,7 +23,7 @@ const CLUSTER: ClusterOptions = {
   isEmpty: () => true,
   keep: () => {},
   probe: {
-    question: bytes('probe'),
+    request: bytes('probe'),
     answer: bytes('answer'),
     isAnswer: (frame) => Buffer.from(frame).toString() === 'answer'
   }

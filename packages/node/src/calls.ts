@@ -101,7 +101,7 @@ export class Calls {
     const { key, call } = effect
     const { payload } = call
     const answers = new Map<NodeId, NodeAnswer>()
-    const heard = (answer: NodeAnswer): void => {
+    const onAnswer = (answer: NodeAnswer): void => {
       answers.set(answer.node, answer)
       if (answers.size < nodes.length) return
       this.#done(effect, { answers: limitTotalSize(nodes.map((node) => answers.get(node) as NodeAnswer)) })
@@ -114,8 +114,8 @@ export class Calls {
       alone: true
     }
     for (const node of nodes) {
-      if (node === this.#init.self) heard({ node, failure: SELF })
-      else copies.ask(node, request, this.#callerOf(effect), (response) => heard(answerOf(node, response)))
+      if (node === this.#init.self) onAnswer({ node, failure: SELF })
+      else copies.ask(node, request, this.#callerOf(effect), (response) => onAnswer(answerOf(node, response)))
     }
   }
 

@@ -196,7 +196,7 @@ export class Node {
       membership: () => this.membership,
       answer: (id, response) => this.#answered(id, response),
       reply: (effect) => this.#intake.replies.send(effect, this.#now),
-      news: (key) => this.#watchers.news(key, this.#now),
+      onChange: (key) => this.#watchers.onChange(key, this.#now),
       emit: (effect) => this.#out(effect)
     })
     this.#ordered = ordered
@@ -472,7 +472,7 @@ export class Node {
       case 'locate':
         return this.#locate(effect.key)
       case 'news':
-        return this.#watchers.news(effect.key, this.#now)
+        return this.#watchers.onChange(effect.key, this.#now)
       default:
         return this.#out(effect)
     }

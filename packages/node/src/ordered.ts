@@ -40,7 +40,7 @@ export interface OrderedInit {
   /** An event that counts replies to earlier callers. */
   readonly reply: (effect: ObjectsEffect & { type: 'reply' }) => void
   /** A watched key may have changed. */
-  readonly news: (key: Key) => void
+  readonly onChange: (key: Key) => void
   readonly emit: (effect: Effect) => void
 }
 
@@ -86,18 +86,18 @@ export class Ordered {
 
   /** A request of a client or a watcher of this node. */
   start(id: number, request: ClientRequest, caller: Caller): void {
-    const giveUp = this.order.request(request, caller, (response) => {
+    const cancel = this.order.request(request, caller, (response) => {
       this.#requests.delete(id)
       this.#init.answer(id, response)
     })
-    this.#requests.set(id, giveUp)
+    this.#requests.set(id, cancel)
   }
 
   abandon(id: number): void {
-    const giveUp = this.#requests.get(id)
-    if (giveUp === undefined) return
+    const cancel = this.#requests.get(id)
+    if (cancel === undefined) return
     this.#requests.delete(id)
-    giveUp()
+    cancel()
     this.#init.answer(id, ABANDONED)
   }
 

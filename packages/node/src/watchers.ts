@@ -45,7 +45,7 @@ export interface WatchersInit {
   /** What follows the watched keys of this key's space. */
   readonly keysLike: (
     key: Key
-  ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'newsFor' | 'knownOf'>
+  ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'changeSince' | 'knownOf'>
   readonly origin: Pick<Origin, 'start'>
   /** This node's network coordinate. */
   readonly coordinates: () => Coordinate | undefined
@@ -187,7 +187,7 @@ export class Watchers {
   }
 
   /** A home has reported a change of a watched key. */
-  news(key: Key, now: Millis): void {
+  onChange(key: Key, now: Millis): void {
     this.#now = now
     const watched = this.#keys.get(key)
     if (watched === undefined) return
@@ -221,7 +221,7 @@ export class Watchers {
     const isFor = (other: Watcher): boolean =>
       other.since < order && (isOutage || other.request.pin === watcher.request.pin)
     const others = ranNothing || isOutage ? [...watched.behind].filter(isFor) : []
-    const isInTime = !isOutage && this.#newsFor(watched, seen) === 'none'
+    const isInTime = !isOutage && this.#changeSince(watched, seen) === 'none'
     watched.emptyRounds = isInTime ? 0 : watched.emptyRounds + 1
     for (const one of [watcher, ...others]) {
       watched.behind.delete(one)
@@ -292,16 +292,16 @@ export class Watchers {
 
   /** Schedules a round if there is something newer than `seen`. */
   #schedule(watched: Watched, seen: WatchCursor | undefined): void {
-    const news = this.#newsFor(watched, seen)
-    if (news === 'none') return
+    const onChange = this.#changeSince(watched, seen)
+    if (onChange === 'none') return
     const pace = Math.min(LONGEST_MS, PACE_MS * 2 ** Math.min(watched.emptyRounds, 10))
-    const settled = this.#now + (news === 'settled' ? 0 : SETTLE_MS)
+    const settled = this.#now + (onChange === 'settled' ? 0 : SETTLE_MS)
     this.#roundBy(watched, Math.max(settled, watched.roundAt + pace))
   }
 
-  #newsFor({ key }: Watched, seen: WatchCursor | undefined): 'none' | 'unsettled' | 'settled' {
+  #changeSince({ key }: Watched, seen: WatchCursor | undefined): 'none' | 'unsettled' | 'settled' {
     if (seen === undefined || isFailing(seen.response)) return 'settled'
-    return this.#init.keysLike(key).newsFor(key, seen)
+    return this.#init.keysLike(key).changeSince(key, seen)
   }
 
   #roundBy(watched: Watched, at: Millis): void {
@@ -318,7 +318,7 @@ export class Watchers {
     let isBehind = false
     for (const watcher of watched.resting) {
       if (watcher.seen === undefined || watcher.seen !== looked)
-        isBehind = this.#newsFor(watched, watcher.seen) !== 'none'
+        isBehind = this.#changeSince(watched, watcher.seen) !== 'none'
       looked = watcher.seen
       if (!isBehind) continue
       watched.resting.delete(watcher)

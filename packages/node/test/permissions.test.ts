@@ -11,7 +11,7 @@ function begun(isIdle = true) {
   const permissions = new Permissions({
     hints: new KeyHints(),
     ask: (turn) => said.push(`ask ${turn}`),
-    tell: (turn, granted) => said.push(`${turn} ${granted ? 'may' : 'may not'}`),
+    onDecision: (turn, granted) => said.push(`${turn} ${granted ? 'may' : 'may not'}`),
     isIdle: () => isIdle
   })
   // The first get needs permission, and asks for it only then.

@@ -26,7 +26,7 @@ function watchersOf(version: string) {
     follow: () => {},
     unfollow: () => {},
     knownOf: () => ({ context: vector(present.version) }),
-    newsFor: (_: string, { context }: SeenVersions) =>
+    changeSince: (_: string, { context }: SeenVersions) =>
       JSON.stringify(context) === JSON.stringify(vector(present.version)) ? 'none' : 'settled'
   }
   const watchers = new Watchers({
@@ -44,7 +44,7 @@ function watchersOf(version: string) {
     answer: (response: ClientResponse) => watchers.answered(gets.shift()?.id ?? 0, response, now),
     write: (next: string) => {
       present.version = next
-      watchers.news('k', now)
+      watchers.onChange('k', now)
     },
     pass: (ms: number) => {
       now += ms

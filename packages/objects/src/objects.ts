@@ -151,7 +151,7 @@ export class Objects {
     }
     const mayLack =
       isAhead(request, object.record) || (!turn.askedEveryone && namesUnknownVersions(request, object.record))
-    if (mayLack && !isOrdered(request.key)) return this.#lookFurther(turn)
+    if (mayLack && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
     const failure = clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
@@ -317,7 +317,7 @@ export class Objects {
 
   // The client has seen versions that this quorum does not know. If the event continued, a put would make those versions concurrent, and
   // a delete would miss them. So all replicas are asked once before the request fails.
-  #lookFurther(turn: Turn): void {
+  #readMoreReplicas(turn: Turn): void {
     if (!turn.askedEveryone) {
       turn.askedEveryone = true
       this.#emit({ type: 'read', turn: turn.id, key: turn.request.key, scope: scopeOf(turn.request, true) })

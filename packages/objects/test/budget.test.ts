@@ -137,18 +137,18 @@ describe('a tally', () => {
 
 describe('a ledger', () => {
   it('knows nothing of whom it has never met: a full bucket', () => {
-    const statement = new Ledger(600).statement('x', 5)
-    assert.deepEqual(statement, { spent: 0, allowed: 600, penalty: 1, waitMs: 0 })
+    const summary = new Ledger(600).summary('x', 5)
+    assert.deepEqual(summary, { spent: 0, allowed: 600, penalty: 1, waitMs: 0 })
   })
 
   it('says what was spent, what is allowed, the penalty, and when there is something again', () => {
     const ledger = new Ledger(600)
     assert.equal(ledger.spend('x', 700, 0), true)
     assert.equal(ledger.spend('x', 1_100, 2 * MINUTE), true)
-    assert.deepEqual(ledger.statement('x', 2 * MINUTE), {
+    assert.deepEqual(ledger.summary('x', 2 * MINUTE), {
       ...{ spent: 1_100, allowed: 300, penalty: 2, waitMs: 100_001 }
     })
-    assert.equal(ledger.statement('y', 2 * MINUTE).waitMs, 0)
+    assert.equal(ledger.summary('y', 2 * MINUTE).waitMs, 0)
   })
 
   it('forgets those that owe nothing before those that do, however many come', () => {
@@ -156,14 +156,14 @@ describe('a ledger', () => {
     ledger.spend('dry', 700, 0)
     ledger.spend('sparing', 5, 0)
     for (let other = 0; other < 10_000; other++) ledger.spend(`${other}`, 1, 0)
-    assert.equal(ledger.statement('dry', 0).waitMs, 10_001)
-    assert.equal(ledger.statement('sparing', 0).spent, 0)
+    assert.equal(ledger.summary('dry', 0).waitMs, 10_001)
+    assert.equal(ledger.summary('sparing', 0).spent, 0)
   })
 
   it('forgets the oldest of those that owe, once as many others do', () => {
     const ledger = new Ledger(600)
     for (let other = 0; other <= 10_000; other++) ledger.spend(`${other}`, 700, 0)
-    assert.equal(ledger.statement('0', 0).waitMs, 0)
-    assert.ok(ledger.statement('1', 0).waitMs > 0)
+    assert.equal(ledger.summary('0', 0).waitMs, 0)
+    assert.ok(ledger.summary('1', 0).waitMs > 0)
   })
 })

@@ -59,7 +59,7 @@ export interface OrderInit {
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** A watched key may have changed. */
-  readonly news: (key: Key) => void
+  readonly onChange: (key: Key) => void
   readonly emit: (effect: OrderEffect) => void
 }
 
@@ -112,7 +112,7 @@ export class Order {
     this.watches = new Watches({
       ask: (key, query, done) => this.#ask(key, query, done),
       actor: () => this.#founding?.id,
-      news: init.news
+      onChange: init.onChange
     })
     this.#open()
   }

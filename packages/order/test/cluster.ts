@@ -87,7 +87,7 @@ export class Cluster {
       wall: () => this.now + this.aheadMs,
       prove: (_, caller) => caller,
       run: (event) => this.#later(self, () => run(event)),
-      news: () => {},
+      onChange: () => {},
       emit: (effect) => {
         if (effect.type === 'message.send')
           this.#send(self, effect.to, effect.message.type === 'ordered' && effect.message.body)

@@ -38,7 +38,7 @@ function start(stored = new Map<string, Uint8Array>()) {
     wall: () => now,
     prove: (_, caller) => caller,
     run: () => {},
-    news: () => {},
+    onChange: () => {},
     emit(effect) {
       if (effect.type === 'order.write') writes.push(effect.changes)
       if (effect.type === 'message.send' && effect.message.type === 'ordered')

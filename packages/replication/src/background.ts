@@ -190,7 +190,7 @@ export class Background {
         return this.#homeRanges.setNeighbours(input.neighbours, now())
       case 'storage.indexed':
         trees.restore(input.entries, input.last)
-        for (const { key, apart } of input.entries) if (apart) this.merges.versionsMet(key)
+        for (const { key, apart } of input.entries) if (apart) this.merges.onSiblings(key)
         if (input.last) {
           this.#exchanges.indexRead()
           this.#recordCheck.indexRead()

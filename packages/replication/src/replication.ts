@@ -142,7 +142,7 @@ export class Replication {
         this.#subscribers.changed(key, record, isOwn)
         this.#watchedKeys.changed(key, record, isOwn)
       },
-      versionsMet: (key) => this.#background.merges.versionsMet(key),
+      onSiblings: (key) => this.#background.merges.onSiblings(key),
       timersChanged: (key, wakesAt) => this.#background.timers.stored(key, wakesAt),
       localDropped: () => this.counts.add('localsDropped'),
       mayBeForgotten: (record) => this.#background.mayBeForgotten(record),
@@ -193,7 +193,7 @@ export class Replication {
     this.#watchedKeys = new WatchedKeys({
       ...background,
       isDown: (node) => this.#down.has(node),
-      news: (key) => emit({ type: 'news', key })
+      onChange: (key) => emit({ type: 'news', key })
     })
     this.#sharedReads = new SharedReads(emit)
     this.#reads = new Reads({
@@ -263,7 +263,7 @@ export class Replication {
     this.#now = now
     if (this.#background.receive(from, message, now)) return
     if (message.type === 'watch') return this.#subscribers.watch(from, message)
-    if (message.type === 'present') this.#watchedKeys.heard(from, message)
+    if (message.type === 'present') this.#watchedKeys.onReport(from, message)
     this.#rpcs.answer(from, message)
   }
 
@@ -361,7 +361,7 @@ export class Replication {
     return this.#background
   }
 
-  /** Keys that clients of this node watch. The effect `news` tells of changes. */
+  /** Keys that clients of this node watch. The effect `onChange` tells of changes. */
   watchedKeys(now: Millis): WatchedKeys {
     this.#now = now
     return this.#watchedKeys

@@ -37,7 +37,7 @@ export function createReplica(
       mayBeForgotten: () => false,
       emit
     },
-    ...{ vectors, now: () => 0, changed: () => {}, versionsMet: () => {}, timersChanged: () => {} }
+    ...{ vectors, now: () => 0, changed: () => {}, onSiblings: () => {}, timersChanged: () => {} }
   })
 }
 

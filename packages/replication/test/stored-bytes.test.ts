@@ -41,7 +41,7 @@ class Bench {
         mayBeForgotten: () => false
       },
       ...{ vectors: REPLICATION_DEFAULTS, now: () => 0 },
-      ...{ changed: () => {}, versionsMet: () => {}, timersChanged: () => {} },
+      ...{ changed: () => {}, onSiblings: () => {}, timersChanged: () => {} },
       emit: (effect) => {
         if (effect.type === 'storage.load') this.#loads.push(effect.key)
         if (effect.type === 'storage.store') this.#stores.set(effect.id, effect.store)

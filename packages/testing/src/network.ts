@@ -81,10 +81,10 @@ export interface TestNetwork extends AsyncDisposable {
   advance(duration: string | number): Promise<void>
   /**
    * Lets simulated time pass until `condition` holds. It is checked every 100 ms, and may send requests to nodes.
-   * @param atMost time after which the promise rejects, given as `10m` or in milliseconds; default: an hour
+   * @param timeout time after which the promise rejects, given as `10m` or in milliseconds; default: an hour
    * @throws ModelError DURATION_INVALID; Error if the condition did not hold in time
    */
-  until(condition: () => boolean | Promise<boolean>, atMost?: string | number): Promise<void>
+  until(condition: () => boolean | Promise<boolean>, timeout?: string | number): Promise<void>
   /** Cuts the links between these nodes and all others. */
   partition(nodes: readonly Named[]): void
   /** Cuts the link between two nodes. Both still reach all others. */
@@ -181,10 +181,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
       return simulation.clock(names[0]!)
     },
     advance: async (duration) => time.wait(() => false, simulation.now + millisOf(duration)),
-    until: async (condition, atMost = '1h') => {
-      const end = simulation.now + millisOf(atMost)
+    until: async (condition, timeout = '1h') => {
+      const end = simulation.now + millisOf(timeout)
       while (!(await condition())) {
-        if (simulation.now >= end) throw new Error(`the condition did not hold within ${show(atMost)}`)
+        if (simulation.now >= end) throw new Error(`the condition did not hold within ${show(timeout)}`)
         await time.wait(() => false, Math.min(end, simulation.now + CHECK_MS))
       }
     },

@@ -29,7 +29,7 @@ export class Time {
   #simulation: Simulation | undefined
   #waiting: Waiting[] = []
   #invoked: Parameters[] = []
-  #passing = false
+  #isAdvancing = false
 
   constructor(run: Run) {
     this.#run = run
@@ -49,7 +49,7 @@ export class Time {
   wait(isOver: () => boolean, until = Number.POSITIVE_INFINITY): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#waiting.push({ isOver, until, resolve })
-    if (!this.#passing) void this.#pass(this.#simulation as Simulation)
+    if (!this.#isAdvancing) void this.#pass(this.#simulation as Simulation)
     return promise
   }
 
@@ -59,7 +59,7 @@ export class Time {
   }
 
   async #pass(simulation: Simulation): Promise<void> {
-    this.#passing = true
+    this.#isAdvancing = true
     for (;;) {
       await settled()
       if (this.#waiting.length === 0) break
@@ -71,7 +71,7 @@ export class Time {
         () => this.#invoked.length > 0 || this.#waiting.some(({ isOver }) => isOver())
       )
     }
-    this.#passing = false
+    this.#isAdvancing = false
   }
 
   /** Resolves the waits that are over. Returns whether there were any. */

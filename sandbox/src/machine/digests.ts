@@ -91,12 +91,12 @@ function verified(publicKey: Operand, data: Operand, signature: Operand): boolea
   const key = bytesOf(publicKey, KEY_BYTES)
   const found = bytesOf(signature, SIGNATURE_BYTES)
   if (key === undefined || found === undefined) return false
-  const said = typeof data === 'string' ? Buffer.from(data) : data
+  const signed = typeof data === 'string' ? Buffer.from(data) : data
   const x = Buffer.from(key).toString('base64url')
   try {
     return verify(
       null,
-      said,
+      signed,
       createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' }),
       found
     )

@@ -60,7 +60,7 @@ export function explain(
   if (stopped instanceof RangeError) return stackExceeded(doing, budget)
   if (stopped instanceof ClockForbidden) return { code: 'HANDLER_THREW', message: clockForbidden(doing) }
   if (stopped instanceof HeapFull) {
-    const message = `${doing} and its input need more than the ${figure(instance.memory.length)} bytes that the interpreter has`
+    const message = `${doing} and its input need more than the ${formatNumber(instance.memory.length)} bytes that the interpreter has`
     return { code: 'MEMORY_EXCEEDED', message, limit: budget.names.memory }
   }
   if (refused > 0) {
@@ -105,7 +105,7 @@ function exceeded(
   allowed: number,
   what: string
 ): InvocationError {
-  const message = `${doing} used ${figure(used)} of ${figure(allowed)} ${what}`
+  const message = `${doing} used ${formatNumber(used)} of ${formatNumber(allowed)} ${what}`
   return { code, message, limit, used, allowed }
 }
 
@@ -114,6 +114,6 @@ function clockForbidden(doing: string): string {
 }
 
 /** 100000 → "100,000". Written out, because it must not depend on the process's locale. */
-export function figure(value: number): string {
+export function formatNumber(value: number): string {
   return String(value).replace(/\B(?=(\d{3})+$)/g, ',')
 }

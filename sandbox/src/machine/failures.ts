@@ -1,13 +1,13 @@
 // The errors that the machine reports itself, with their messages.
 import type { Limits } from '../limits.ts'
 import { SizeError, VALUE_DEPTH, ValueError } from '../values/value.ts'
-import { figure } from './exhaustion.ts'
+import { formatNumber } from './exhaustion.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'
 
 export function sourceTooLarge(used: number, limits: Limits): InvocationError {
   return {
     code: 'CODE_INVALID',
-    message: `the code takes ${figure(used)} of ${figure(limits.sourceBytes)} bytes`,
+    message: `the code takes ${formatNumber(used)} of ${formatNumber(limits.sourceBytes)} bytes`,
     limit: 'sourceBytes',
     used,
     allowed: limits.sourceBytes

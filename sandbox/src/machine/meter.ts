@@ -8,7 +8,7 @@
 // outcome was serialised or found to be unchanged.
 import { steadyMs } from '@halley/clock'
 import { ATTEMPT, DEFAULT_LIMITS, extraFor, INPUT, type Limits } from '../limits.ts'
-import { type Budget, explain, figure, HANDLER_NAMES } from './exhaustion.ts'
+import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
 import { tooDeep } from './failures.ts'
 import type { Instance } from './instance.ts'
 import type { Interpreter } from './interpreter.ts'
@@ -249,12 +249,12 @@ export class InvocationMeter {
 
   #tooLarge(handler: string): InvocationError {
     const { stateBytes } = this.#limits
-    const message = `what ${handler} left is too large to be written; state, local and reply may take ${figure(stateBytes)} bytes each`
+    const message = `what ${handler} left is too large to be written; state, local and reply may take ${formatNumber(stateBytes)} bytes each`
     return { code: 'STATE_TOO_LARGE', message, handler, limit: 'stateBytes', allowed: stateBytes }
   }
 
   #tooIntricate(handler: string): InvocationError {
-    const message = `reading the input of ${handler} took more than ${figure(this.#inputSteps)} native steps, more than any ordinary value of its size; its names collide`
+    const message = `reading the input of ${handler} took more than ${formatNumber(this.#inputSteps)} native steps, more than any ordinary value of its size; its names collide`
     return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
   }
 

@@ -145,7 +145,7 @@ export interface KeptCode {
   readonly hash: string
   readonly source: string
   /** Whether its handler names have been sent to the caller's thread. */
-  told: boolean
+  hasSentHandlers: boolean
 }
 
 export interface ReceivedJob {
@@ -210,7 +210,7 @@ export class JobReceiver {
       this.#limits.delete(number)
     }
     if (code !== undefined)
-      this.#codes.set(code.number, { hash: code.hash, source: code.source, told: false })
+      this.#codes.set(code.number, { hash: code.hash, source: code.source, hasSentHandlers: false })
     if (limits !== undefined) this.#limits.set(limits.number, limits.limits)
   }
 }

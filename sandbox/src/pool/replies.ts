@@ -41,8 +41,8 @@ export class ReplySender {
     this.#ring = new RingWriter(ends)
   }
 
-  /** @param tellHandlers whether to include the code's handler names, which the caller's thread does not have yet */
-  send(reply: MachineReply, tellHandlers: boolean): void {
+  /** @param withHandlers whether to include the code's handler names, which the caller's thread does not have yet */
+  send(reply: MachineReply, withHandlers: boolean): void {
     const { at, numbers } = this.#ring
     const { instructions, steps, memory, microseconds, extra = 0, loading = 0 } = reply.usage
     numbers[at + REPLY.instructions] = instructions
@@ -51,7 +51,7 @@ export class ReplySender {
     numbers[at + REPLY.microseconds] = microseconds
     numbers[at + REPLY.extra] = extra
     numbers[at + REPLY.loading] = loading
-    if (reply.ok) this.#outcome(reply, tellHandlers)
+    if (reply.ok) this.#outcome(reply, withHandlers)
     else {
       this.#ring.post({ error: reply.error, handlers: undefined, frame: undefined })
       this.#head(FAILED, 0, NO_FRAME, true)
@@ -66,18 +66,18 @@ export class ReplySender {
   }
 
   /** Whether the caller's thread must be notified of new replies. */
-  calls(): boolean {
-    return this.#ring.calls()
+  needsNotify(): boolean {
+    return this.#ring.needsNotify()
   }
 
-  #outcome(reply: MachineReply & { ok: true }, tellHandlers: boolean): void {
+  #outcome(reply: MachineReply & { ok: true }, withHandlers: boolean): void {
     const { decision, frame, stateChanged, localChanged, repeatable, handlers } = reply
     const inline = frame === undefined || frame.length <= INLINE_BYTES
-    const parcel = tellHandlers || !inline
+    const parcel = withHandlers || !inline
     if (parcel)
       this.#ring.post({
         error: undefined,
-        handlers: tellHandlers ? handlers : undefined,
+        handlers: withHandlers ? handlers : undefined,
         frame: inline ? undefined : frame
       })
     const changes =
@@ -109,8 +109,8 @@ export class ReplyReceiver {
   }
 
   /** Re-arms the notification, so that the next reply triggers another. */
-  heard(): void {
-    this.#ring.heard()
+  rearm(): void {
+    this.#ring.rearm()
   }
 
   /**

@@ -80,8 +80,8 @@ export class RingWriter<Parcel> extends Ring {
     if (Atomics.load(this.control, SIGNAL) !== 0) Atomics.notify(this.control, WRITTEN)
   }
 
-  /** Whether the reader needs a notification: true for the first call since the reader last called `heard`. */
-  calls(): boolean {
+  /** Whether the reader needs a notification: true for the first call since the reader last called `rearm`. */
+  needsNotify(): boolean {
     return Atomics.exchange(this.control, SIGNAL, 1) === 0
   }
 }
@@ -116,7 +116,7 @@ export class RingReader<Parcel> extends Ring {
   }
 
   /** The reader is about to read. Records written from now on trigger a new notification. */
-  heard(): void {
+  rearm(): void {
     Atomics.store(this.control, SIGNAL, 0)
   }
 }

@@ -150,7 +150,7 @@ export class Slot {
   // Reads the replies that are there.
   #receive(): void {
     const replies = this.#replies
-    replies.heard()
+    replies.rearm()
     let again: Job[] = []
     for (; replies.ready; replies.done()) {
       this.#read++

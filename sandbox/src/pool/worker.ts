@@ -20,30 +20,30 @@ const replies = new ReplySender(replyEnds)
 // The thread loads its code while the caller's thread still rewrites the interpreter.
 port.once('message', ({ module }: Start) => {
   const machines = new Machines(module, imageBytes)
-  say('ready')
+  post('ready')
   work(machines)
 })
 
 function work(machines: Machines): never {
-  let untold = 0
+  let unreportedMicros = 0
   let round = 0
   for (;;) {
     if (!jobs.ready) {
-      if (untold > 0) tell()
-      untold = 0
+      if (unreportedMicros > 0) notify()
+      unreportedMicros = 0
       jobs.sleep()
     }
     const job = jobs.read()
-    if (untold > 0 && untold + job.expected > BATCH_MICROSECONDS) {
-      tell()
-      untold = 0
+    if (unreportedMicros > 0 && unreportedMicros + job.expected > BATCH_MICROSECONDS) {
+      notify()
+      unreportedMicros = 0
     }
     if (job.round < round) {
       replies.notRun()
-      untold += 1
+      unreportedMicros += 1
     } else {
       const microseconds = run(machines, job)
-      untold += microseconds + 1
+      unreportedMicros += microseconds + 1
       // The job took far longer than estimated, so the backlog may be underestimated too. Return it to the fair queue, where other keys get
       // their share. All of it is returned, to preserve the order.
       if (microseconds - job.expected > SANDBOX_LIMITS.aheadMicroseconds && jobs.waiting) round++
@@ -55,15 +55,15 @@ function work(machines: Machines): never {
 // Runs a job, and returns its duration in microseconds.
 function run(machines: Machines, { code, request }: ReceivedJob): number {
   const reply = machines.run(request)
-  replies.send(reply, reply.ok && !code.told)
-  if (reply.ok) code.told = true
+  replies.send(reply, reply.ok && !code.hasSentHandlers)
+  if (reply.ok) code.hasSentHandlers = true
   return reply.usage.microseconds
 }
 
-function tell(): void {
-  if (replies.calls()) say('replies')
+function notify(): void {
+  if (replies.needsNotify()) post('replies')
 }
 
-function say(message: FromWorker): void {
+function post(message: FromWorker): void {
   port.postMessage(message)
 }

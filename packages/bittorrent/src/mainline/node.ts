@@ -18,7 +18,7 @@ import { isIdOf, makeNodeId } from './node-id.ts'
 import { Proofs } from './proofs.ts'
 import { Queries } from './queries.ts'
 import type { Answer, Requester } from './reply.ts'
-import { encodeWhole, encodeWithin } from './reply.ts'
+import { encodeInFull, encodeWithin } from './reply.ts'
 import { search } from './search.ts'
 import type { RoutingTable } from './table.ts'
 
@@ -73,10 +73,16 @@ export class MainlineNode {
         this.#answer(message, from, packet.length, now)
         break
       case 'malformed':
-        this.#say({ error: 'protocol', text: message.reason }, message.transaction, from, packet.length, true)
+        this.#reply(
+          { error: 'protocol', text: message.reason },
+          message.transaction,
+          from,
+          packet.length,
+          true
+        )
         break
       default:
-        if (this.#queries.hear(message, from)) this.#proofs.prove(from.ip, now)
+        if (this.#queries.receive(message, from)) this.#proofs.prove(from.ip, now)
         else counts.add('answersUnasked')
     }
   }
@@ -107,17 +113,17 @@ export class MainlineNode {
   #answer(query: Query, from: Requester, bytes: number, now: number): void {
     const { table, answers, counts } = this.#options
     table.asked(query.id, from, now)
-    const said = answers.to(query, from, now)
-    if (said instanceof Promise)
-      said
-        .then((later) => this.#say(later, query.transaction, from, bytes, query.readOnly, query.method))
+    const result = answers.to(query, from, now)
+    if (result instanceof Promise)
+      result
+        .then((later) => this.#reply(later, query.transaction, from, bytes, query.readOnly, query.method))
         .catch(counts.fault)
-    else this.#say(said, query.transaction, from, bytes, query.readOnly, query.method)
+    else this.#reply(result, query.transaction, from, bytes, query.readOnly, query.method)
     if (!query.readOnly) this.#pingNewcomer(query.id, from, now)
   }
 
-  #say(
-    said: Answer,
+  #reply(
+    result: Answer,
     transaction: Uint8Array,
     from: Requester,
     bytes: number,
@@ -126,9 +132,9 @@ export class MainlineNode {
   ): void {
     const { counts } = this.#options
     const now = this.#options.now()
-    if ('error' in said) {
-      counts.add(REFUSALS[said.error])
-      const full = encodeError(transaction, said.error, said.text)
+    if ('error' in result) {
+      counts.add(REFUSALS[result.error])
+      const full = encodeError(transaction, result.error, result.text)
       const cut = () => undefined
       this.#proofs.deliver({ to: from, bytes, full, readOnly, cut }, now)
       return
@@ -138,13 +144,13 @@ export class MainlineNode {
     if (method !== undefined && Object.hasOwn(ANSWERED, method))
       counts.add(ANSWERED[method as keyof typeof ANSWERED])
     const ip = compactOf(from)
-    const full = encodeWhole(transaction, said, ip, from.family)
-    const isWhole = (said.item ?? said.sample ?? said.filters) !== undefined
+    const full = encodeInFull(transaction, result, ip, from.family)
+    const isIndivisible = (result.item ?? result.sample ?? result.filters) !== undefined
     const cut = () => {
       counts.add('answersCut')
-      return encodeWithin(transaction, said, ip, from.family, Math.max(bytes, SHORT_BYTES))
+      return encodeWithin(transaction, result, ip, from.family, Math.max(bytes, SHORT_BYTES))
     }
-    this.#proofs.deliver({ to: from, bytes, full, readOnly, isWhole, cut }, now)
+    this.#proofs.deliver({ to: from, bytes, full, readOnly, isIndivisible, cut }, now)
   }
 
   // A node enters the routing table only when it answers a query of ours. So a node that sent a query is pinged, if the table has room for
@@ -198,7 +204,7 @@ export class MainlineNode {
     if (ip?.length !== (family === 4 ? 6 : 18)) return
     const own = ipText(ip.subarray(0, ip.length - 2))
     if (!isUnicast(own)) return
-    const agreed = this.#address.hear(from.ip, own)
+    const agreed = this.#address.receive(from.ip, own)
     if (agreed === undefined || isIdOf(table.self, agreed)) return
     table.rename(makeNodeId(agreed, draw(20)), now())
     renamed(table.self)
@@ -242,7 +248,7 @@ export class OwnAddress {
   readonly #reports = new LruMap<string, string>(REPORTS)
 
   /** @returns our address, if enough of the last reports agree */
-  hear(from: string, own: string): string | undefined {
+  receive(from: string, own: string): string | undefined {
     if (isLocal(own)) return undefined
     this.#reports.set(from, own)
     let agreeing = 0

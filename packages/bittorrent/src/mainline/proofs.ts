@@ -31,7 +31,7 @@ export interface Delivery {
   /** Whether the client answers no queries, and so cannot prove its address. */
   readonly readOnly: boolean
   /** Whether the answer is useless if it is shortened. */
-  readonly isWhole?: boolean
+  readonly isIndivisible?: boolean
   /** Returns the answer shortened to the length of the query; undefined if nothing fits. */
   cut(): Buffer | undefined
 }
@@ -125,8 +125,8 @@ export class Proofs {
     return answers
   }
 
-  #sendUnproven({ to, full, isWhole = false, cut }: Delivery, now: number): void {
-    const sent = isWhole && this.#unproven.take(to.ip, now) === undefined ? full : cut()
+  #sendUnproven({ to, full, isIndivisible = false, cut }: Delivery, now: number): void {
+    const sent = isIndivisible && this.#unproven.take(to.ip, now) === undefined ? full : cut()
     if (sent !== undefined) this.#options.send(sent, to)
   }
 }

@@ -42,7 +42,7 @@ export class Queries {
   }
 
   /** Passes a response on. @returns whether it belongs to a query to this address */
-  hear(message: Response | Refusal, { ip, port }: Endpoint): boolean {
+  receive(message: Response | Refusal, { ip, port }: Endpoint): boolean {
     const transaction = Buffer.from(message.transaction).toString('latin1')
     const query = this.#open.get(transaction)
     if (query === undefined || query.to.ip !== ip || query.to.port !== port) return false

@@ -91,7 +91,7 @@ function isWorth(nodes: Uint8Array | undefined, { values = [] }: Reply): nodes i
  * Writes as much of the answer as fits into a packet (BEP 32): first the nodes of the client's family, then those of the other one, then
  * peers. With filters, the nodes of the other family are omitted (BEP 33). An item that fills the packet is sent without nodes and peers.
  */
-export function encodeWhole(transaction: Uint8Array, reply: Reply, ip: Uint8Array, family: Family): Buffer {
+export function encodeInFull(transaction: Uint8Array, reply: Reply, ip: Uint8Array, family: Family): Buffer {
   const all = encodeReply(transaction, reply, ip)
   if (all.length <= ANSWER_BYTES) return all
   const { nodes, nodes6, values = [], ...rest } = reply
@@ -134,8 +134,8 @@ export function encodeWithin(
   const bare = encodeReply(transaction, { id, ...(token === undefined ? {} : { token }) })
   if (bare.length > max) return undefined
   let room = max - bare.length
-  const told = ip.length + 6 <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
-  if (told) room -= ip.length + 6
+  const ipField = ip.length + 6 <= room - (values.length > 0 ? VALUES_FRAME + valueBytes(family) : 0)
+  if (ipField) room -= ip.length + 6
   const fitting = Math.max(0, Math.floor((room - VALUES_FRAME) / valueBytes(family)))
   const peers = values.slice(0, fitting)
   if (peers.length > 0) room -= VALUES_FRAME + peers.length * valueBytes(family)
@@ -150,7 +150,7 @@ export function encodeWithin(
       ...(near === undefined || near.length === 0 ? {} : family === 4 ? { nodes: near } : { nodes6: near }),
       values: peers
     },
-    told ? ip : undefined
+    ipField ? ip : undefined
   )
 }
 

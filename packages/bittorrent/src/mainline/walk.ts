@@ -39,7 +39,7 @@ export interface MainlineWalker extends AsyncDisposable {
   visit(node: WalkedNode, signal: AbortSignal): Promise<WalkedVisit>
 }
 
-const PATIENCE_MS = 2_000
+const TIMEOUT_MS = 2_000
 /** The number of a node's buckets to query. An answer has 8 nodes. */
 const BUCKETS = 24
 /** After this many consecutive answers without a new node, the remaining buckets are assumed to be empty. */
@@ -87,14 +87,14 @@ export async function walkMainline(address: string): Promise<MainlineWalker> {
         resolve(answer)
       }
       const stopped = (): void => end()
-      const timer = setTimeout(stopped, PATIENCE_MS)
+      const timer = setTimeout(stopped, TIMEOUT_MS)
       signal.addEventListener('abort', stopped)
       waiting.set(name, end)
       const query = { a: { id: own, target }, q: 'find_node', ro: 1, t: transaction, v: VERSION, y: 'q' }
       const { host: ip, port } = parseEndpoint(node)
       socket.send(encode(query), { ip, port })
     })
-  const hello = await ask(showEndpoint(first), own, AbortSignal.timeout(PATIENCE_MS))
+  const hello = await ask(showEndpoint(first), own, AbortSignal.timeout(TIMEOUT_MS))
   const id = Buffer.from(hello?.id ?? own).toString('hex')
   return {
     start: [{ id, addresses: [showEndpoint(first)] }],

@@ -81,7 +81,7 @@ export class SwarmKeeper implements Swarms {
       const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
       if (what.seed === undefined && event !== 'completed') mark(record, 'unsaid')
       const names = event === 'completed' ? namesOf(swarm, peer.name, client) : []
-      const completed = names.length > 0 && this.#completions.hear(names, this.#now())
+      const completed = names.length > 0 && this.#completions.count(names, this.#now())
       try {
         await this.#writes.add(path.at(-1) as SwarmObject, peer.name, record, completed)
       } catch (error) {
@@ -275,17 +275,19 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
 // these: it knows peers only by their addresses, and objects of earlier versions count every report.
 class Completions {
   /** Time of the last report, by each name of the client. */
-  readonly #said = new LruMap<string, number>(MAX_COMPLETIONS)
+  readonly #reportedAt = new LruMap<string, number>(MAX_COMPLETIONS)
 
   /** @returns whether this is the first report of the client, by any of its names */
-  hear(names: readonly string[], now: number): boolean {
-    const isKnown = names.some((name) => now - (this.#said.get(name) ?? Number.NEGATIVE_INFINITY) < SILENT_MS)
-    for (const name of names) this.#said.set(name, now)
+  count(names: readonly string[], now: number): boolean {
+    const isKnown = names.some(
+      (name) => now - (this.#reportedAt.get(name) ?? Number.NEGATIVE_INFINITY) < SILENT_MS
+    )
+    for (const name of names) this.#reportedAt.set(name, now)
     return !isKnown
   }
 
   /** For a report that could not be stored: the client will repeat it. */
   forget(names: readonly string[]): void {
-    for (const name of names) this.#said.delete(name)
+    for (const name of names) this.#reportedAt.delete(name)
   }
 }

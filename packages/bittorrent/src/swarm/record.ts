@@ -29,7 +29,7 @@ export const NOTHING: View = {
 }
 
 /** Bytes of a record besides the IP address. */
-const BESIDES = 12
+const FIXED_BYTES = 12
 /** Unit of the times in records, in milliseconds. Times have 16 bits. */
 const UNIT_MS = 4_000
 /** Flags in the kind of a record. */
@@ -63,7 +63,7 @@ export function recordOf(
   rttMs?: number
 ): Buffer {
   const at = compact.length
-  const record = Buffer.alloc(at - 2 + BESIDES)
+  const record = Buffer.alloc(at - 2 + FIXED_BYTES)
   record.set(compact)
   record.writeUInt16BE((Math.floor(now / UNIT_MS) + 65_535) % 65_536, at)
   record[at + 2] = (seed ? SEED : 0) | (place === undefined ? 0 : PLACED)

@@ -17,16 +17,16 @@ const EVENTS = ['started', 'stopped', 'completed'] as const
 
 /** @param query the part after the question mark @throws BittorrentError TRACKER_REFUSED */
 export function parseAnnounce(query: string): HttpAnnouncement {
-  const said = parametersOf(query)
+  const parameters = parametersOf(query)
   // The URL of the tracker may have parameters itself, and the client appends its own. So the last one of a name is the client's.
-  const last = (name: string) => said.get(name)?.at(-1)
-  if (new Set(said.get('info_hash')).size > 1) throw refused('one info_hash at a time can be announced')
+  const last = (name: string) => parameters.get(name)?.at(-1)
+  if (new Set(parameters.get('info_hash')).size > 1) throw refused('one info_hash at a time can be announced')
   const infoHash = hashOf(last('info_hash'), 'info_hash')
   const peerId = hashOf(last('peer_id'), 'peer_id')
   const key = last('key')
-  const port = wholeOf(last('port'), 'port')
-  const left = wholeOf(last('left'), 'left')
-  const max = wholeOf(last('numwant'), 'numwant')
+  const port = parseInteger(last('port'), 'port')
+  const left = parseInteger(last('left'), 'left')
+  const max = parseInteger(last('numwant'), 'numwant')
   const event = EVENTS.find((one) => one === last('event'))
   if (port === undefined || port < 0n || port > 65_535n) throw refused('port is not 0 to 65535')
   return {
@@ -52,17 +52,17 @@ export function parseScrape(query: string): Uint8Array[] {
 
 /** The values of each name, with one character per byte. */
 function parametersOf(query: string): Map<string, string[]> {
-  const said = new Map<string, string[]>()
+  const parameters = new Map<string, string[]>()
   for (const part of query.split('&')) {
     const split = part.indexOf('=')
     if (split < 0) continue
     const name = decoded(part.slice(0, split))
-    const values = said.get(name)
+    const values = parameters.get(name)
     const value = decoded(part.slice(split + 1))
-    if (values === undefined) said.set(name, [value])
+    if (values === undefined) parameters.set(name, [value])
     else values.push(value)
   }
-  return said
+  return parameters
 }
 
 /** Decodes percent-encoding, and `+` as a space. */
@@ -79,7 +79,7 @@ function hashOf(text: string | undefined, name: string): Uint8Array {
 }
 
 /** An integer of any size. A client that does not know how much is left sends 2^63 - 1, 2^64 - 1 or -1. */
-function wholeOf(text: string | undefined, name: string): bigint | undefined {
+function parseInteger(text: string | undefined, name: string): bigint | undefined {
   if (text === undefined || text === '') return undefined
   if (!/^-?\d+$/.test(text)) throw refused(`${name} is not a number`)
   return BigInt(text)

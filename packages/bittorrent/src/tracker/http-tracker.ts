@@ -37,7 +37,11 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = M
       const path = mark < 0 ? url : url.slice(0, mark)
       const query = mark < 0 ? '' : url.slice(mark + 1)
       if (method !== 'GET' || (path !== '/announce' && path !== '/scrape')) {
-        say(response, method === 'GET' ? 404 : 405, encode({ 'failure reason': 'GET /announce and /scrape' }))
+        respond(
+          response,
+          method === 'GET' ? 404 : 405,
+          encode({ 'failure reason': 'GET /announce and /scrape' })
+        )
         return
       }
       if (socket.remoteAddress === undefined) return void response.destroy()
@@ -48,7 +52,7 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = M
       }
       answer()
         .catch((error: unknown) => failureOf(core, error))
-        .then((said) => say(response, 200, encode(said)))
+        .then((fields) => respond(response, 200, encode(fields)))
         .catch((error: unknown) => {
           core.counts.fault(error)
           response.destroy()
@@ -72,9 +76,9 @@ export function httpTracker(core: TrackerCore, proxies: Proxies, connections = M
 type ResponseBody = Readonly<Record<string, Encodable>>
 
 async function announce(core: TrackerCore, ip: string, query: string): Promise<ResponseBody> {
-  const asked = parseAnnounce(query)
-  const told = await core.announce({ ip, port: asked.port }, asked)
-  const { seeds, leechers, completed } = told.counts
+  const announcement = parseAnnounce(query)
+  const result = await core.announce({ ip, port: announcement.port }, announcement)
+  const { seeds, leechers, completed } = result.counts
   return {
     interval: INTERVAL_SECONDS,
     'min interval': MIN_SECONDS,
@@ -83,7 +87,7 @@ async function announce(core: TrackerCore, ip: string, query: string): Promise<R
     downloaded: completed,
     // BEP 24.
     'external ip': ipBytes(ip),
-    ...(listed(core, told, asked) ?? packed(told, ip))
+    ...(peerList(core, result, announcement) ?? compactPeers(result, ip))
   }
 }
 
@@ -92,7 +96,7 @@ async function announce(core: TrackerCore, ip: string, query: string): Promise<R
  * only the ids of peers that announced themselves here. If one is missing, the result is undefined, and the compact form is sent, as BEP 23
  * allows.
  */
-function listed(
+function peerList(
   core: TrackerCore,
   { peers }: AnnounceResponse,
   { infoHash, compact, ids }: HttpAnnouncement
@@ -107,7 +111,7 @@ function listed(
 }
 
 /** The peers in compact form. They are all of the family that the client used for its request. */
-function packed({ peers }: AnnounceResponse, ip: string): ResponseBody {
+function compactPeers({ peers }: AnnounceResponse, ip: string): ResponseBody {
   const all = Buffer.concat(peers.map((peer) => compactOf(peer)))
   return familyOf(ip) === 4 ? { peers: all } : { peers: Buffer.alloc(0), peers6: all }
 }
@@ -123,12 +127,12 @@ async function scrape(core: TrackerCore, ip: string, query: string): Promise<Res
 }
 
 function failureOf(core: TrackerCore, error: unknown): ResponseBody {
-  const isPassing = error instanceof BittorrentError && /^SWARM_(BUSY|UNREACHABLE)$/.test(error.code)
+  const isTransient = error instanceof BittorrentError && /^SWARM_(BUSY|UNREACHABLE)$/.test(error.code)
   // `retry in` is in minutes (BEP 31).
-  return { 'failure reason': core.reasonOf(error), ...(isPassing ? { 'retry in': '1' } : {}) }
+  return { 'failure reason': core.reasonOf(error), ...(isTransient ? { 'retry in': '1' } : {}) }
 }
 
-function say(response: ServerResponse, status: number, body: Buffer): void {
+function respond(response: ServerResponse, status: number, body: Buffer): void {
   response.writeHead(status, { 'content-type': 'text/plain', 'content-length': body.length })
   response.end(body)
 }

@@ -74,8 +74,8 @@ export class UdpTracker {
       ...(event === undefined ? {} : { event }),
       ...(event === 'started' && age <= ROUND_TRIP_MS ? { rttMs: age } : {})
     }
-    const told = await this.#core.announce({ ip, port: packet.readUInt16BE(96) }, asked)
-    return announced(told, familyOf(ip) === 4 ? 6 : 18, transaction)
+    const result = await this.#core.announce({ ip, port: packet.readUInt16BE(96) }, asked)
+    return announced(result, familyOf(ip) === 4 ? 6 : 18, transaction)
   }
 
   async #scrape(packet: Buffer, { ip }: Endpoint, transaction: Uint8Array): Promise<Buffer> {

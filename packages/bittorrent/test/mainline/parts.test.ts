@@ -38,11 +38,11 @@ test('an id belongs to the first half of an IPv6 address, and a local address ma
 
 test('our own address is the public one that six different nodes report', () => {
   const own = new OwnAddress()
-  for (let at = 0; at < 20; at++) assert.equal(own.hear('1.1.1.1', '8.8.8.8'), undefined)
-  for (let at = 2; at < 6; at++) assert.equal(own.hear(`1.1.1.${at}`, '8.8.8.8'), undefined)
-  assert.equal(own.hear('1.1.1.9', '9.9.9.9'), undefined)
-  assert.equal(own.hear('1.1.1.6', '8.8.8.8'), '8.8.8.8')
-  for (let at = 0; at < 20; at++) assert.equal(own.hear(`2.2.2.${at}`, '192.168.0.1'), undefined)
+  for (let at = 0; at < 20; at++) assert.equal(own.receive('1.1.1.1', '8.8.8.8'), undefined)
+  for (let at = 2; at < 6; at++) assert.equal(own.receive(`1.1.1.${at}`, '8.8.8.8'), undefined)
+  assert.equal(own.receive('1.1.1.9', '9.9.9.9'), undefined)
+  assert.equal(own.receive('1.1.1.6', '8.8.8.8'), '8.8.8.8')
+  for (let at = 0; at < 20; at++) assert.equal(own.receive(`2.2.2.${at}`, '192.168.0.1'), undefined)
 })
 
 test('a token is valid only for its address, and for five to ten minutes', () => {

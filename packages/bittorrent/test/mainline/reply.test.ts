@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { compactOf } from '../../src/addresses.ts'
 import { decode } from '../../src/bencode.ts'
 import { ANSWER_BYTES } from '../../src/mainline/limits.ts'
-import { encodeWhole, NODE_BYTES, peersThatFit } from '../../src/mainline/reply.ts'
+import { encodeInFull, NODE_BYTES, peersThatFit } from '../../src/mainline/reply.ts'
 import { plain } from './wired.ts'
 
 const bytes = (length: number) => Buffer.alloc(length, 7)
@@ -38,7 +38,7 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', () =
             ? { item: { v: Buffer.from(`700:${'v'.repeat(700)}`), k: bytes(32), sig: bytes(64) } }
             : {})
         }
-        const answer = encodeWhole(bytes(transaction), reply, compactOf(addressOf(family, 1)), family)
+        const answer = encodeInFull(bytes(transaction), reply, compactOf(addressOf(family, 1)), family)
         assert.ok(answer.length <= ANSWER_BYTES, `${answer.length} bytes`)
         const { r, ip } = plain(decode(answer)) as { r: Record<string, Buffer | Buffer[]>; ip: Buffer }
         assert.ok(ip !== undefined)
@@ -58,6 +58,6 @@ test('no answer is larger than BEP 32 allows, and nodes come before peers', () =
 test('an item of the largest size is sent without nodes and peers', () => {
   const item = { v: Buffer.from(`996:${'v'.repeat(996)}`), k: bytes(32), sig: bytes(64) }
   const reply = { id: bytes(20), token: bytes(4), nodes: bytes(8 * NODE_BYTES[4]), item, seq: 1 }
-  const { r } = plain(decode(encodeWhole(bytes(2), reply, bytes(6), 4))) as { r: Record<string, Buffer> }
+  const { r } = plain(decode(encodeInFull(bytes(2), reply, bytes(6), 4))) as { r: Record<string, Buffer> }
   assert.deepEqual(Object.keys(r), ['id', 'k', 'seq', 'sig', 'token', 'v'])
 })

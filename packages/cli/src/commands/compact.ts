@@ -14,8 +14,8 @@ export function addCompact(program: Command, terminal: Terminal): void {
     .command('compact')
     .description('Release the disk space of deleted objects, while the node keeps serving.')
     .action(async ({ json, ...target }: NodeOptions) => {
-      const question = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
-      const { body } = await ask(target, question)
+      const apiRequest = { method: 'POST', path: '/v1/compact', extraMs: TIMEOUT_MS } as const
+      const { body } = await ask(target, apiRequest)
       terminal.out(json ? JSON.stringify(body) : show(body as unknown as Compacted))
     })
   example(withNode(command), 'halley compact --node http://127.0.0.1:7070')

@@ -50,7 +50,7 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   // The simulator is loaded only here, so that the other commands start faster.
   const { Session, COMMAND_NAMES } = await import('../dev/session.ts')
   const prompt = new Prompt(terminal, COMMAND_NAMES)
-  const tell = (text: string): void => prompt.tell(text)
+  const notify = (text: string): void => prompt.notify(text)
   const key = basename(file).replace(/(?:\.aso)?\.\w+$/, '') || 'object'
   const session = new Session({
     file,
@@ -58,16 +58,16 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
     signed: options.signed === true,
     ordered: options.ordered === true,
     limits: readLimits(options),
-    tell
+    notify
   })
   const take = async (version: string | CliError): Promise<void> => {
     try {
       if (version instanceof CliError) throw version
       await session.save(version)
-      for (const warning of await check(version)) tell(`note: ${showWarning(file, warning)}`)
+      for (const warning of await check(version)) notify(`note: ${showWarning(file, warning)}`)
     } catch (error) {
-      tell(explain(error, false))
-      if (session.hasCode) tell('the code before it runs on')
+      notify(explain(error, false))
+      if (session.hasCode) notify('the code before it runs on')
     }
   }
   const follow = async (): Promise<void> => {
@@ -75,7 +75,7 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
   }
 
   if (first.value !== undefined) await take(first.value)
-  tell(
+  notify(
     `${file} runs in five simulated nodes. Type get, put VALUE, advance 1h, or help; save the file to change it.`
   )
   const following = follow()
@@ -113,7 +113,7 @@ class Prompt {
     this.#isInteractive = terminal.input === process.stdin && process.stdin.isTTY && process.stdout.isTTY
   }
 
-  tell(text: string): void {
+  notify(text: string): void {
     if (this.#typing !== undefined) {
       cursorTo(process.stdout, 0)
       clearLine(process.stdout, 1)

@@ -25,10 +25,10 @@ export function addInit(program: Command, terminal: Terminal): void {
     .argument('<name>', 'folder to create; its last part is also the name of the object', folderArgument)
     .action(async (path: string, { json = false }: { json?: boolean }) => {
       const made = await scaffold(path)
-      const say = json ? () => {} : terminal.out
-      say(show(made))
+      const print = json ? () => {} : terminal.out
+      print(show(made))
       if (!(await isInstalled(made.folder))) {
-        say('installing its packages …')
+        print('installing its packages …')
         await install(made.folder)
       }
       terminal.out(json ? JSON.stringify(made) : nextSteps(made))
@@ -148,9 +148,9 @@ async function install(folder: string): Promise<void> {
     stdio: ['ignore', 'ignore', 'pipe'],
     shell: true
   })
-  const [said, [code]] = await Promise.all([text(npm.stderr), once(npm, 'close')])
+  const [errorText, [code]] = await Promise.all([text(npm.stderr), once(npm, 'close')])
   if (code === 0) return
-  const why = /^npm error code (\S+)/m.exec(said)?.[1] ?? `exit ${code}`
+  const why = /^npm error code (\S+)/m.exec(errorText)?.[1] ?? `exit ${code}`
   throw new CliError('INSTALL_FAILED', `"npm install" failed in ${folder} (${why}): run it again there`, {
     folder
   })

@@ -38,7 +38,7 @@ export function addInspect(program: Command, terminal: Terminal): void {
   example(withNode(withOrdered(command)), 'halley inspect greeting')
 }
 
-function mostOf(
+function sizeLimit(
   codeHash: string | undefined,
   { stateBytes, valueBytes = stateBytes }: Inspected['limits']
 ): number {
@@ -55,7 +55,7 @@ function show(
         ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
         ['code', codeHash === undefined ? undefined : `sha256 ${codeHash}`],
         ['handlers', handlers.length === 0 ? undefined : handlers.join(', ')],
-        ['state', `${grouped(stateBytes)} of ${grouped(mostOf(codeHash, limits))} bytes`],
+        ['state', `${grouped(stateBytes)} of ${grouped(sizeLimit(codeHash, limits))} bytes`],
         ...timers.map((timer) => ['timer', showTimer(timer)] as const),
         ['written', new Date(writtenAt).toISOString()],
         ['put through', owner],
@@ -68,7 +68,7 @@ function show(
       : `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
     blocks.join('\n\n'),
     revision === undefined ? 'replicas' : 'members of its group',
-    columns(replicas.map((replica) => [replica.node, replica.role, showHeld(replica)])),
+    columns(replicas.map((replica) => [replica.node, replica.role, showVersions(replica)])),
     aligned([
       ['answered by', coordinator],
       ['used there', showBudget(spent.cpuMicros, 'µs of CPU')],
@@ -89,7 +89,7 @@ function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spe
     ...versions.map(({ stateBytes, codeHash }) => ({
       limit: 'state',
       used: stateBytes,
-      allowed: mostOf(codeHash, limits)
+      allowed: sizeLimit(codeHash, limits)
     })),
     // A single version does not count towards that limit.
     {
@@ -106,7 +106,7 @@ function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spe
   ].filter(({ allowed }) => allowed > 0)
 }
 
-function showHeld({ role, versions }: Inspected['replicas'][number]): string {
+function showVersions({ role, versions }: Inspected['replicas'][number]): string {
   if (versions === undefined) return role === 'leased' ? 'not asked' : 'no answer'
   return versions.length === 0 ? 'holds nothing' : versions.join(', ')
 }

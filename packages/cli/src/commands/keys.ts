@@ -31,7 +31,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
         { after = '', all = false, json = false, ordered = false, ...target }: KeysCommand
       ): Promise<void> => {
         const unread: string[] = []
-        let [listed, isWhole] = [0, true]
+        let [listed, isComplete] = [0, true]
         const retries = new Retries({ ...target, json }, terminal)
         for await (const page of resuming(
           keyPages(retries, prefix, after, all ? undefined : FIRST, ordered)
@@ -41,9 +41,9 @@ export function addKeys(program: Command, terminal: Terminal): void {
           if (!(await outputDrained())) return
           listed += page.keys.length
           unread.push(...page.unread)
-          isWhole = page.next === undefined
+          isComplete = page.next === undefined
         }
-        if (!json) terminal.out(summary(listed, isWhole, prefix, ordered))
+        if (!json) terminal.out(summary(listed, isComplete, prefix, ordered))
         if (unread.length > 0)
           terminal.err(
             `halley: not listed, because ${ordered ? 'they' : 'their copies at this node'} are damaged: ${unread.map(printableLine).join(', ')}`
@@ -102,13 +102,13 @@ function row(bytes: string, code: string, key: string): string {
   return `  ${bytes.padStart('102,400'.length)}  ${code.padEnd(HASH_DIGITS)}  ${key}`
 }
 
-function summary(listed: number, isWhole: boolean, prefix: string, isOrdered: boolean): string {
+function summary(listed: number, isComplete: boolean, prefix: string, isOrdered: boolean): string {
   const which = prefix === '' ? '' : ` whose keys begin with ${JSON.stringify(prefix)}`
   if (isOrdered)
-    return isWhole
+    return isComplete
       ? `the cluster has ${plural(listed, 'ordered object')}${which}`
       : `the cluster has more ordered objects${which}: --all lists them`
   if (listed === 0) return `this node has no copies of objects${which}`
-  if (isWhole) return `this node has copies of ${plural(listed, 'object')}${which}`
+  if (isComplete) return `this node has copies of ${plural(listed, 'object')}${which}`
   return `this node has copies of more objects${which}: --all lists them`
 }

@@ -63,16 +63,16 @@ async function crawl(options: CrawlCommand, terminal: Terminal): Promise<void> {
   const { out: folder = `crawl-${moment}` } = options
   const lab = await import('@halley/lab')
   const stop = stopRequest()
-  const enough = new AbortController()
+  const stopEarly = new AbortController()
   // On Ctrl-C, the partial results are still written.
-  void stop.requested.then(() => enough.abort())
+  void stop.requested.then(() => stopEarly.abort())
   try {
     await using walker = await walkerFor(lab, options)
     const bootstrap = (options.bootstrap ?? [options.mainline]).join(' ')
     const progress = ({ share }: Lab.Progress): void => {
       terminal.status?.(`${Math.floor(100 * share)} % of the nodes known so far; Ctrl-C writes what is there`)
     }
-    const limits = { rate, limit, enough: enough.signal }
+    const limits = { rate, limit, stopEarly: stopEarly.signal }
     const { study, agents } = await lab
       .crawlNetwork(walker, { bootstrap, protocol, rate, limit }, { ...limits, folder, progress })
       .finally(() => terminal.status?.(''))

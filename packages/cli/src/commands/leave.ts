@@ -50,7 +50,7 @@ export async function leave(
   terminal: Terminal,
   warningMs = WARNING_MS
 ): Promise<void> {
-  if (member === undefined && !self && !(await isMeant(target, terminal, warningMs))) return
+  if (member === undefined && !self && !(await isConfirmed(target, terminal, warningMs))) return
   const asked = member === undefined ? {} : { member }
   const { body, status } = await ask(target, { method: 'POST', path: '/v1/leave', body: asked })
   const id = String(body.member)
@@ -60,15 +60,15 @@ export async function leave(
 }
 
 /** Confirms that the node should leave although the command names no member. At a terminal, the user is asked. */
-async function isMeant(target: Target, terminal: Terminal, warningMs: number): Promise<boolean> {
+async function isConfirmed(target: Target, terminal: Terminal, warningMs: number): Promise<boolean> {
   const { members, leaving } = (await ask(target, { method: 'GET', path: '/v1/ring' }))
     .body as unknown as RingView
   if (leaving !== undefined) return true
   const name = `${members.find((member) => member.self)?.id} at ${target.node}`
   if (terminal.confirm !== undefined) {
-    const isMeant = await terminal.confirm(`${name} will leave the ring for good. Continue?`)
-    if (!isMeant) terminal.err('halley: nothing was changed')
-    return isMeant
+    const isConfirmed = await terminal.confirm(`${name} will leave the ring for good. Continue?`)
+    if (!isConfirmed) terminal.err('halley: nothing was changed')
+    return isConfirmed
   }
   const seconds = warningMs / 1_000
   terminal.err(

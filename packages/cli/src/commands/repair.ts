@@ -31,18 +31,18 @@ export function addRepair(program: Command, terminal: Terminal): void {
       const reply = await ask(target, { method: 'POST', path: '/v1/repair', body })
       if (json) terminal.out(JSON.stringify(reply.body))
       else terminal.out(key === undefined ? aboutAll(reply.body) : aboutKey(key, reply.body))
-      if (wait) await untilWhole(target, json === true, terminal)
+      if (wait) await untilRepaired(target, json === true, terminal)
     })
   example(withNode(command), 'halley repair greeting', 'halley repair --all --wait')
 }
 
-async function untilWhole(target: Target, json: boolean, terminal: Terminal): Promise<void> {
-  for (let said = ''; ; await setTimeout(POLL_MS)) {
+async function untilRepaired(target: Target, json: boolean, terminal: Terminal): Promise<void> {
+  for (let lastLine = ''; ; await setTimeout(POLL_MS)) {
     const { body } = await ask(target, { method: 'GET', path: '/v1/health' })
     const { copies, summary } = body as unknown as HealthView
-    const says = json ? JSON.stringify(copies) : summary
-    if (says !== said) terminal.out(says)
-    said = says
+    const line = json ? JSON.stringify(copies) : summary
+    if (line !== lastLine) terminal.out(line)
+    lastLine = line
     if (copies.unknown === 0 && copies.short.length === 0) return
   }
 }
@@ -52,7 +52,7 @@ function aboutAll({ exchanges }: Readonly<Record<string, unknown>>): string {
 }
 
 function aboutKey(key: string, { homes, repaired, failed }: Readonly<Record<string, unknown>>): string {
-  const trouble = Number(failed) > 0 ? `; ${String(failed)} did not answer, or did not store the copy` : ''
+  const failures = Number(failed) > 0 ? `; ${String(failed)} did not answer, or did not store the copy` : ''
   const lacked = Number(repaired) === 0 ? 'none lacked anything' : `${String(repaired)} lacked something`
-  return `${key}: of ${String(homes)} homes ${lacked}${trouble}`
+  return `${key}: of ${String(homes)} homes ${lacked}${failures}`
 }

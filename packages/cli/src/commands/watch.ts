@@ -57,16 +57,18 @@ async function watch(
   const nodes = nodesOf(named)
   let lastEvent: string | undefined
   let hasAnswered = false
-  let isTold = false
+  let hasWarned = false
   let silenceMs = FIRST_STATE_MS
   for (let turn = 0; ; turn++) {
     const node = nodes[turn % nodes.length] as string
     const isLastNode = (turn + 1) % nodes.length === 0
-    const question = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, ...(pin && { pin }) }
+    const apiRequest = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, ...(pin && { pin }) }
     try {
-      for await (const { id, data } of events(download({ node, ...token }, 'text/event-stream', question))) {
+      for await (const { id, data } of events(
+        download({ node, ...token }, 'text/event-stream', apiRequest)
+      )) {
         hasAnswered = true
-        isTold = false
+        hasWarned = false
         silenceMs = FIRST_STATE_MS
         if (data === undefined) continue
         lastEvent = id ?? lastEvent
@@ -82,10 +84,10 @@ async function watch(
       hasAnswered ||= !isMisaddressed(error)
       if (!isTransient(error) || (!hasAnswered && isLastNode)) throw error
       const why = lastEvent === undefined ? error.message : `the connection to ${node} is lost`
-      if (!isTold)
+      if (!hasWarned)
         terminal.err(explain(new CliError('NODE_UNREACHABLE', `${why}; trying again`, { node }), json))
-      if (isTimeout(error) && isTold) silenceMs = Math.min(2 * silenceMs, LONGEST_FIRST_STATE_MS)
-      isTold = true
+      if (isTimeout(error) && hasWarned) silenceMs = Math.min(2 * silenceMs, LONGEST_FIRST_STATE_MS)
+      hasWarned = true
       if (isTimeout(error)) continue
     }
     if (isLastNode) await setTimeout(RETRY_MS)

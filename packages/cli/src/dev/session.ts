@@ -43,7 +43,7 @@ export interface SessionOptions {
   readonly ordered: boolean
   readonly limits: ObjectLimits
   /** Prints everything other than answers: events, log lines and new states. */
-  readonly tell: (text: string) => void
+  readonly notify: (text: string) => void
 }
 
 export class Session {
@@ -91,7 +91,7 @@ export class Session {
       const [maker] = this.#network.nodes as [TestNode]
       const node = this.#down.has(maker.id) ? this.#node : maker
       this.#contexts.set(node.id, await this.#deploy(node, code))
-      this.#options.tell('the saved code runs; the object has kept its state')
+      this.#options.notify('the saved code runs; the object has kept its state')
     })
   }
 
@@ -118,7 +118,7 @@ export class Session {
         throw errorIn(this.#options.file, error)
       } finally {
         this.#turns--
-        this.#tellNews(hasFailed)
+        this.#printEvents(hasFailed)
       }
     })
     this.#last = turn.catch(() => {})
@@ -126,16 +126,16 @@ export class Session {
   }
 
   /** Prints new log lines, and new states if they are being watched. */
-  #tellNews(hasFailed: boolean): void {
+  #printEvents(hasFailed: boolean): void {
     for (const line of this.#lines()) {
       if (line.seq <= (this.#printed.get(line.node) ?? 0)) continue
       this.#printed.set(line.node, line.seq)
       // The failed command reports its own error, so do not print that twice.
-      if (!(hasFailed && line.failed)) this.#options.tell(showLogged(line, true))
+      if (!(hasFailed && line.failed)) this.#options.notify(showLogged(line, true))
     }
     if (!this.#isWatching) return
     const states = this.#show(this.#versions().filter(({ version }) => !this.#shown.has(version)))
-    if (states !== '') this.#options.tell(states)
+    if (states !== '') this.#options.notify(states)
   }
 
   // ── the commands ──
@@ -198,9 +198,9 @@ export class Session {
     this.#contexts.set(this.#asked, result.context)
     if (result.value !== undefined) return text(result.value)
     const made = this.#versions().filter(({ version }) => result.versions.includes(version))
-    if (made.length === 0) this.#options.tell('the object stays as it was')
+    if (made.length === 0) this.#options.notify('the object stays as it was')
     if (made.some(({ codeHash }) => codeHash === undefined))
-      this.#options.tell('no onUpdate handled the value, so it was stored without code; reset starts over')
+      this.#options.notify('no onUpdate handled the value, so it was stored without code; reset starts over')
     return this.#show(made)
   }
 
@@ -219,7 +219,7 @@ export class Session {
     this.#isWatching = !this.#isWatching
     this.#show(this.#versions())
     if (this.#isWatching) return text((await this.#state()) ?? null)
-    this.#options.tell('new states are not shown any more')
+    this.#options.notify('new states are not shown any more')
     return ''
   }
 
@@ -240,9 +240,9 @@ export class Session {
     const step = Math.max(1_000, Math.ceil(ms / STEPS))
     for (let left = ms; left > 0 && !this.#isOver; left -= step) {
       await this.#live.advance(Math.min(step, left))
-      this.#tellNews(false)
+      this.#printEvents(false)
     }
-    this.#options.tell(`the clock shows ${new Date(this.#live.time).toISOString()}`)
+    this.#options.notify(`the clock shows ${new Date(this.#live.time).toISOString()}`)
     return ''
   }
 
@@ -259,7 +259,7 @@ export class Session {
     this.#live.heal()
     this.#live.partition(halves[0])
     const [here, there] = halves.map((half) => half.map(({ id }) => id).join(' '))
-    this.#options.tell(`${here} cannot reach ${there}; begin a command with the name of the node to ask`)
+    this.#options.notify(`${here} cannot reach ${there}; begin a command with the name of the node to ask`)
     return ''
   }
 
@@ -270,7 +270,7 @@ export class Session {
     this.#down.add(name)
     const next = this.#live.nodes.find(({ id }) => !this.#down.has(id))
     if (this.#asked === name && next !== undefined) this.#asked = next.id
-    this.#options.tell(`${name} is down`)
+    this.#options.notify(`${name} is down`)
     return ''
   }
 
@@ -278,7 +278,7 @@ export class Session {
     this.#live.heal()
     for (const name of this.#down) this.#named(name).restart()
     this.#down.clear()
-    this.#options.tell('all nodes are up, and reach each other')
+    this.#options.notify('all nodes are up, and reach each other')
     return ''
   }
 

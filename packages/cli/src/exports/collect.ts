@@ -44,7 +44,7 @@ interface Page extends Omit<ExportTotals, 'objects'> {
 }
 
 /** The allowed clock skew between nodes. An object that is older than the export by more than this existed when the export began. */
-const CLOCKS_APART_MS = 60_000
+const MAX_CLOCK_SKEW_MS = 60_000
 
 /** The check covers objects written up to this long after the export began, because that moment is known only roughly. */
 const CHECKED_BEYOND_MS = 3_000
@@ -58,7 +58,7 @@ export class Collector {
   readonly #keys = new KeySet()
   #objects = 0
   /** The least W that an object has chosen for itself. */
-  #leastW = Number.POSITIVE_INFINITY
+  #minW = Number.POSITIVE_INFINITY
 
   /** @param ordered exports only ordered objects, or none of them */
   constructor(retries: Retries, ordered?: boolean) {
@@ -71,7 +71,7 @@ export class Collector {
     const { key, ordered, w, versions = [{ w }] } = object as Line
     this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
-    for (const { w } of versions) this.#leastW = Math.min(this.#leastW, w ?? this.#leastW)
+    for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
   /** Writes the export. `doubts` lists the reasons why objects may be missing. */
@@ -118,13 +118,13 @@ export class Collector {
       for (const { key, writtenAt } of keys) {
         // Without the limit, the check would chase busy clients for ever.
         const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
-        if (wasMissing && writtenAt < at - CLOCKS_APART_MS) skipped++
+        if (wasMissing && writtenAt < at - MAX_CLOCK_SKEW_MS) skipped++
       }
     for (const key of checkpoint.unread) await fetch(key)
     const unread = checkpoint.unread.filter((key) => !this.#keys.has(key)).map(bareKey)
 
     // Each write is on W nodes, so nothing is missing as long as fewer than W nodes were silent.
-    const w = Math.min(this.#leastW, (status.body as unknown as Status).quorum.w)
+    const w = Math.min(this.#minW, (status.body as unknown as Status).quorum.w)
     const hasNewer = programs?.others.some(({ forms = 0 }) => forms >= FORMS.ordered)
     const doubts = [
       ...(isOlder && hasNewer && checkpoint.ordered !== false ? [BLIND] : []),

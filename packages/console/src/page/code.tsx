@@ -202,11 +202,11 @@ function Trials(props: {
   const [given, setGiven] = useState('')
   const [tried, setTried] = useState(begin)
   const [last, setLast] = useState<Run>()
-  const startAnew = useCallback(() => {
+  const reset = useCallback(() => {
     setTried(begin)
     setLast(undefined)
   }, [begin])
-  useEffect(startAnew, [startAnew])
+  useEffect(reset, [reset])
   const { handler, takes, without } = EVENTS[event] as (typeof EVENTS)[string]
   // Until the code is loaded, assume that every handler exists.
   const has = (name: string): boolean => loaded?.handlers.includes(name) ?? true
@@ -233,7 +233,7 @@ function Trials(props: {
         title="Try it"
         aside={
           last !== undefined && (
-            <button type="button" onClick={startAnew}>
+            <button type="button" onClick={reset}>
               Start over
             </button>
           )

@@ -31,7 +31,7 @@ interface NetworkState {
 }
 
 /** The result of a get that the user traced. */
-interface Followed {
+interface TracedLookup {
   readonly coordinator: string
   readonly ms: number
   readonly instructions: number
@@ -46,11 +46,11 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
     [name],
     REFRESH_MS
   )
-  const [followed, setFollowed] = useState<Followed>()
+  const [traced, setTraced] = useState<TracedLookup>()
   const [error, setError] = useState<ApiError>()
   // Clear the result when the key changes.
   useEffect(() => {
-    setFollowed(undefined)
+    setTraced(undefined)
     setError(undefined)
   }, [name])
   if (seen.value === undefined)
@@ -62,12 +62,12 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
   const groups: readonly Group[] = health.value?.body.groups ?? []
   const isByDistance = status.placement === 'xor' && !isOrdered(name)
   const follow = async () => {
-    setFollowed(undefined)
+    setTraced(undefined)
     const start = steadyMs()
     try {
       const { body } = await ask('GET', objectPath(name))
       const { coordinator, usage } = body
-      setFollowed({ coordinator, ms: steadyMs() - start, instructions: usage.instructions })
+      setTraced({ coordinator, ms: steadyMs() - start, instructions: usage.instructions })
       setError(undefined)
     } catch (thrown) {
       setError(thrown as ApiError)
@@ -82,7 +82,7 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
         ...(isByDistance && { position: keyPosition(name) })
       }
     }),
-    hops: followed === undefined ? [] : hopsOf(status.id, followed.coordinator, holders)
+    hops: traced === undefined ? [] : hopsOf(status.id, traced.coordinator, holders)
   }
   return (
     <>
@@ -149,13 +149,8 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
             )}
             <div aria-live="polite">
               <Problem error={error} />
-              {followed !== undefined && (
-                <Way
-                  followed={followed}
-                  self={status.id}
-                  quorum={status.quorum}
-                  isOrdered={isOrdered(name)}
-                />
+              {traced !== undefined && (
+                <Way traced={traced} self={status.id} quorum={status.quorum} isOrdered={isOrdered(name)} />
               )}
             </div>
           </Card>
@@ -237,13 +232,13 @@ function Health({ health, isRing, error, members, quorum }: HealthProps) {
   if (health === undefined) return <Problem error={error} />
   const { summary, copies, warnings, beforeStop, groups = [] } = health
   const isServing = groups.every(({ state }: Group) => state === 'serving')
-  const isWhole = copies.short.every((count: number) => count === 0) && copies.unknown === 0 && isServing
+  const isComplete = copies.short.every((count: number) => count === 0) && copies.unknown === 0 && isServing
   const down = members.filter(({ isUp }) => !isUp).length
-  const sentence = isWhole ? 'All copies are where they belong.' : `${capital(summary)}.`
+  const sentence = isComplete ? 'All copies are where they belong.' : `${capital(summary)}.`
   return (
-    <section class={isWhole ? 'health good' : 'health'} aria-label="Health">
+    <section class={isComplete ? 'health good' : 'health'} aria-label="Health">
       <p class="sentence">{sentence}</p>
-      {!isWhole && (
+      {!isComplete && (
         <p>
           {copies.unknown > 0 || down > 0
             ? `Restart the nodes that are down. ${isRing ? FOR_GOOD_IN_RING : FOR_GOOD}`
@@ -271,13 +266,13 @@ function capital(text: string): string {
 }
 
 function Way(props: {
-  readonly followed: Followed
+  readonly traced: TracedLookup
   readonly self: string
   readonly quorum: Json
   readonly isOrdered: boolean
 }) {
-  const { followed, self, quorum } = props
-  const { coordinator, ms, instructions } = followed
+  const { traced, self, quorum } = props
+  const { coordinator, ms, instructions } = traced
   return (
     <ol class="way">
       <li>

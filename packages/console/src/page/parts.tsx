@@ -110,11 +110,11 @@ function coloured(text: string): (VNode | string)[] {
 
 /** The lines of a text that have changed. */
 export function Difference({ before, after }: { readonly before: string; readonly after: string }) {
-  const { gone, come } = changedLines(before, after)
+  const { removed, added } = changedLines(before, after)
   return (
     <pre class="difference">
-      {gone.length > 0 && <del>{gone.join('\n')}</del>}
-      {come.length > 0 && <ins>{come.join('\n')}</ins>}
+      {removed.length > 0 && <del>{removed.join('\n')}</del>}
+      {added.length > 0 && <ins>{added.join('\n')}</ins>}
     </pre>
   )
 }

@@ -75,7 +75,7 @@ export function Play() {
     // The worker itself has failed.
     if (answer.world === undefined) return setFault(answer.error)
     if (step.do === 'begin' && answer.error === undefined) setHappened([])
-    else setHappened((before) => [{ ms: answer.world.ms, text: tell(step), answer }, ...before])
+    else setHappened((before) => [{ ms: answer.world.ms, text: describeStep(step), answer }, ...before])
   }, [])
   const act = async (...steps: readonly Step[]) => {
     setBusy(true)
@@ -163,10 +163,10 @@ export function Play() {
       </div>
       <Alike world={world} />
       <div class={world.isSplit ? 'world split-world' : 'world'}>
-        {[true, false].map((isApart) => (
-          <div key={String(isApart)} class="side">
+        {[true, false].map((isCutOff) => (
+          <div key={String(isCutOff)} class="side">
             {world.nodes
-              .filter((node) => node.isApart === isApart)
+              .filter((node) => node.isCutOff === isCutOff)
               .map((node) => (
                 <NodeCard key={node.id} node={node} busy={busy} put={put} act={(step) => void act(step)} />
               ))}
@@ -181,7 +181,7 @@ export function Play() {
               <li key={happened.length - at} class={answer.error ? 'failed' : ''}>
                 <time>{duration(ms)}</time> {text}
                 {answer.error !== undefined && `: ${answer.error.code}`}
-                {answer.said !== undefined && <code> {jsonText(answer.said)}</code>}
+                {answer.result !== undefined && <code> {jsonText(answer.result)}</code>}
               </li>
             ))}
           </ol>
@@ -205,7 +205,7 @@ function putOf(count: number): string {
   return JSON.stringify({ add: WORDS[count % WORDS.length] })
 }
 
-function tell({ do: what, node, value, ms = 0 }: Step): string {
+function describeStep({ do: what, node, value, ms = 0 }: Step): string {
   return {
     begin: 'a new network begins',
     put: `put ${value} through ${node}`,

@@ -70,11 +70,11 @@ export function relative(at: number): string {
 export function changedLines(
   before: string,
   after: string
-): { readonly gone: string[]; readonly come: string[] } {
+): { readonly removed: string[]; readonly added: string[] } {
   const [old, fresh] = [before.split('\n'), after.split('\n')]
   let start = 0
   while (start < old.length && start < fresh.length && old[start] === fresh[start]) start++
   let end = 0
   while (end < Math.min(old.length, fresh.length) - start && old.at(-1 - end) === fresh.at(-1 - end)) end++
-  return { gone: old.slice(start, old.length - end), come: fresh.slice(start, fresh.length - end) }
+  return { removed: old.slice(start, old.length - end), added: fresh.slice(start, fresh.length - end) }
 }

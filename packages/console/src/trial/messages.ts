@@ -54,7 +54,7 @@ export interface World {
     readonly id: string
     readonly isUp: boolean
     /** On the smaller side of the split network. */
-    readonly isApart: boolean
+    readonly isCutOff: boolean
     readonly versions: readonly { readonly version: string; readonly state: unknown }[]
   }[]
 }
@@ -63,7 +63,7 @@ export interface PlayAnswer {
   readonly id: number
   readonly world: World
   /** The response that the client got, as JSON. */
-  readonly said?: unknown
+  readonly result?: unknown
   readonly error?: { readonly code: string; readonly message: string }
   /** Further answers follow. */
   readonly more?: true

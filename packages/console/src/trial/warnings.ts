@@ -92,10 +92,10 @@ function misnamed({ syntax, members }: Module, handlers: readonly string[]): Fin
     .map(([name]) => name)
   const plain = (name: string) => name.toLowerCase().replace(/_|s$/g, '')
   return [...handlers, ...functions].flatMap((name) => {
-    const meant = HANDLERS.find((known) => plain(known) === plain(name))
-    if (meant === name || (meant === undefined && !/^on[A-Z]/.test(name))) return []
+    const intended = HANDLERS.find((known) => plain(known) === plain(name))
+    if (intended === name || (intended === undefined && !/^on[A-Z]/.test(name))) return []
     const instead =
-      meant === undefined ? `the handlers are ${HANDLERS.join(', ')}` : `the handler is called ${meant}`
+      intended === undefined ? `the handlers are ${HANDLERS.join(', ')}` : `the handler is called ${intended}`
     return {
       message: `${name} is not a handler, and never runs by itself: ${instead}`,
       at: members.get(name)
@@ -114,9 +114,9 @@ function forgottenChanges(module: Module): Finding[] {
       return []
     const definition = syntax.definitionOf(changed)
     const name = syntax.text(changed)
-    const isLasting = definition === undefined ? name === 'globalThis' : !isRunning(functionOf(definition))
+    const isPersistent = definition === undefined ? name === 'globalThis' : !isRunning(functionOf(definition))
     const message = `a handler changes ${name}, which is forgotten when the event ends: keep what has to last in \`this\` or in \`local\``
-    return isLasting ? { message, at: node } : []
+    return isPersistent ? { message, at: node } : []
   })
 }
 

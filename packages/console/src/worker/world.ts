@@ -27,8 +27,8 @@ let isOrdered = false
 self.onmessage = async ({ data }) => {
   const { id } = data
   try {
-    const said = await obey(data, (world) => self.postMessage({ id, world, more: true }))
-    self.postMessage({ id, world: seen(), ...(said === undefined ? {} : { said }) })
+    const result = await execute(data, (world) => self.postMessage({ id, world, more: true }))
+    self.postMessage({ id, world: seen(), ...(result === undefined ? {} : { result }) })
   } catch (error) {
     const isKnown = error instanceof ModelError || error instanceof HalleyError
     const { message } = error as Error
@@ -37,7 +37,7 @@ self.onmessage = async ({ data }) => {
 }
 
 /** @returns the response that the client gets, as JSON */
-async function obey(request: PlayRequest, show: (world: World) => void): Promise<unknown> {
+async function execute(request: PlayRequest, show: (world: World) => void): Promise<unknown> {
   if (request.do === 'begin') {
     await network?.close()
     isSplit = false
@@ -108,7 +108,7 @@ function seen(): World {
     nodes: network.nodes.map(({ id, isReachable }, at) => ({
       id,
       isUp: isReachable,
-      isApart: isSplit && at < FEW,
+      isCutOff: isSplit && at < FEW,
       versions: (copies.get(id) ?? []).flatMap(({ version, state }) =>
         state === undefined ? [] : [{ version, state: toJson(state) }]
       )

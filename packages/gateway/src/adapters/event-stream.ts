@@ -45,9 +45,9 @@ export async function asEventStream(
 }
 
 function readHeartbeat({ headers }: IncomingMessage): number {
-  const { leastHeartbeatMs, heartbeatMs } = GATEWAY_LIMITS
+  const { minHeartbeatMs, heartbeatMs } = GATEWAY_LIMITS
   const asked = Number.parseInt(String(headers['halley-heartbeat']), 10)
-  return Number.isNaN(asked) ? heartbeatMs : Math.min(Math.max(asked, leastHeartbeatMs), heartbeatMs)
+  return Number.isNaN(asked) ? heartbeatMs : Math.min(Math.max(asked, minHeartbeatMs), heartbeatMs)
 }
 
 /** @param last the id of the last event that the client has */

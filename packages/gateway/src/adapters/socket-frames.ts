@@ -25,7 +25,7 @@ const PIECE_CHARACTERS = 8_192
 const HEAD_BYTES = 10
 
 /** The first byte of an unfragmented text frame. */
-const WHOLE_TEXT = 0x81
+const FINAL_TEXT_FRAME = 0x81
 
 export class Outbox {
   readonly #socket: WebSocket
@@ -132,7 +132,7 @@ function toFrames(texts: readonly string[]): Buffer {
   let at = 0
   for (const [index, text] of texts.entries()) {
     const length = lengths[index] as number
-    at = frames.writeUInt8(WHOLE_TEXT, at)
+    at = frames.writeUInt8(FINAL_TEXT_FRAME, at)
     if (length < 126) at = frames.writeUInt8(length, at)
     else if (length < 65_536) at = frames.writeUInt16BE(length, frames.writeUInt8(126, at))
     else at = frames.writeBigUInt64BE(BigInt(length), frames.writeUInt8(127, at))

@@ -23,23 +23,23 @@ export interface Metrics {
   /** Records an error answer. */
   failed(code: string): void
   /** Registers more metrics. */
-  show(figures: readonly ExternalMetric[]): void
+  show(external: readonly ExternalMetric[]): void
 }
 
 /** @param hour also records each answer */
 export function createMetrics(node: HalleyNode, hour: LastHour): Metrics {
   const registry = new Registry()
-  const figures = new Figures(registry)
+  const external = new MetricFactory(registry)
   // All values in one scrape come from the same status.
   let status = node.status()
   // By default, event loop lag is sampled 100 times a second, which costs an idle node 0.25 % of a core.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 200 })
   addBuildInfo(registry)
   for (const [name, help] of Object.entries(COUNTERS) as [CounterName, string][])
-    figures.counter(`halley_${snakeCase(name)}_total`, help, () => status.counters[name] ?? 0)
-  addStatus(figures, () => status)
-  addHints(figures, node)
-  if (node.ring() !== undefined) addRing(figures, node)
+    external.counter(`halley_${snakeCase(name)}_total`, help, () => status.counters[name] ?? 0)
+  addStatus(external, () => status)
+  addHints(external, node)
+  if (node.ring() !== undefined) addRing(external, node)
   addTimings(registry, node)
   const errors = new Counter({
     name: 'halley_http_errors_total',
@@ -64,8 +64,8 @@ export function createMetrics(node: HalleyNode, hour: LastHour): Metrics {
     failed: (code) => errors.inc({ code }),
     show: (more) => {
       for (const { name, help, kind, read } of more) {
-        if (kind === 'gauge') figures.gauge(`halley_${name}`, help, read)
-        else figures.counter(`halley_${name}_total`, help, read)
+        if (kind === 'gauge') external.gauge(`halley_${name}`, help, read)
+        else external.counter(`halley_${name}_total`, help, read)
       }
     },
     answered: (route, method, code, seconds) => {
@@ -76,7 +76,7 @@ export function createMetrics(node: HalleyNode, hour: LastHour): Metrics {
 }
 
 /** Adds metrics whose values are read at each scrape. */
-class Figures {
+class MetricFactory {
   readonly #registers: Registry[]
 
   constructor(registry: Registry) {
@@ -132,93 +132,93 @@ function addBuildInfo(registry: Registry): void {
   }).set(labels, 1)
 }
 
-function addStatus(figures: Figures, read: () => ReturnType<HalleyNode['status']>): void {
-  figures.gauge('halley_peers', 'connected nodes', () => read().peers)
-  figures.gauge(
+function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['status']>): void {
+  external.gauge('halley_peers', 'connected nodes', () => read().peers)
+  external.gauge(
     'halley_reachable',
     'whether other nodes can dial this one: 1, or 0 if they cannot or if that is not known yet',
     () => (read().reach?.reachable === 'yes' ? 1 : 0)
   )
-  figures.gauge(
+  external.gauge(
     'halley_relay_clients',
     'nodes that cannot be dialled, and that others reach through this one',
     () => read().reach?.relaying.clients ?? 0
   )
-  figures.gauge(
+  external.gauge(
     'halley_relayed_connections',
     'connections that this node relays at present; `--relay` limits them',
     () => read().reach?.relaying.relayed ?? 0
   )
-  figures.counter(
+  external.counter(
     'halley_relayed_bytes_total',
     'bytes that this node relayed; `--relay-bytes` limits them in a second',
     () => read().reach?.relaying.relayedBytes ?? 0
   )
-  figures.counter(
+  external.counter(
     'halley_relay_refused_total',
     'nodes and connections that this node refused to relay, because of `--relay` or because it cannot be dialled itself',
     () => read().reach?.relaying.refused ?? 0
   )
-  figures.gauge('halley_records', 'records stored at this node', () => read().records)
-  figures.gauge(
+  external.gauge('halley_records', 'records stored at this node', () => read().records)
+  external.gauge(
     'halley_objects_short',
     'objects that have fewer copies than they should, as counted last. All nodes count the same objects, so take the maximum',
     () => read().copies?.short.reduce((sum, count) => sum + count, 0) ?? 0
   )
-  figures.gauge(
+  external.gauge(
     'halley_coordinate_error_ratio',
     'usual error of this node’s network coordinates, as a share of the round-trip time, 0 to 1; 1 until a round trip was measured',
     () => read().coordinates?.error ?? 1
   )
-  figures.gauge(
+  external.gauge(
     'halley_clock_ahead_seconds',
     'seconds by which the clock of this machine is ahead of those of most nodes, negative if it is behind; 0 if the difference is less than a minute',
     () => (read().clockAheadMs ?? 0) / 1_000
   )
-  figures.gauge(
+  external.gauge(
     'halley_objects_over_budget',
     'objects whose handlers are refused at present, because the object used up its budget',
     () => read().budgets.objectsOverBudget
   )
-  figures.gauge(
+  external.gauge(
     'halley_owners_over_budget',
     'owners whose objects’ handlers are refused at present, because the owner used up its budget',
     () => read().budgets.ownersOverBudget
   )
-  figures.gauge(
+  external.gauge(
     'halley_handler_share_used_ratio',
     'how much of this node’s CPU share for handlers is used up at present, 0 to 1; above 1 it is overdrawn',
     () => read().budgets.shareUsed
   )
-  figures.gauge(
+  external.gauge(
     'halley_stored_bytes',
     'bytes that the objects take up at this node, as charged to their owners',
     () => read().budgets.storedBytes
   )
-  figures.gauge(
+  external.gauge(
     'halley_storage_used_ratio',
     'those bytes as a share of what all objects may take up; above 1 if the node had to take copies of writes that other nodes had acknowledged',
     () => read().budgets.storageUsed
   )
-  figures.gauge(
+  external.gauge(
     'halley_owners_full',
     'owners whose objects may take up no more space at this node',
     () => read().budgets.ownersFull
   )
   if (read().disk !== undefined) {
-    figures.gauge(
+    external.gauge(
       'halley_database_bytes',
       'size of the database on the disk',
       () => read().disk?.databaseBytes ?? 0
     )
-    figures.gauge(
+    external.gauge(
       'halley_disk_free_bytes',
       'free space on the disk of the data folder',
       () => read().disk?.freeBytes ?? 0
     )
   }
-  figures.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
-  figures.gauges(
+  external.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
+  external.gauges(
     'halley_load',
     'operations under way, by kind: reads and writes that this node coordinates, requests on their way to a coordinator (routes), questions to other nodes, events of objects (turns); also the hints that it keeps, and clients that wait for changes (watchers)',
     'kind',
@@ -299,14 +299,14 @@ function addHistogram(
 }
 
 // The number of hints is in `halley_load`.
-function addHints(figures: Figures, node: HalleyNode): void {
-  figures.gauge('halley_hint_homes', 'nodes that hints are kept for', () => node.hints().homes)
-  figures.gauge(
+function addHints(external: MetricFactory, node: HalleyNode): void {
+  external.gauge('halley_hint_homes', 'nodes that hints are kept for', () => node.hints().homes)
+  external.gauge(
     'halley_hint_oldest_seconds',
     'age of the oldest hint, among the nodes with the most hints',
     () => Math.max(0, ...node.hints().kept.map(({ oldestMs }) => oldestMs)) / 1_000
   )
-  figures.gauge(
+  external.gauge(
     'halley_hint_room_used_ratio',
     'how full the room for hints is, 0 to 1: that of all nodes together, or that of the node with the most, whichever is fuller',
     () => {
@@ -317,8 +317,8 @@ function addHints(figures: Figures, node: HalleyNode): void {
   )
 }
 
-function addRing(figures: Figures, node: HalleyNode): void {
-  figures.gauges(
+function addRing(external: MetricFactory, node: HalleyNode): void {
+  external.gauges(
     'halley_ring_members',
     'members of the ring as this node sees them: joined and up, joined and down, or left',
     'status',
@@ -329,7 +329,7 @@ function addRing(figures: Figures, node: HalleyNode): void {
       return { up, down: joined.length - up, left: members.length - joined.length }
     }
   )
-  figures.gauges(
+  external.gauges(
     'halley_ring_partitions',
     'partitions of which this node is the first node, and of which it is one of the first N',
     'role',
@@ -338,7 +338,7 @@ function addRing(figures: Figures, node: HalleyNode): void {
       return { first: own?.first ?? 0, home: own?.homes ?? 0 }
     }
   )
-  figures.counter(
+  external.counter(
     'halley_gossip_rounds_total',
     'rounds of gossip that this node began',
     () => node.ring()?.gossipRounds ?? 0

@@ -79,7 +79,7 @@ const METRICS: RouteDescription = {
   example: 'http://127.0.0.1:7070/metrics'
 }
 
-const FIGURES: RouteDescription = {
+const LAST_HOUR: RouteDescription = {
   does: 'Shows how the node did in the last hour, in steps of ten seconds.',
   right: 'monitor',
   statuses: { 200: 'always' },
@@ -142,7 +142,7 @@ export function operatorRoutes(node: HalleyNode, { metrics, hour, warnings, http
     {
       method: 'GET',
       path: '/v1/figures',
-      about: FIGURES,
+      about: LAST_HOUR,
       answer: (call) => {
         readQuery(call)
         return { status: 200, body: hour.columns() }

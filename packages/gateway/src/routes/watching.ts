@@ -18,7 +18,7 @@ const WATCH: RouteDescription = {
     'Last-Event-ID':
       'the `id` of the last event that the client has. It is not repeated if it is still the current state',
     'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
-    'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.leastHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
+    'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.minHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
   },
   answerHeaders: { 'Halley-Heartbeat': 'the interval in use, in milliseconds' },
   statuses: { 200: 'the events follow, until the client disconnects or the node stops' },

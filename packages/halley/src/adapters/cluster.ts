@@ -13,7 +13,7 @@ const KEY = new TextEncoder().encode('cluster')
 
 /** A peer counts as a node once it has answered this read. Every version answers it, and the cores never use the id 0 for a read. */
 const PROBE = {
-  question: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
+  request: encodeMessage({ type: 'read', id: 0, key: 'probe' }),
   answer: encodeMessage({ type: 'record', id: 0, record: EMPTY_RECORD }),
   isAnswer(frame: Uint8Array): boolean {
     try {

@@ -17,7 +17,7 @@ import { readCopy } from './disk.ts'
 const BATCH = 1_000
 
 /** Removes `local` from all objects, and logs that. Idempotent, so the process may end at any time. */
-export async function dropLocals(storage: Storage, say: (event: UntimedEvent) => void): Promise<void> {
+export async function dropLocals(storage: Storage, log: (event: UntimedEvent) => void): Promise<void> {
   const changes: Change[] = []
   let objects = 0
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) =>
@@ -31,7 +31,7 @@ export async function dropLocals(storage: Storage, say: (event: UntimedEvent) =>
   }
   await storage.write(changes)
   if (objects === 0) return
-  say({
+  log({
     level: 'warn',
     event: 'local-dropped',
     message: `this replica's \`local\` was emptied in ${objects} of its objects`,

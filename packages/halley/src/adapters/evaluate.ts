@@ -145,9 +145,9 @@ async function resume(
   { chain, results, invocation }: Resumption,
   node: NodeFacts
 ): Promise<Outcome | Waiting> {
-  const brought = (): readonly CallResult[] => results.map((result) => resultOf(result, node.whereabouts))
+  const callResults = (): readonly CallResult[] => results.map((result) => resultOf(result, node.whereabouts))
   try {
-    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, brought()))
+    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, callResults()))
   } catch (error) {
     if (!(error instanceof RangeError)) return logRefusal(invocation, node, refused(error, NO_USAGE))
     // A result is larger than a handler may receive.

@@ -7,7 +7,7 @@ const QUIET_MS = 10_000
 
 /** @param now the monotonic clock */
 export function faultLog(
-  say: (said: UntimedEvent) => void,
+  log: (entry: UntimedEvent) => void,
   now: () => number
 ): NonNullable<NetworkEvents['onFault']> {
   let quietUntil = Number.NEGATIVE_INFINITY
@@ -18,7 +18,7 @@ export function faultLog(
       return
     }
     const others = unlogged === 0 ? '' : ` (and ${unlogged} more since the last such line)`
-    say({
+    log({
       level: 'warn',
       event: 'peer-fault',
       message: `closed the connection to ${peer}${others}`,

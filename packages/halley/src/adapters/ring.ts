@@ -19,9 +19,9 @@ export function checkRingStatus(
   rejoin: boolean,
   records: number
 ): void {
-  const standing = ringStatusOf(known, self)
+  const ringStatus = ringStatusOf(known, self)
   if (placement === 'xor') {
-    if (standing === 'new' || standing === 'left') return
+    if (ringStatus === 'new' || ringStatus === 'left') return
     throw new HalleyError(
       'PLACEMENT_MISMATCH',
       'this data folder belongs to a member of a ring; start it with placement ring (and let it leave first, if it is to join another network)'
@@ -34,7 +34,7 @@ export function checkRingStatus(
     )
   }
   // If records remain, the node crashed while it was leaving the ring, and resumes leaving.
-  if (standing !== 'left' || rejoin || records > 0) return
+  if (ringStatus !== 'left' || rejoin || records > 0) return
   throw new HalleyError(
     'NODE_LEFT',
     'this node has left the ring; start it with rejoin (halley start --rejoin) to make it a member again, or start another one on an empty data folder'

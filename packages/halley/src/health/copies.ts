@@ -120,8 +120,8 @@ export class CountTimes {
 
   ended(copies: Pick<CopiesView, 'short' | 'unknown' | 'refusing'>, now: Millis): void {
     const { short } = copies
-    const isWhole = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
-    this.#holdsUntil = isWhole ? now + COUNT_AT_REST_MS : 0
+    const isComplete = isFullyReplicated(copies) && this.#nextAt === Number.POSITIVE_INFINITY
+    this.#holdsUntil = isComplete ? now + COUNT_AT_REST_MS : 0
     this.#nextAt = Math.min(this.#nextAt, now + (short.length > 0 ? COUNT_WHILE_MISSING_MS : COUNT_MS))
   }
 }

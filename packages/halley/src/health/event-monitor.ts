@@ -78,7 +78,7 @@ const FAILED_REQUESTS = [
 const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
 /** The trouble counters that no other event covers. */
-const OTHER_TROUBLE = (Object.keys(COUNTERS) as CounterName[]).filter(
+const OTHER_FAULT_COUNTERS = (Object.keys(COUNTERS) as CounterName[]).filter(
   (name) => TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
 )
 
@@ -98,8 +98,8 @@ export class EventMonitor {
   #counters: Snapshot['counters'] | undefined
   readonly #countersAtBegin = new Map<string, Snapshot['counters']>()
 
-  constructor(say: (event: UntimedEvent) => void) {
-    this.#log = say
+  constructor(log: (event: UntimedEvent) => void) {
+    this.#log = log
   }
 
   /** Current warnings for the operator: a sentence for each condition. */
@@ -118,7 +118,7 @@ export class EventMonitor {
     this.#checkGroups(snapshot, now)
     this.#checkClock(snapshot, now)
     this.#checkCopies(snapshot, now)
-    for (const name of OTHER_TROUBLE) this.#checkCounter(name, snapshot, now)
+    for (const name of OTHER_FAULT_COUNTERS) this.#checkCounter(name, snapshot, now)
     this.#counters = snapshot.counters
   }
 
@@ -148,7 +148,7 @@ export class EventMonitor {
     for (const id of [...left, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 
     const up = countUp(peers)
-    const say = (
+    const log = (
       event: string,
       ids: readonly string[],
       what: string,
@@ -159,9 +159,9 @@ export class EventMonitor {
       this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
     }
     // Nodes that are present at the first check are not reported as new.
-    if (this.#counters !== undefined) say('node-joined', joined, isRing ? 'new in the ring' : 'connected')
-    say('node-left', left, 'out of the ring for good')
-    say(
+    if (this.#counters !== undefined) log('node-joined', joined, isRing ? 'new in the ring' : 'connected')
+    log('node-left', left, 'out of the ring for good')
+    log(
       'node-down',
       down.map(({ id }) => id),
       'down',
@@ -173,7 +173,7 @@ export class EventMonitor {
           : 'Start it again, or do nothing: other nodes take its place'
       }
     )
-    say('node-up', back, `back after ${showDuration(awayMs)}`)
+    log('node-up', back, `back after ${showDuration(awayMs)}`)
   }
 
   #checkDisk({ disk }: Snapshot, now: Millis): void {
@@ -357,12 +357,12 @@ export class EventMonitor {
       this.#log(ends(condition.lastedMs))
     }
     if (!holds || !condition.isReported) return
-    const said = begins()
+    const entry = begins()
     // The numbers in the message may have changed.
-    if (said.level !== 'info') this.#warnings.set(name, said.message)
+    if (entry.level !== 'info') this.#warnings.set(name, entry.message)
     if (change !== 'begins') return
     this.#countersAtBegin.set(name, this.#counters ?? {})
-    this.#log(said)
+    this.#log(entry)
   }
 }
 

@@ -44,7 +44,7 @@ export class Health {
   readonly disk: DiskHealth
   readonly refusals: Refusals
   /** Adds a line to the log. */
-  readonly say: (event: UntimedEvent) => void
+  readonly log: (event: UntimedEvent) => void
   readonly #watch: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
@@ -58,13 +58,13 @@ export class Health {
   constructor(disk: DiskHealth, log: (event: LogEvent) => void) {
     this.disk = disk
     this.refusals = new Refusals(disk, steadyNow)
-    this.say = (said) => {
-      if (said.event === 'object-lost') this.#lost.add(String(said.details?.key))
-      log({ at: wallMs(), ...said })
+    this.log = (entry) => {
+      if (entry.event === 'object-lost') this.#lost.add(String(entry.details?.key))
+      log({ at: wallMs(), ...entry })
     }
-    this.#watch = new EventMonitor((said) => {
-      if (said.event.startsWith('node-')) this.#counts.changed(steadyNow())
-      this.say(said)
+    this.#watch = new EventMonitor((entry) => {
+      if (entry.event.startsWith('node-')) this.#counts.changed(steadyNow())
+      this.log(entry)
     })
   }
 

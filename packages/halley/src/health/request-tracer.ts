@@ -60,7 +60,7 @@ interface TracedRpc {
 }
 
 export class RequestTracer {
-  readonly #say: (event: UntimedEvent) => void
+  readonly #log: (event: UntimedEvent) => void
   /** Inputs that belong to followed requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
   /** RPCs that this node has sent for such requests, by node and id. */
@@ -71,8 +71,8 @@ export class RequestTracer {
   readonly #failed = new TokenBucket(FAILED)
   readonly #tracedByPeers = new TokenBucket(TRACED_BY_PEERS)
 
-  constructor(say: (event: UntimedEvent) => void) {
-    this.#say = say
+  constructor(log: (event: UntimedEvent) => void) {
+    this.#log = log
   }
 
   // ── clients of this node ──
@@ -93,7 +93,7 @@ export class RequestTracer {
     const failure = response.ok ? undefined : response.failure
     const isNetworkFailure = failure !== undefined && NETWORK_FAILURES.has(failure.code)
     if (isFollowed || (isNetworkFailure && this.#failed.take(steadyNow())))
-      this.#log(id, operationOf(request), since, failure)
+      this.#logStep(id, operationOf(request), since, failure)
   }
 
   // ── inputs of this node ──
@@ -146,13 +146,13 @@ export class RequestTracer {
     if (isWaitedFor(message)) return
     const served = this.#served.take(nameOf(to, message))
     if (served?.what === undefined) return
-    this.#log(served.request, `${served.what} for ${to}`, served.since, failureIn(message))
+    this.#logStep(served.request, `${served.what} for ${to}`, served.since, failureIn(message))
   }
 
-  #log(request: string, what: string, since: Millis, failure: Failure | undefined): void {
+  #logStep(request: string, what: string, since: Millis, failure: Failure | undefined): void {
     const ms = steadyNow() - since
     const outcome = failure === undefined ? 'answered' : `failed with ${failure.code}`
-    this.#say({
+    this.#log({
       level: failure === undefined ? 'info' : 'warn',
       event: 'request',
       message: `request ${request}: ${what}: ${outcome} after ${ms} ms`,

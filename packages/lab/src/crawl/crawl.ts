@@ -37,7 +37,7 @@ export interface CrawlOptions {
   /** The most nodes visited in total. */
   readonly limit: number
   /** Ends the crawl early. What was found until then is reported. */
-  readonly enough: AbortSignal
+  readonly stopEarly: AbortSignal
 }
 
 /** Concurrent visits, so that a slow node does not delay the others. */
@@ -52,10 +52,10 @@ interface CrawledNode {
   visit?: Visit
 }
 
-export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): Runner {
+export function crawlBy(walker: Walker, { rate, limit, stopEarly }: CrawlOptions): Runner {
   return async (_settings, _seed, recorder, signal) => {
     const found = new Map<string, CrawledNode>()
-    const hear = (contact: Contact, depth: number): void => {
+    const discover = (contact: Contact, depth: number): void => {
       if (found.size < limit && !found.has(contact.id)) {
         const one = { number: order.length, contact, depth }
         found.set(contact.id, one)
@@ -63,18 +63,18 @@ export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): 
       }
     }
     const order: CrawledNode[] = []
-    for (const contact of walker.start) hear(contact, 0)
-    const either = AbortSignal.any([signal, enough])
+    for (const contact of walker.start) discover(contact, 0)
+    const stopped = AbortSignal.any([signal, stopEarly])
     const running = new Set<Promise<void>>()
     const began = steadyMs()
     let visited = 0
     const visit = async (one: CrawledNode): Promise<void> => {
       const at = steadyMs() - began
-      const result = await walker.visit(one.contact, either)
+      const result = await walker.visit(one.contact, stopped)
       // An aborted visit is not a timeout: the node might still have replied.
-      if (either.aborted && result.ms === undefined) return
+      if (stopped.aborted && result.ms === undefined) return
       one.visit = result
-      for (const contact of result.contacts) hear(contact, one.depth + 1)
+      for (const contact of result.contacts) discover(contact, one.depth + 1)
       const { ms, requests, timeouts } = result
       const { id, addresses } = one.contact
       const ok = ms !== undefined
@@ -86,12 +86,12 @@ export function crawlBy(walker: Walker, { rate, limit, enough }: CrawlOptions): 
       })
       recorder.progress(++visited / (order.length + 1))
     }
-    for (let next = 0; !either.aborted; ) {
+    for (let next = 0; !stopped.aborted; ) {
       const one = order[next]
       if (one === undefined && running.size === 0) break
       const isDue = steadyMs() - began >= (1_000 * next) / rate
       if (one === undefined || !isDue || running.size >= CONCURRENCY)
-        await setTimeout(POLL_MS, undefined, { signal: either }).catch(() => {})
+        await setTimeout(POLL_MS, undefined, { signal: stopped }).catch(() => {})
       else {
         const work = visit(one).finally(() => running.delete(work))
         running.add(work)

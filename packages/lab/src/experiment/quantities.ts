@@ -100,8 +100,8 @@ function read(written: string, units: Units, usual: readonly string[]): Outcome<
   if (unit === '' && units === SHARES && number > 0 && number < 1)
     return { wrong: `it has no unit: write ${exact(100 * number)} %, or ${digits} % if that is meant` }
   const examples = usual.map((one) => `${digits}${one.startsWith('/') ? '' : ' '}${one}`)
-  if (unit === '') return { wrong: `it has no unit: write ${either(examples)}` }
-  return { wrong: `'${unit}' is not one of its units: write ${either(examples)}` }
+  if (unit === '') return { wrong: `it has no unit: write ${joinWithOr(examples)}` }
+  return { wrong: `'${unit}' is not one of its units: write ${joinWithOr(examples)}` }
 }
 
 /** 0.07 rather than 0.07 * 100 / 100 = 0.07000000000000001. */
@@ -116,6 +116,6 @@ export function showTime(ms: number): string {
 }
 
 /** `a, b or c` */
-export function either(words: readonly string[]): string {
+export function joinWithOr(words: readonly string[]): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`
 }

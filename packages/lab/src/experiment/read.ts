@@ -16,7 +16,7 @@ import {
   type YAMLMap
 } from 'yaml'
 import { findUnsupported, type Place } from './limits.ts'
-import { either, type Outcome, readAny } from './quantities.ts'
+import { joinWithOr, type Outcome, readAny } from './quantities.ts'
 import {
   EXCLUSIVE_FIELDS,
   FIELDS,
@@ -237,7 +237,7 @@ class Reader {
       const written = map === null ? 'empty' : `'${scalarText(map) ?? 'a list'}'`
       return this.#fault(
         this.#lineOf(map) || line,
-        `${what} is ${written}; it needs fields: ${either(allowed)}`
+        `${what} is ${written}; it needs fields: ${joinWithOr(allowed)}`
       )
     }
     const entries: Entry[] = []
@@ -287,7 +287,7 @@ class Reader {
     for (const rivals of EXCLUSIVE_FIELDS) {
       const both = rivals.filter((path) => layer.has(path))
       if (both.length > 1)
-        this.#fault(layer.get(both[1] as string)?.line ?? 0, `only one of ${either(both)} is allowed`)
+        this.#fault(layer.get(both[1] as string)?.line ?? 0, `only one of ${joinWithOr(both)} is allowed`)
     }
     return layer
   }
@@ -300,8 +300,8 @@ class Reader {
     )
     const hint =
       fitting.length > 0
-        ? `did you mean ${either(fitting.map(([name]) => `${name}: ${written}`))}?`
-        : `it has the fields ${either(childrenOf(fields, `${path}.`))}`
+        ? `did you mean ${joinWithOr(fitting.map(([name]) => `${name}: ${written}`))}?`
+        : `it has the fields ${joinWithOr(childrenOf(fields, `${path}.`))}`
     this.#fault(line, `${path} is '${written}', but it is a group of fields; ${hint}`)
   }
 
@@ -324,8 +324,9 @@ class Reader {
     const typed = allowed.filter((one) => isAlike(one, name)).map((one) => prefix + one)
     const elsewhere = [...fields.keys()].filter((one) => one.split('.').at(-1) === name)
     const below = [...called, ...elsewhere].filter((one) => prefix !== '' && one.startsWith(prefix))
-    const meant = [here, typed.slice(0, 1), below, elsewhere, called].find((paths) => paths.length > 0)
-    const hint = meant === undefined ? `there are ${either(allowed)}` : `did you mean ${either(meant)}?`
+    const intended = [here, typed.slice(0, 1), below, elsewhere, called].find((paths) => paths.length > 0)
+    const hint =
+      intended === undefined ? `there are ${joinWithOr(allowed)}` : `did you mean ${joinWithOr(intended)}?`
     this.#fault(line, `there is no field '${path}'; ${hint}`)
   }
 
@@ -344,9 +345,9 @@ class Reader {
     if (written.trim() === '') return refuse('empty', '')
     const outcome = field.read(written)
     if ('wrong' in outcome) {
-      const meant = valueCalled(path, written)
+      const intended = valueCalled(path, written)
       if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
-      return refuse(`'${written}'`, meant === undefined ? outcome.wrong : `did you mean ${meant}?`)
+      return refuse(`'${written}'`, intended === undefined ? outcome.wrong : `did you mean ${intended}?`)
     }
     return { value: isFile(field) ? resolve(dirname(this.#file), written) : outcome.value, written, line }
   }
@@ -496,14 +497,14 @@ class Reader {
       values.set(path, given === undefined ? usual : given.value)
       put(result, path.split('.'), values.get(path))
       if (given === undefined) continue
-      const [other = '', ...meant] = only ?? []
+      const [other = '', ...intended] = only ?? []
       const chosen = values.get(other) ?? around.get(other)?.value ?? ALL.get(other)?.fallback.value
-      if (only === undefined || meant.includes(String(chosen)) || this.#broken.has(other))
+      if (only === undefined || intended.includes(String(chosen)) || this.#broken.has(other))
         this.#idle.set(given, undefined)
       else if (!this.#idle.has(given))
         this.#idle.set(
           given,
-          `${path} has no meaning with ${other}: ${chosen}; it belongs to ${either(meant)}`
+          `${path} has no meaning with ${other}: ${chosen}; it belongs to ${joinWithOr(intended)}`
         )
     }
     this.#checkTimes(values, layer)
@@ -519,7 +520,7 @@ class Reader {
       const lengths = LENGTHS.map((name) => `${path}.${name}`)
       if (kind === 'none') continue
       if (lengths.every((one) => values.get(one) === undefined))
-        this.#fault(line, `${path} needs ${either(lengths)}`)
+        this.#fault(line, `${path} needs ${joinWithOr(lengths)}`)
       const needsShape = kind === 'weibull' || kind === 'pareto' || kind === 'lognormal'
       const shape = values.get(`${path}.shape`) as number | undefined
       if (needsShape && shape === undefined)
@@ -594,7 +595,7 @@ class Reader {
       const isWidth = /^(?:tolerance|error|margin|precision|accuracy|deviation)$/i.test(name)
       const hint = isWidth
         ? "did you mean 'within'?"
-        : `there are ${either([...BOUNDS, 'variant'])}, and one metric`
+        : `there are ${joinWithOr([...BOUNDS, 'variant'])}, and one metric`
       this.#fault(line, `'${name}' is not allowed here; ${hint}`)
     }
     const { name: metric, line } = about
@@ -611,15 +612,15 @@ class Reader {
         `${metric} is '${text}'; allowed: 1.9 within 3 %, above 95 %, below 2 s, between 1 s and 2 s (${range.wrong})`
       )
     const chosen = this.#text(entries.find(({ name }) => name === 'variant'))
-    const meant = variants.filter(
+    const intended = variants.filter(
       ({ name }) => chosen?.split(/\s+/).every((word) => name.split(' ').includes(word)) ?? true
     )
-    if (meant.length === 0)
+    if (intended.length === 0)
       return this.#fault(
         line,
-        `there is no variant '${chosen}'; there are ${either(variants.map(({ name }) => name))}`
+        `there is no variant '${chosen}'; there are ${joinWithOr(variants.map(({ name }) => name))}`
       )
-    return { metric, variants: meant.map(({ name }) => name), ...range.value, text, line }
+    return { metric, variants: intended.map(({ name }) => name), ...range.value, text, line }
   }
 
   /** A single value, or the two of `between: [1 s, 2 s]`. */

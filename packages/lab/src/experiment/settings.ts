@@ -1,7 +1,7 @@
 // The schema of an experiment file: a table of the fields that describe the network and its workload. The parser's error messages and the
 // list in docs/lab.md come from this table. A run's settings are its values, with defaults filled in and sweeps resolved.
 import {
-  either,
+  joinWithOr,
   type Outcome,
   readCount,
   readNumber,
@@ -122,7 +122,7 @@ function choice<const T extends string>(
     const found = values.find((one) => joined(one) === joined(written))
     return found === undefined ? { wrong: '' } : { value: found }
   }
-  return field<T>(text, either(values), read, value, more)
+  return field<T>(text, joinWithOr(values), read, value, more)
 }
 
 function yesNo(value: boolean, text: string, more?: More<boolean>): Field<boolean> {

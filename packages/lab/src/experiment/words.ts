@@ -144,8 +144,8 @@ export function metricCalled(word: string): string | undefined {
   const [, percentile] =
     /^(?:p|percentile)?\s*(\d\d?(?:\.\d+)?)(?:th|st|nd|rd|%|percentile)*$/i.exec(statistic) ?? []
   const known = Object.keys(STATISTICS).find((name) => isIn(STATISTICS[name], statistic))
-  const meant = percentile === undefined ? known : `p${percentile}`
-  return meant === undefined ? undefined : `${quantity}.${meant}`
+  const intended = percentile === undefined ? known : `p${percentile}`
+  return intended === undefined ? undefined : `${quantity}.${intended}`
 }
 
 /** The fields or sections for a synonym. */

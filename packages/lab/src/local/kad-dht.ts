@@ -35,7 +35,7 @@ interface Internals {
     getMany(key: Uint8Array, options: object): AsyncIterable<QueryEvent>
   }
   readonly rpc: {
-    readonly handlers: { [name in 'FIND_NODE' | 'GET_VALUE']: { handle(...words: unknown[]): unknown } }
+    readonly handlers: { [name in 'FIND_NODE' | 'GET_VALUE']: { handle(...args: unknown[]): unknown } }
   }
 }
 
@@ -90,9 +90,9 @@ export async function startKadDht(
   let served = 0
   for (const handler of [rpc.handlers.FIND_NODE, rpc.handlers.GET_VALUE]) {
     const handle = handler.handle.bind(handler)
-    handler.handle = (...words) => {
+    handler.handle = (...args) => {
       served++
-      return handle(...words)
+      return handle(...args)
     }
   }
   const lookUp = (key: Uint8Array, until: readonly string[], signal: AbortSignal): Promise<Outcome> => {

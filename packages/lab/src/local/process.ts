@@ -50,7 +50,7 @@ let folder = ''
 let seed = 0
 let latency: Latency
 let placed = 0
-let isApart = false
+let isPartitioned = false
 let jitter = createPrng('jitter')
 
 const functions = {
@@ -88,7 +88,7 @@ const functions = {
   },
   /** Turns on the latency emulation. It is off at first, so that the initial nodes join quickly. */
   addLatency: async (): Promise<void> => {
-    isApart = true
+    isPartitioned = true
   },
   /** Starts a node, and joins through its contacts. Returns its addresses, or undefined if no contact answered. */
   start: async (
@@ -154,7 +154,7 @@ function nodeOf(number: number): RealNode {
 
 function delayMs(from: string, to: string): number {
   const [a, b] = [known.get(from), known.get(to)]
-  if (!isApart || a === undefined || b === undefined) return 0
+  if (!isPartitioned || a === undefined || b === undefined) return 0
   const roundTrip = latency.roundTrip(a.number, b.number)
   const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
   return usual + resending(settings.loss, roundTrip, jitter)

@@ -122,13 +122,13 @@ class Run {
     const inOrder = [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]
     const [founder, ...others] = inOrder
     if (founder === undefined) return
-    await this.#come(founder)
+    await this.#arrive(founder)
     for (const again of [false, true])
       for (let at = 0; at < others.length; at += JOINING) {
         this.#signal.throwIfAborted()
         const some = others.slice(at, at + JOINING)
         await Promise.all(
-          some.map((node) => (again ? this.#processes.of('refreshTable', node) : this.#come(node)))
+          some.map((node) => (again ? this.#processes.of('refreshTable', node) : this.#arrive(node)))
         )
       }
     await this.#store()
@@ -196,7 +196,7 @@ class Run {
           this.#before.set(node, await this.#processes.of('accountOf', node))
         return
       case 'come':
-        return this.#move(act.node, () => this.#come(act.node))
+        return this.#move(act.node, () => this.#arrive(act.node))
       case 'leave':
         return this.#move(act.node, () => this.#leave(act.node))
       case 'ask':
@@ -210,7 +210,7 @@ class Run {
     return move
   }
 
-  async #come(node: number): Promise<void> {
+  async #arrive(node: number): Promise<void> {
     const { id } = await identityOf(this.#seed, node)
     const incarnation = (this.#incarnations.get(node) ?? 0) + 1
     const isOpen = !this.#script.isHidden(node)
@@ -255,17 +255,17 @@ class Run {
   }
 
   async #ask(act: ScriptStep & { type: 'ask' }): Promise<void> {
-    const asker = this.#online.get(act.from)
-    if (asker === undefined) return
+    const requester = this.#online.get(act.from)
+    if (requester === undefined) return
     const lookup = this.#measured
     if (act.isMeasured) this.#measured++
     const at = steadyMs() - this.#beganAt
     const result =
       this.#settings.depth === 'nodes' && act.kind !== 'lookup'
-        ? await this.#request(asker, act)
-        : await this.#lookUp(asker, act)
+        ? await this.#request(requester, act)
+        : await this.#lookUp(requester, act)
     // A request is not recorded if its node left in the meantime.
-    if (result === undefined || !act.isMeasured || this.#online.get(act.from) !== asker) return
+    if (result === undefined || !act.isMeasured || this.#online.get(act.from) !== requester) return
     const { error, ms, ...rest } = result
     const ok = error === undefined
     const { failed } = this.#phase.workload
@@ -279,7 +279,7 @@ class Run {
   }
 
   /** Looks up a key, or the holders of an object. */
-  async #lookUp(asker: Online, act: ScriptStep & { type: 'ask' }): Promise<Result | undefined> {
+  async #lookUp(requester: Online, act: ScriptStep & { type: 'ask' }): Promise<Result | undefined> {
     const { overlay } = this.#settings
     const { workload } = this.#phase
     const name = act.kind === 'lookup' ? undefined : this.#keyOf(act.object)
@@ -294,7 +294,7 @@ class Run {
     }
     const aims = aimsNow(workload.success === 'nearest' ? 1 : overlay.replicas)
     const isForOne = overlay.end === 'reached' && workload.success !== 'all'
-    const isThere = aims.includes(asker)
+    const isThere = aims.includes(requester)
     const until = isForOne ? aims.map(({ id }) => id) : []
     const request: Request =
       name === undefined ? { kind: 'lookup', key, until } : { kind: 'get', key: name, isForOne }
@@ -307,7 +307,7 @@ class Run {
     )
     const depths = aims.flatMap(({ id }) => answered.get(id) ?? [])
     const isFound = (one: Online | undefined): boolean =>
-      one !== undefined && (one === asker || answered.has(one.id))
+      one !== undefined && (one === requester || answered.has(one.id))
     const right = isForOne ? aims : aimsNow(overlay.replicas)
     const found = right.filter(isFound).length
     const isRight = { any: found > 0, nearest: isFound(right[0]), all: found === right.length }
@@ -325,7 +325,7 @@ class Run {
   }
 
   async #request(
-    asker: Online,
+    requester: Online,
     { from, kind, object }: ScriptStep & { type: 'ask'; kind: 'get' | 'put' }
   ): Promise<Result | undefined> {
     const key = this.#keyOf(object)
@@ -344,8 +344,8 @@ class Run {
     const unknown = { requests: Number.NaN, timeouts: Number.NaN, found: 0, wanted: 0, holders: Number.NaN }
     const position = positionOf(key)
     // For a get that cannot change the object, the client's node reads the replicas itself.
-    const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(asker)
-    const hops = isHome && (coordinator ?? asker.id) === asker.id ? 0 : 1
+    const isHome = this.#nearest(position, this.#settings.quorum.n ?? DEFAULT_QUORUM.n).includes(requester)
+    const hops = isHome && (coordinator ?? requester.id) === requester.id ? 0 : 1
     const others = [...this.#online].filter(([, { id }]) => named.includes(id))
     const trips = others.map(([node]) => this.#latency.roundTrip(from, node))
     return {

@@ -190,7 +190,7 @@ class Run {
     // Nodes behind NAT join last, because they need a reachable node to dial.
     const isHidden = (node: number): boolean => this.#script.isHidden(node)
     for (const node of [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]) {
-      this.#come(node)
+      this.#arrive(node)
       await this.#pass(agenda.now + JOIN_EVERY_MS)
     }
     await this.#pass(agenda.now + REST_MS)
@@ -231,7 +231,7 @@ class Run {
         for (const node of this.#online) this.#since.set(node, this.#world.agenda.now)
         return
       case 'come':
-        return this.#come(act.node)
+        return this.#arrive(act.node)
       case 'leave':
         if (this.#isMeasuring) {
           this.#report(act.node)
@@ -245,7 +245,7 @@ class Run {
     }
   }
 
-  #come(node: number): void {
+  #arrive(node: number): void {
     for (; this.#placed <= node; this.#placed++) this.#latency.add()
     const world = this.#world
     const others = [...this.#online].filter((other) => !this.#script.isHidden(other))
@@ -284,10 +284,10 @@ class Run {
       if (isMeasured && this.#online.has(from)) this.#record(operation, response)
     }
     const caller = { answered: end, broken: () => end() }
-    const said = { caller: { id: nameOf(from), address: addressOf(nameOf(from)) } }
+    const origin = { caller: { id: nameOf(from), address: addressOf(nameOf(from)) } }
     // All events that the request causes are attributed to it.
     agenda.cause = operation
-    this.#world.ask(nameOf(from), 'user', this.#requestFor(kind, object), caller, said)
+    this.#world.ask(nameOf(from), 'user', this.#requestFor(kind, object), caller, origin)
     agenda.cause = undefined
     agenda.after(timeout, () => end())
   }
@@ -320,7 +320,7 @@ class Run {
       case 'received': {
         const work = this.#workOf(event.node)
         work.receivedBytes += this.#sizeOf(event.message)
-        if (isQuestion(event.message)) work.served++
+        if (isRpcRequest(event.message)) work.served++
         else this.#answered(event.from, event.message)
         return
       }
@@ -328,7 +328,7 @@ class Run {
         const operation = this.#operationOf(event.message)
         if (operation === undefined || !operation.open.delete(event.message.id)) return
         operation.timeouts++
-        this.#tell(operation, event.node)
+        this.#recordStep(operation, event.node)
         return
       }
       case 'stored': {
@@ -361,7 +361,7 @@ class Run {
   /** The user request on whose behalf this RPC is sent. */
   #operationOf(message: Message): Operation | undefined {
     const operation = this.#world.agenda.cause as Operation | undefined
-    if (operation === undefined || operation.isOver || !isQuestion(message)) return undefined
+    if (operation === undefined || operation.isOver || !isRpcRequest(message)) return undefined
     const key = message.type === 'request' ? message.request.key : message.key
     return key === operation.key ? operation : undefined
   }
@@ -371,11 +371,11 @@ class Run {
     const sentAt = operation?.open.get(id)
     if (operation === undefined || operation.isOver || sentAt === undefined) return
     operation.open.delete(id)
-    this.#tell(operation, from, this.#world.agenda.now - sentAt)
+    this.#recordStep(operation, from, this.#world.agenda.now - sentAt)
   }
 
   /** Records a step for `halley lab why`. */
-  #tell({ number }: Operation, to: NodeId, ms?: number): void {
+  #recordStep({ number }: Operation, to: NodeId, ms?: number): void {
     if (number === undefined) return
     const at = this.#world.agenda.now - this.#beganAt
     const took = ms === undefined ? {} : { ms }
@@ -500,7 +500,7 @@ class Run {
   }
 }
 
-function isQuestion(message: Message): message is RpcRequest {
+function isRpcRequest(message: Message): message is RpcRequest {
   return (
     message.type === 'request' ||
     ((message.type === 'read' || message.type === 'write') && message.background !== true)

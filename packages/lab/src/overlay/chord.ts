@@ -117,15 +117,15 @@ export class ChordTables implements Tables {
     if (predecessor >= 0 && !isThere(predecessor)) this.#predecessors[node] = -1
   }
 
-  /** Chord's stabilize: the node adopts its successor's list. @param isTold whether the successor may adopt the node as its predecessor */
-  stabilize(node: number, successor: number, isTold: boolean): void {
+  /** Chord's stabilize: the node adopts its successor's list. @param isNotified whether the successor may adopt the node as its predecessor */
+  stabilize(node: number, successor: number, isNotified: boolean): void {
     const own = this.#own[node] as number
     const position = this.#own[successor] as number
     const between = this.#predecessors[successor] as number
-    const isNews = between >= 0 && before(between, own) > 0 && before(between, own) < before(position, own)
-    const told = [...(isNews ? [between] : NONE), position, ...(this.#successors[successor] as number[])]
-    this.#successors[node] = [...new Set(told)].filter((one) => one !== own).slice(0, this.#many)
-    if (isTold && (between < 0 || before(position, own) < before(position, between)))
+    const isNew = between >= 0 && before(between, own) > 0 && before(between, own) < before(position, own)
+    const candidates = [...(isNew ? [between] : NONE), position, ...(this.#successors[successor] as number[])]
+    this.#successors[node] = [...new Set(candidates)].filter((one) => one !== own).slice(0, this.#many)
+    if (isNotified && (between < 0 || before(position, own) < before(position, between)))
       this.#predecessors[successor] = own
     this.#list(node)
   }

@@ -209,7 +209,7 @@ export class Lookup {
   }
 
   /** Adds a candidate to a path, unless another path has it: paths are disjoint. */
-  hear(path: number, distance: number, depth: number): boolean {
+  addCandidate(path: number, distance: number, depth: number): boolean {
     const { paths } = this
     if (paths.length > 1) for (const other of paths) if (other.has(distance)) return false
     return (paths[path] as Shortlist).add(distance, depth)
@@ -261,7 +261,7 @@ export class Lookup {
     return true
   }
 
-  hasHeardOf(distance: number): boolean {
+  hasCandidate(distance: number): boolean {
     return this.paths.some((path) => path.has(distance))
   }
 }

@@ -33,7 +33,7 @@ import { type Tables, XorTables } from './tables.ts'
 const ANSWER = 0 // the request
 const TIMEOUT = 1 // the request
 const LEAVE = 2 // the node
-const COME = 3 // the node
+const ARRIVE = 3 // the node
 const WORK = 4 // the phase
 const REFRESH = 5 // the node
 const PHASE = 6 // the phase
@@ -252,8 +252,8 @@ export class Simulation {
         return this.#onTimeout(argument)
       case LEAVE:
         return this.#leavesAt[argument] === this.#queue.now ? this.#leave(argument) : undefined
-      case COME:
-        return this.#come(argument)
+      case ARRIVE:
+        return this.#arrive(argument)
       case WORK:
         return this.#work(argument)
       case REFRESH:
@@ -316,7 +316,7 @@ export class Simulation {
       this.#trace = readTrace(churn.trace)
       for (const node of this.#trace.keys()) {
         this.#create()
-        this.#comeAgain(node)
+        this.#rejoin(node)
       }
       return
     }
@@ -326,7 +326,7 @@ export class Simulation {
       if (isOnline) {
         this.#first.push(node)
         this.#leavesAt[node] = left
-      } else this.#queue.add(left, COME, node)
+      } else this.#queue.add(left, ARRIVE, node)
     }
   }
 
@@ -356,7 +356,7 @@ export class Simulation {
     const first = this.#first
     if (overlay.tables === 'joined' && this.#xor !== undefined) {
       const begin = end - JOIN_GAP_MS * first.length
-      for (const [at, node] of first.entries()) this.#queue.add(begin + at * JOIN_GAP_MS, COME, node)
+      for (const [at, node] of first.entries()) this.#queue.add(begin + at * JOIN_GAP_MS, ARRIVE, node)
       return begin
     }
     const listed = first
@@ -407,7 +407,7 @@ export class Simulation {
     if (this.#answersForKeys(node)) this.#living.add(this.#positions[node] as number)
   }
 
-  #come(node: number): void {
+  #arrive(node: number): void {
     const { now } = this.#queue
     const next = this.#trace?.[node]?.shift()
     if (next !== undefined) this.#leavesAt[node] = next.to
@@ -454,15 +454,15 @@ export class Simulation {
     if (this.#trace !== undefined) {
       const trace = this.#trace as Session[][]
       trace[next] = trace[node] as Session[]
-      this.#comeAgain(next)
-    } else this.#queue.add(this.#queue.now + (this.#absence?.(this.#random.churn) ?? 0), COME, next)
+      this.#rejoin(next)
+    } else this.#queue.add(this.#queue.now + (this.#absence?.(this.#random.churn) ?? 0), ARRIVE, next)
   }
 
   /** Schedules the next session of a trace. */
-  #comeAgain(node: number): void {
+  #rejoin(node: number): void {
     const next = this.#trace?.[node]?.[0]
     if (next === undefined) return
-    if (next.from > 0) this.#queue.add(next.from, COME, node)
+    if (next.from > 0) this.#queue.add(next.from, ARRIVE, node)
     else {
       this.#first.push(node)
       this.#leavesAt[node] = next.to
@@ -506,7 +506,7 @@ export class Simulation {
     const many = Math.round(phase.failures * this.#online.length)
     for (let count = 0; count < many; count++) this.#leave(this.#random.churn.pick(this.#online), true)
     const coming = Math.round(phase.joins * this.#online.length)
-    for (let count = 0; count < coming; count++) this.#queue.add(now, COME, this.#create())
+    for (let count = 0; count < coming; count++) this.#queue.add(now, ARRIVE, this.#create())
     // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
     this.#isMeasuring = phase.measured
     this.#choose = createPopularity(this.#objects.length, phase.workload.popularity)
@@ -635,7 +635,7 @@ export class Simulation {
         found[at] = position
       }
       const position = found[at] as number
-      if (position !== own) lookup.hear(at % paths, lookup.distanceOf(position), 1)
+      if (position !== own) lookup.addCandidate(at % paths, lookup.distanceOf(position), 1)
     }
     for (let path = 0; path < paths && lookup.isRunning; path++) this.#continuePath(lookup, path)
   }
@@ -919,7 +919,7 @@ export class Simulation {
     }
     if (lookup.object >= 0) lookup.asked.push(to)
     if (this.#isPassedOn(lookup)) {
-      this.#tell(lookup, to, now - sentAt, 0, 0)
+      this.#recordStep(lookup, to, now - sentAt, 0, 0)
       lookup.at = to
       lookup.depth = depth
       lookup.tried.length = 0
@@ -930,7 +930,7 @@ export class Simulation {
     const path = lookup.paths[number] as Shortlist
     path.end(distance, true)
     if (overlay.parallel === 'first' && round < path.round && lookup.answerer !== to) {
-      this.#tell(lookup, to, now - sentAt, size, 0)
+      this.#recordStep(lookup, to, now - sentAt, size, 0)
       return this.#continuePath(lookup, number)
     }
     path.round++
@@ -942,11 +942,11 @@ export class Simulation {
       const named = found[at] as number
       if (named === own) continue
       const away = lookup.distanceOf(named)
-      if (!path.isOpen || !lookup.hear(number, away, depth + 1)) continue
+      if (!path.isOpen || !lookup.addCandidate(number, away, depth + 1)) continue
       news++
       if (away < best) nearer++
     }
-    this.#tell(lookup, to, now - sentAt, size, nearer)
+    this.#recordStep(lookup, to, now - sentAt, size, nearer)
     if (overlay.learn === 'heard') for (const named of found.slice(0, size)) this.#meet(from, named)
     if (this.#isAdverse[to] && this.#settings.adversaries.answer === 'forged') this.#endPath(lookup, path)
     else if (lookup.hops >= 0 && this.#endsWhenReached(lookup)) this.#end(lookup)
@@ -971,7 +971,7 @@ export class Simulation {
     if (where === NEWS) this.#askNeighbour(from)
     if (lookup === undefined || !lookup.isRunning || lookup.generation !== generation) return
     lookup.timeouts++
-    this.#tell(lookup, to, undefined, 0, 0)
+    this.#recordStep(lookup, to, undefined, 0, 0)
     const isLate = this.#queue.now - lookup.startedAt > this.#phase.workload.timeout
     if (this.#isPassedOn(lookup)) {
       lookup.tried.push(position)
@@ -985,7 +985,7 @@ export class Simulation {
   }
 
   /** Records a step for `halley lab why`. */
-  #tell(lookup: Lookup, to: number, ms: number | undefined, named: number, nearer: number): void {
+  #recordStep(lookup: Lookup, to: number, ms: number | undefined, named: number, nearer: number): void {
     if (this.#recorder.step === undefined || lookup.number < 0) return
     const id = hex(this.#positions[to] as number)
     this.#recorder.step({
@@ -1027,8 +1027,8 @@ export class Simulation {
   #store(lookup: Lookup): void {
     const object = this.#objects[lookup.object]
     if (object === undefined) return
-    const isLasting = this.#phase.churn.identity === 'same'
-    const holders = new Set(object.holders.filter((node) => isLasting || this.#isOnline[node]))
+    const keepsIdentity = this.#phase.churn.identity === 'same'
+    const holders = new Set(object.holders.filter((node) => keepsIdentity || this.#isOnline[node]))
     // The storing node may itself be one of the nearest.
     const own = this.#answersForKeys(lookup.from) ? [this.#positions[lookup.from] as number] : []
     const { replicas } = this.#settings.overlay
@@ -1117,7 +1117,7 @@ export class Simulation {
     return this.#wantedNow(lookup).map((distance) => {
       const node = this.#directory.find(lookup.positionAt(distance))
       const isFound = node === lookup.at || result.has(distance) || lookup.hasAnswered(distance)
-      return { node, isFound, isNamed: isFound || lookup.hasHeardOf(distance) }
+      return { node, isFound, isNamed: isFound || lookup.hasCandidate(distance) }
     })
   }
 

@@ -166,9 +166,9 @@ export function metricFault(name: string): string | undefined {
   const isKnown = Object.hasOwn(OF_LOOKUPS, quantity) || (Object.hasOwn(OF_NODES, quantity) && bare === name)
   const isCounted = COUNTED.includes(quantity)
   if (isKnown && STATISTIC.test(statistic) && (isCounted || !statistic.startsWith('share'))) return undefined
-  const meant = metricCalled(name)
-  if (meant !== undefined && meant !== name && metricFault(meant) === undefined)
-    return `there is no metric ${name}; did you mean ${meant}?`
+  const intended = metricCalled(name)
+  if (intended !== undefined && intended !== name && metricFault(intended) === undefined)
+    return `there is no metric ${name}; did you mean ${intended}?`
   if (isKnown)
     return `${quantity} needs a statistic: ${quantity}.mean, .min, .max, .sd, a percentile such as ${quantity}.p99${
       isCounted ? `, or the share with a number such as ${quantity}.share3` : ''

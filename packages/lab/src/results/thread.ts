@@ -17,17 +17,17 @@ let stop = new AbortController()
 parentPort?.on('message', async (task: Task | null) => {
   if (task === null) return stop.abort()
   stop = new AbortController()
-  const say = (message: Message) => parentPort?.postMessage(message)
+  const post = (message: Message) => parentPort?.postMessage(message)
   let last = 0
   const progress = (share: number) => {
     if (steadyMs() - last < SHARES_MS) return
     last = steadyMs()
-    say({ share })
+    post({ share })
   }
   try {
     const runner = await runnerFor(task.settings, 'sim')
-    say({ finished: await execute(task, runner, stop.signal, progress) })
+    post({ finished: await execute(task, runner, stop.signal, progress) })
   } catch (error) {
-    say({ error })
+    post({ error })
   }
 })

@@ -39,7 +39,7 @@ export async function runOnThreads(
 function runOn(worker: Worker, task: Task, watcher: Watcher, stopped: AbortSignal): Promise<Finished> {
   const { promise, resolve, reject } = Promise.withResolvers<Finished>()
   const fail = (error: unknown) => reject(stopped.aborted ? stopped.reason : failureOf(task, error))
-  const hear = (message: Message) => {
+  const onMessage = (message: Message) => {
     if ('share' in message) watcher.progress(task, message.share)
     else if ('finished' in message) resolve(message.finished)
     else fail(message.error)
@@ -47,10 +47,10 @@ function runOn(worker: Worker, task: Task, watcher: Watcher, stopped: AbortSigna
   // Terminating a thread in the middle of compression would crash the process, so the thread is asked to stop instead.
   const stop = () => worker.postMessage(null)
   stopped.addEventListener('abort', stop)
-  worker.on('message', hear).on('error', fail)
+  worker.on('message', onMessage).on('error', fail)
   worker.postMessage(task)
   return promise.finally(() => {
     stopped.removeEventListener('abort', stop)
-    worker.off('message', hear).off('error', fail)
+    worker.off('message', onMessage).off('error', fail)
   })
 }

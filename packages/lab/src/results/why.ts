@@ -106,17 +106,17 @@ export function explainLookup({ number, row, steps, wanted, isOneEnough }: Looku
   const end = ok
     ? `It succeeded after ${time(ms)}, ${plural(row.hops, 'hop')} away, with ${requests}.`
     : `It failed after ${time(ms)}, with ${requests}${error === undefined ? '' : `: ${error}`}.`
-  const told = steps
+  const shownSteps = steps
     .slice(0, MAX_STEPS)
     .map((step) => `  ${time(step.at - at).padStart(9)}  ${sentence(step)}`)
-  const untold = steps.length - told.length
+  const omitted = steps.length - shownSteps.length
   return [
     `Lookup ${number} (${row.variant}, seed ${row.seed}): ${time(at)} after the start, node ${from} ${aim[kind]} ${short(key)}.`,
     end,
     '',
-    ...(told.length > 0 ? ['The answers to its requests, timed from its start:', ...told] : []),
-    ...(untold > 0 ? [`  ${plural(untold, 'more request')}.`] : []),
-    ...(told.length > 0 ? [''] : []),
+    ...(shownSteps.length > 0 ? ['The answers to its requests, timed from its start:', ...shownSteps] : []),
+    ...(omitted > 0 ? [`  ${plural(omitted, 'more request')}.`] : []),
+    ...(shownSteps.length > 0 ? [''] : []),
     ...truth(wanted, steps, isOneEnough && ok)
   ].join('\n')
 }

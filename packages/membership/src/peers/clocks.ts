@@ -8,7 +8,7 @@
 import type { Millis, NodeId } from '@halley/model'
 
 /** Clocks that differ by less than this agree. Most machines are right to the second, and some are never corrected. */
-const CLOCKS_APART_MS = 60_000
+const MAX_CLOCK_SKEW_MS = 60_000
 
 export class PeerClocks {
   /** For each peer: its wall clock minus this node's monotonic clock. */
@@ -31,14 +31,14 @@ export class PeerClocks {
   /** By how much the clock that most nodes agree on is ahead of this node's. 0 if that is less than a minute, or not known. */
   aheadBy(now: Millis, wall: Millis): Millis {
     const own = wall - now
-    if (own > this.#own + CLOCKS_APART_MS) {
+    if (own > this.#own + MAX_CLOCK_SKEW_MS) {
       this.#ahead.clear()
       this.#agreed = undefined
     }
     this.#own = own
     if (this.#agreed === undefined) return 0
     const ahead = Math.round(this.#agreed - own)
-    return Math.abs(ahead) < CLOCKS_APART_MS ? 0 : ahead
+    return Math.abs(ahead) < MAX_CLOCK_SKEW_MS ? 0 : ahead
   }
 
   /** Takes the median of the largest group of peers whose clocks agree, if these are a majority of all nodes. */
@@ -46,7 +46,7 @@ export class PeerClocks {
     const sorted = [...this.#ahead.values()].sort((a, b) => a - b)
     let [from, best] = [0, [0, 0]]
     for (const [to, ahead] of sorted.entries()) {
-      while (ahead - (sorted[from] as Millis) > CLOCKS_APART_MS) from++
+      while (ahead - (sorted[from] as Millis) > MAX_CLOCK_SKEW_MS) from++
       if (to + 1 - from > (best[1] as number) - (best[0] as number)) best = [from, to + 1]
     }
     const group = sorted.slice(...best)

@@ -33,7 +33,7 @@ export class Departure {
   readonly #emit: (effect: DepartureEffect) => void
   /** Requests of operators that are answered when the node is gone. */
   readonly #requests: number[] = []
-  #lookAt: Millis | undefined
+  #recheckAt: Millis | undefined
   #recheckMs = RECHECK_MS
 
   constructor(emit: (effect: DepartureEffect) => void) {
@@ -64,7 +64,7 @@ export class Departure {
   announced(now: Millis): void {
     if (this.phase !== 'telling') return
     this.phase = 'moving'
-    this.#lookAt = now
+    this.#recheckAt = now
     this.tick(now)
   }
 
@@ -75,18 +75,20 @@ export class Departure {
     this.left = left
     if (this.phase !== 'moving' || left > 0) return
     this.phase = 'gone'
-    this.#lookAt = undefined
+    this.#recheckAt = undefined
     for (const id of this.#requests.splice(0)) this.#emit({ type: 'membership.departed', id })
     this.#emit({ type: 'membership.gone' })
   }
 
   deadline(): Deadline | undefined {
-    return this.#lookAt === undefined ? undefined : { at: this.#lookAt, reason: 'see what is left here' }
+    return this.#recheckAt === undefined
+      ? undefined
+      : { at: this.#recheckAt, reason: 'see what is left here' }
   }
 
   tick(now: Millis): void {
-    if (this.#lookAt === undefined || now < this.#lookAt) return
-    this.#lookAt = now + this.#recheckMs
+    if (this.#recheckAt === undefined || now < this.#recheckAt) return
+    this.#recheckAt = now + this.#recheckMs
     this.#emit({ type: 'vacate' })
   }
 }

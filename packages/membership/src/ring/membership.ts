@@ -117,7 +117,7 @@ export class Membership {
     this.#gossip.begin(seeds, now)
     if (own !== known) this.#announce(own)
     if (own.status === 'left') this.#departure.begin('telling')
-    for (const member of this.#members.joined()) this.#tellAddresses(member)
+    for (const member of this.#members.joined()) this.#emitAddresses(member)
     this.#makeRing()
   }
 
@@ -231,21 +231,21 @@ export class Membership {
   // ── what changes the members ──
 
   #learn(members: readonly Member[]): void {
-    let isNews = false
+    let hasChanged = false
     for (const member of members) {
       if (!this.#members.merge(member)) continue
-      isNews = true
-      if (member.id === this.#init.self) this.#heardOfSelf(member)
-      else this.#tellAddresses(member)
+      hasChanged = true
+      if (member.id === this.#init.self) this.#mergeOwnRecord(member)
+      else this.#emitAddresses(member)
     }
-    if (!isNews) return
+    if (!hasChanged) return
     this.counts.add('gossipNews')
     this.#save()
     this.#makeRing()
   }
 
   /** Another node has a newer record of this one, which has replaced the local one. If it is wrong, it is corrected. */
-  #heardOfSelf(heard: Member): void {
+  #mergeOwnRecord(heard: Member): void {
     this.#isOwnDurable = false
     const corrected = this.#own === undefined ? undefined : correctedRecord(this.#own, heard)
     this.#own = corrected ?? heard
@@ -267,7 +267,7 @@ export class Membership {
     this.#save()
   }
 
-  #tellAddresses({ id, status, addresses }: Member): void {
+  #emitAddresses({ id, status, addresses }: Member): void {
     if (status === 'joined' && addresses.length > 0 && id !== this.#init.self)
       this.#init.emit({ type: 'peer.addresses', peer: id, addresses })
   }

@@ -45,8 +45,8 @@ export function leftRecord({ id, stamp, weight }: Member): Member {
  * The node has received a record of itself that is newer than its own, perhaps from a time that its disk has lost. Returns a still newer
  * record that restates its profile. Undefined if an operator has removed the node: a removal stands.
  */
-export function correctedRecord(own: Member, heard: Member): Member | undefined {
-  return heard.status === 'left' ? undefined : { ...own, stamp: heard.stamp + 1 }
+export function correctedRecord(own: Member, received: Member): Member | undefined {
+  return received.status === 'left' ? undefined : { ...own, stamp: received.stamp + 1 }
 }
 
 /** The failure to answer with if `member` cannot leave. */

@@ -25,7 +25,7 @@ export function mergeTimers(versions: readonly Pick<Sibling, 'timers'>[]): reado
 }
 
 /** The tolerated clock skew between coordinators. */
-const CLOCKS_APART_MS = 60_000
+const MAX_CLOCK_SKEW_MS = 60_000
 
 /**
  * Corrects timers after the clocks were set back. Versions from before that seem to come from the future, and their repeating timers would
@@ -33,11 +33,11 @@ const CLOCKS_APART_MS = 60_000
  * exception is a timer whose first tick was already that far away when the version was written.
  */
 export function correctForClockRollback(versions: readonly Sibling[], now: Millis): readonly Sibling[] {
-  if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + CLOCKS_APART_MS))
+  if (!versions.some(({ writtenAt, timers }) => timers !== undefined && writtenAt > now + MAX_CLOCK_SKEW_MS))
     return versions
   return versions.map((version) => {
     const { writtenAt, timers } = version
-    if (timers === undefined || writtenAt <= now + CLOCKS_APART_MS) return version
+    if (timers === undefined || writtenAt <= now + MAX_CLOCK_SKEW_MS) return version
     const isLate = ({ due, every = 0, on }: Timer): boolean => {
       const longest = every + every / 10
       return on === 'primary' && due - now > longest && due - writtenAt <= longest

@@ -21,15 +21,15 @@ export function packLocal(born: string, local: EncodedValue | null, ticks: Ticks
 }
 
 /** The state, or null if it does not belong to one of these lives. Siblings that were created concurrently have different lives. */
-export function unpackLocal(lives: readonly string[], packed: Uint8Array | null): EncodedValue | null {
-  if (packed === null || !belongs(lives, packed)) return null
+export function unpackLocal(incarnations: readonly string[], packed: Uint8Array | null): EncodedValue | null {
+  if (packed === null || !belongs(incarnations, packed)) return null
   const { end } = readTicks(packed)
   return end < packed.length ? packed.subarray(end) : null
 }
 
 /** The ticks that have run, if they belong to one of these lives. */
-export function unpackTicks(lives: readonly string[], packed: Uint8Array | null): Ticks {
-  return packed === null || !belongs(lives, packed) ? NO_TICKS : readTicks(packed).ticks
+export function unpackTicks(incarnations: readonly string[], packed: Uint8Array | null): Ticks {
+  return packed === null || !belongs(incarnations, packed) ? NO_TICKS : readTicks(packed).ticks
 }
 
 /** Removes the state; returns `packed` itself if it has none. The ticks stay, because the index of timers depends on them. */
@@ -42,8 +42,8 @@ const NO_TICKS: Ticks = new Map()
 
 const BORN_DIGITS = 16
 
-function belongs(lives: readonly string[], packed: Uint8Array): boolean {
-  return lives.includes(Buffer.from(packed.subarray(0, BORN_DIGITS)).toString('latin1'))
+function belongs(incarnations: readonly string[], packed: Uint8Array): boolean {
+  return incarnations.includes(Buffer.from(packed.subarray(0, BORN_DIGITS)).toString('latin1'))
 }
 
 function readTicks(packed: Uint8Array): { ticks: Ticks; end: number } {

@@ -14,7 +14,7 @@ const SIGNATURE = 1
 export function writeCode(to: Writer, { source, handlers, signature }: Code): void {
   to.byte(signature === undefined ? 0 : SIGNATURE)
   to.text(source)
-  to.whole(handlers.length)
+  to.varint(handlers.length)
   for (const name of handlers) to.text(name)
   if (signature !== undefined) to.text(signature)
 }

@@ -21,7 +21,7 @@ type Of<T extends Message['type']> = Extract<Message, { type: T }>
 
 /** n · number of regions · the regions · SUM_BYTES for each */
 export function writeCompare(to: Writer, { n, regions, sums }: Of<'compare'>): void {
-  to.whole(n)
+  to.varint(n)
   writeRegions(to, regions)
   to.raw(sums)
 }
@@ -34,7 +34,7 @@ export function readCompare(from: Reader, id: number): Of<'compare'> {
 
 /** number of regions · for each: bytes of the sums of its parts */
 export function writeSums(to: Writer, { parts }: Of<'sums'>): void {
-  to.whole(parts.length)
+  to.varint(parts.length)
   for (const part of parts) to.bytes(part)
 }
 
@@ -54,7 +54,7 @@ const AFTER = 1
 /** flags (after) · n · number of regions · the regions · after */
 export function writeList(to: Writer, { n, regions, after }: Of<'list'>): void {
   to.byte(after === undefined ? 0 : AFTER)
-  to.whole(n)
+  to.varint(n)
   writeRegions(to, regions)
   if (after !== undefined) to.text(after)
 }
@@ -70,7 +70,7 @@ const MORE = 1
 /** flags (more) · number of keys · the keys · 8 bytes for each */
 export function writeListing(to: Writer, { keys, digests, more }: Of<'listing'>): void {
   to.byte(more ? MORE : 0)
-  to.whole(keys.length)
+  to.varint(keys.length)
   for (const key of keys) to.text(key)
   to.raw(digests)
 }
@@ -83,7 +83,7 @@ export function readListing(from: Reader, id: number): Of<'listing'> {
 
 /** n · key */
 export function writeVersions(to: Writer, { n, key }: Of<'versions'>): void {
-  to.whole(n)
+  to.varint(n)
   to.text(key)
 }
 
@@ -96,14 +96,14 @@ const HOME = 1
 /** flags (home) · since · context · number of dots · the dots */
 export function writeKnown(to: Writer, { home, since, context, dots }: Of<'known'>): void {
   to.byte(home ? HOME : 0)
-  to.whole(since)
+  to.varint(since)
   writeVector(to, context)
   writeDots(to, dots)
 }
 
 export function readKnown(from: Reader, id: number): Of<'known'> {
   const home = (from.flags('what is known', HOME) & HOME) !== 0
-  const since = from.whole('since')
+  const since = from.varint('since')
   const context = readVector(from)
   return { type: 'known', id, home, since, context, dots: from.list('dots', RECORD_SIBLINGS, readDot) }
 }
@@ -111,8 +111,8 @@ export function readKnown(from: Reader, id: number): Of<'known'> {
 /** key · forMs · bytes */
 export function writeLease(to: Writer, { key, forMs, bytes }: Of<'lease'>): void {
   to.text(key)
-  to.whole(forMs)
-  to.whole(bytes)
+  to.varint(forMs)
+  to.varint(bytes)
 }
 
 export function readLease(from: Reader, id: number): Of<'lease'> {
@@ -121,8 +121,8 @@ export function readLease(from: Reader, id: number): Of<'lease'> {
     type: 'lease',
     id,
     key,
-    forMs: from.whole('forMs', 1),
-    bytes: from.whole('bytes', 0, RECORD_BYTES)
+    forMs: from.varint('forMs', 1),
+    bytes: from.varint('bytes', 0, RECORD_BYTES)
   }
 }
 
@@ -135,11 +135,11 @@ export function readLeased(from: Reader, id: number): Of<'leased'> {
 /** key · forMs */
 export function writeWatch(to: Writer, { key, forMs }: Of<'watch'>): void {
   to.text(key)
-  to.whole(forMs)
+  to.varint(forMs)
 }
 
 export function readWatch(from: Reader, id: number): Of<'watch'> {
-  return { type: 'watch', id, key: readKey(from), forMs: from.whole('forMs', 1) }
+  return { type: 'watch', id, key: readKey(from), forMs: from.varint('forMs', 1) }
 }
 
 const EXPIRES = 1
@@ -151,32 +151,32 @@ export function writeCopySummary(to: Writer, message: Of<'present'>): void {
   to.byte((expiresAt === undefined ? 0 : EXPIRES) + (record === undefined ? 0 : COPIED))
   to.text(key)
   writeVector(to, context)
-  to.whole(versions)
-  if (expiresAt !== undefined) to.whole(expiresAt)
+  to.varint(versions)
+  if (expiresAt !== undefined) to.varint(expiresAt)
   if (record !== undefined) writeRecord(to, record)
 }
 
 export function readCopySummary(from: Reader, id: number): Of<'present'> {
   const flags = from.flags('what is present', EXPIRES | COPIED)
   const [key, context] = [readKey(from), readVector(from)]
-  const versions = from.whole('the versions', 0, RECORD_SIBLINGS)
-  const expires = flags & EXPIRES ? { expiresAt: from.whole('expiresAt') } : {}
+  const versions = from.varint('the versions', 0, RECORD_SIBLINGS)
+  const expires = flags & EXPIRES ? { expiresAt: from.varint('expiresAt') } : {}
   const copied = flags & COPIED ? { record: readRecord(from) } : {}
   return { type: 'present', id, key, context, versions, ...expires, ...copied }
 }
 
 function readCopies(from: Reader): number {
-  return from.whole('n', 1, REPLICAS)
+  return from.varint('n', 1, REPLICAS)
 }
 
 function writeRegions(to: Writer, regions: readonly Region[]): void {
-  to.whole(regions.length)
-  for (const region of regions) to.whole(region)
+  to.varint(regions.length)
+  for (const region of regions) to.varint(region)
 }
 
 function readRegions(from: Reader): Region[] {
   return from.list('regions', COMPARED_REGIONS, () => {
-    const region = from.whole('a region')
+    const region = from.varint('a region')
     if (!isRegion(region)) throw new WireError(`${region} is not a region`)
     return region
   })

@@ -21,7 +21,7 @@ const ANNOUNCED = 1
 /** flags (announced) · partitions · number of members · the members */
 export function writeMembership(to: Writer, { partitions, members, announced }: Membership): void {
   to.byte(announced ? ANNOUNCED : 0)
-  to.whole(partitions)
+  to.varint(partitions)
   writeMembers(to, members)
 }
 
@@ -36,7 +36,7 @@ export function readMembership(from: Reader): Membership {
 }
 
 export function writeMembers(to: Writer, members: readonly Member[]): void {
-  to.whole(members.length)
+  to.varint(members.length)
   for (const member of members) writeMember(to, member)
 }
 
@@ -50,7 +50,7 @@ export function readGossipDigest(from: Reader): Uint8Array {
 }
 
 export function readPartitions(from: Reader): number {
-  const partitions = from.whole('partitions', 1, RING_PARTITIONS)
+  const partitions = from.varint('partitions', 1, RING_PARTITIONS)
   if (Number.isInteger(Math.log2(partitions))) return partitions
   throw new WireError(`${partitions} partitions; a power of two up to ${RING_PARTITIONS} is allowed`)
 }
@@ -63,9 +63,9 @@ function writeMember(to: Writer, { id, status, stamp, weight, zone, addresses }:
   to.byte(STATES.indexOf(status))
   to.byte(zone === undefined ? 0 : ZONE)
   to.text(id)
-  to.whole(stamp)
-  to.whole(weight)
-  to.whole(addresses.length)
+  to.varint(stamp)
+  to.varint(weight)
+  to.varint(addresses.length)
   for (const address of addresses) to.text(address)
   if (zone !== undefined) to.text(zone)
 }
@@ -76,8 +76,8 @@ function readMember(from: Reader): Member {
   const member: Draft<Member> = {
     id: readName(from, 'the id', NODE_ID_CHARACTERS),
     status,
-    stamp: from.whole('the stamp', 1, MEMBER_STAMP),
-    weight: from.whole('the weight', 1, MEMBER_WEIGHT),
+    stamp: from.varint('the stamp', 1, MEMBER_STAMP),
+    weight: from.varint('the weight', 1, MEMBER_WEIGHT),
     addresses: from.list('addresses', MEMBER_ADDRESSES, readAddress)
   }
   if (flags & ZONE) member.zone = readName(from, 'the zone', MEMBER_ZONE_CHARACTERS)

@@ -78,7 +78,7 @@ const [COORDINATES, WALL] = [1, 2]
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
   to.byte(TYPES[message.type])
-  to.whole(message.id)
+  to.varint(message.id)
   switch (message.type) {
     case 'request':
       writeRequest(to, message)
@@ -88,7 +88,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'response':
       return writeResponse(to, message.response)
     case 'confirm':
-      return to.whole(message.request)
+      return to.varint(message.request)
     case 'reply':
       to.text(message.key)
       to.text(message.capability)
@@ -108,16 +108,16 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'pong':
       to.byte((message.coordinates === undefined ? 0 : COORDINATES) | (message.wall === undefined ? 0 : WALL))
       if (message.coordinates !== undefined) writeCoordinate(to, message.coordinates)
-      return message.wall === undefined ? undefined : to.whole(message.wall)
+      return message.wall === undefined ? undefined : to.varint(message.wall)
     case 'gossip':
-      to.whole(message.partitions)
+      to.varint(message.partitions)
       return to.raw(message.digest)
     case 'gossiped':
-      to.whole(message.partitions)
+      to.varint(message.partitions)
       to.raw(message.digest)
       return writeMembers(to, message.members)
     case 'members':
-      to.whole(message.partitions)
+      to.varint(message.partitions)
       return writeMembers(to, message.members)
     case 'compare':
       return writeCompare(to, message)
@@ -153,7 +153,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
 /** @param record reads the record of a `write`, which is its last part */
 export function readMessage(from: Reader, record = readRecord): Message {
   const type = from.byte()
-  const id = from.whole('the id')
+  const id = from.varint('the id')
   switch (type) {
     case TYPES.request: {
       const delivered = readRequest(from)
@@ -163,7 +163,7 @@ export function readMessage(from: Reader, record = readRecord): Message {
     case TYPES.response:
       return { type: 'response', id, response: readResponse(from) }
     case TYPES.confirm:
-      return { type: 'confirm', id, request: from.whole('the request') }
+      return { type: 'confirm', id, request: from.varint('the request') }
     case TYPES.confirmed:
       return { type: 'confirmed', id }
     case TYPES.reply:
@@ -186,7 +186,7 @@ export function readMessage(from: Reader, record = readRecord): Message {
         type: 'pong',
         id,
         ...(flags & COORDINATES ? { coordinates: readCoordinate(from) } : {}),
-        ...(flags & WALL ? { wall: from.whole('the wall clock') } : {})
+        ...(flags & WALL ? { wall: from.varint('the wall clock') } : {})
       }
     }
     case TYPES.gossip:
@@ -229,7 +229,7 @@ export function readMessage(from: Reader, record = readRecord): Message {
 /** context · number of dots · the dots of the versions */
 function writeKnowledge(to: Writer, { context, siblings }: CausalHistory): void {
   writeVector(to, context)
-  to.whole(siblings.length)
+  to.varint(siblings.length)
   for (const { dot } of siblings) writeDot(to, dot)
 }
 

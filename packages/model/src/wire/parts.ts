@@ -37,15 +37,15 @@ export function readNode(from: Reader): NodeId {
 /** actor (8 bytes) · counter */
 export function writeDot(to: Writer, { actor, counter }: Dot): void {
   to.hex(actor, ACTOR_DIGITS)
-  to.whole(counter)
+  to.varint(counter)
 }
 
 export function readDot(from: Reader): Dot {
-  return { actor: from.actor(), counter: from.whole('the counter', 1) }
+  return { actor: from.actor(), counter: from.varint('the counter', 1) }
 }
 
 export function writeDots(to: Writer, dots: readonly Dot[]): void {
-  to.whole(dots.length)
+  to.varint(dots.length)
   for (const dot of dots) writeDot(to, dot)
 }
 
@@ -55,19 +55,19 @@ export function writeDots(to: Writer, dots: readonly Dot[]): void {
  * @param actors of all entries, in the order in which to write them
  */
 export function writeVector(to: Writer, vector: VersionVector, actors = Object.keys(vector)): void {
-  to.whole(actors.length)
+  to.varint(actors.length)
   for (const actor of actors) {
     to.hex(actor, ACTOR_DIGITS)
-    to.whole(vector[actor] as number)
+    to.varint(vector[actor] as number)
   }
 }
 
 export function readVector(from: Reader): VersionVector {
   const vector: Record<Actor, number> = {}
-  for (let left = from.whole('the entries of the vector', 0, VECTOR_ENTRIES); left > 0; left--) {
+  for (let left = from.varint('the entries of the vector', 0, VECTOR_ENTRIES); left > 0; left--) {
     const actor = from.actor()
     if (vector[actor] !== undefined) throw new WireError('an actor has two entries')
-    vector[actor] = from.whole('a counter', 1)
+    vector[actor] = from.varint('a counter', 1)
   }
   return vector
 }
@@ -92,14 +92,14 @@ const PLACES = ['primary', 'replica'] as const
  * Only timers that run once have failures. On a repeating timer, one failure encodes `given`. The first release keeps this mark, too.
  */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
-  to.whole(timers.length)
+  to.varint(timers.length)
   for (const { name, due, every, on, given, failures = given && 1 } of timers) {
     to.byte((every === undefined ? 0 : EVERY) | (failures === undefined ? 0 : FAILURES))
     to.text(name)
-    to.whole(due)
+    to.varint(due)
     to.byte(PLACES.indexOf(on))
-    if (every !== undefined) to.whole(every)
-    if (failures !== undefined) to.whole(failures)
+    if (every !== undefined) to.varint(every)
+    if (failures !== undefined) to.varint(failures)
   }
 }
 
@@ -108,12 +108,12 @@ export function readTimers(from: Reader): readonly Timer[] {
     const flags = from.flags('the timer', EVERY | FAILURES)
     const timer: Draft<Timer> = {
       name: from.utf8('the name of a timer', TIMER_NAME_BYTES),
-      due: from.whole('due'),
+      due: from.varint('due'),
       on: from.oneOf('the place of a timer', PLACES)
     }
-    if (flags & EVERY) timer.every = from.whole('every', TIMER_EVERY_MS)
+    if (flags & EVERY) timer.every = from.varint('every', TIMER_EVERY_MS)
     if (flags & FAILURES) {
-      const failures = from.whole('failures', 1)
+      const failures = from.varint('failures', 1)
       if (timer.every === undefined) timer.failures = failures
       else timer.given = true
     }

@@ -38,7 +38,7 @@ export class Reader {
   }
 
   /** An unsigned varint within these bounds. It must be in its shortest form. */
-  whole(name: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
+  varint(name: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
     let byte = this.byte()
     let value = byte & 0x7f
     for (let scale = 0x80; byte >= 0x80; scale *= 0x80) {
@@ -60,12 +60,12 @@ export class Reader {
 
   /** Length-prefixed bytes. Returns a copy. */
   bytes(name: string, max: number): Uint8Array {
-    return this.raw(this.whole(name, 0, max))
+    return this.raw(this.varint(name, 0, max))
   }
 
   /** Length-prefixed bytes. Returns a view, which the caller must not keep. */
   view(name: string, max: number): Uint8Array {
-    const length = this.#require(this.whole(name, 0, max))
+    const length = this.#require(this.varint(name, 0, max))
     this.#at += length
     return this.#bytes.subarray(this.#at - length, this.#at)
   }
@@ -84,7 +84,7 @@ export class Reader {
 
   /** Text of at most this many UTF-8 bytes, from this cache if it is there. */
   cached(texts: TextCache, name: string, max: number): string {
-    const length = this.#require(this.whole(name, 0, max))
+    const length = this.#require(this.varint(name, 0, max))
     const from = this.#at
     this.#at += length
     return texts.at(this.#bytes, from, length)
@@ -115,7 +115,7 @@ export class Reader {
   /** A list, prefixed with the number of its items. */
   list<T>(name: string, max: number, item: (from: Reader) => T): T[] {
     const items: T[] = []
-    for (let left = this.whole(name, 0, max); left > 0; left--) items.push(item(this))
+    for (let left = this.varint(name, 0, max); left > 0; left--) items.push(item(this))
     return items
   }
 

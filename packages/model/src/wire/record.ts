@@ -32,20 +32,20 @@ import type { Writer } from './writer.ts'
  */
 export function writeRecord(to: Writer, { context, times, siblings }: ObjectRecord): void {
   const actors = Object.keys(context)
-  to.whole(actors.length)
+  to.varint(actors.length)
   for (const actor of actors) {
     to.hex(actor, ACTOR_DIGITS)
-    to.whole(context[actor] as number)
-    to.whole(times?.[actor] ?? 0)
+    to.varint(context[actor] as number)
+    to.varint(times?.[actor] ?? 0)
   }
-  to.whole(siblings.length)
+  to.varint(siblings.length)
   for (const sibling of siblings) writeSibling(to, sibling)
 }
 
 export function readRecord(from: Reader): ObjectRecord {
   const known = readEntries(from)
   const siblings: Sibling[] = []
-  for (let left = from.whole('the siblings', 0, RECORD_SIBLINGS); left > 0; left--) {
+  for (let left = from.varint('the siblings', 0, RECORD_SIBLINGS); left > 0; left--) {
     const sibling = readSibling(from)
     if (!covers(known.context, sibling.dot)) throw new WireError('a sibling is unknown to the vector')
     const before = siblings.at(-1)
@@ -60,11 +60,11 @@ export function readRecord(from: Reader): ObjectRecord {
 function readEntries(from: Reader): { context: VersionVector; times?: EntryTimes } {
   const context: Record<Actor, number> = {}
   let times: Record<Actor, number> | undefined
-  for (let left = from.whole('the entries of the vector', 0, VECTOR_ENTRIES); left > 0; left--) {
+  for (let left = from.varint('the entries of the vector', 0, VECTOR_ENTRIES); left > 0; left--) {
     const actor = from.actor()
     if (context[actor] !== undefined) throw new WireError('an actor has two entries')
-    context[actor] = from.whole('a counter', 1, VECTOR_COUNTER)
-    const time = from.whole('a time', 0, MAX_TIME)
+    context[actor] = from.varint('a counter', 1, VECTOR_COUNTER)
+    const time = from.varint('a time', 0, MAX_TIME)
     if (time > 0) {
       times ??= {}
       times[actor] = time
@@ -94,14 +94,14 @@ function writeSibling(to: Writer, sibling: Sibling): void {
       (expiresAt === undefined ? 0 : EXPIRES)
   )
   writeDot(to, sibling.dot)
-  to.hex(sibling.born, LIFE_DIGITS)
-  to.whole(sibling.writtenAt)
+  to.hex(sibling.born, INCARNATION_DIGITS)
+  to.varint(sibling.writtenAt)
   to.bytes(sibling.state)
   if (code !== undefined) writeCode(to, code)
   if (timers !== undefined) writeTimers(to, timers)
   if (quorum !== undefined) writeQuorum(to, quorum)
   if (owner !== undefined) to.text(owner)
-  if (expiresAt !== undefined) to.whole(expiresAt)
+  if (expiresAt !== undefined) to.varint(expiresAt)
 }
 
 function readSibling(from: Reader): Sibling {
@@ -110,16 +110,16 @@ function readSibling(from: Reader): Sibling {
   const sibling: Draft<Sibling> = {
     dot: readDot(from),
     kind,
-    born: from.hex(LIFE_DIGITS / 2),
-    writtenAt: from.whole('writtenAt'),
+    born: from.hex(INCARNATION_DIGITS / 2),
+    writtenAt: from.varint('writtenAt'),
     state: from.bytes('the state', flags & CODE ? HIGHEST_OBJECT_LIMITS.stateBytes : PLAIN_VALUE_BYTES)
   }
   if (flags & CODE) sibling.code = readCode(from)
   if (flags & TIMERS) sibling.timers = readTimers(from)
   if (flags & QUORUM) sibling.quorum = readQuorum(from)
   if (flags & OWNER) sibling.owner = from.text('the owner', NODE_ID_CHARACTERS)
-  if (flags & EXPIRES) sibling.expiresAt = from.whole('expiresAt')
+  if (flags & EXPIRES) sibling.expiresAt = from.varint('expiresAt')
   return sibling
 }
 
-const LIFE_DIGITS = 16
+const INCARNATION_DIGITS = 16

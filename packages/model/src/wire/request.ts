@@ -137,7 +137,7 @@ function writeConditions(to: Writer, { match, noneMatch }: Conditions): void {
   )
   for (const contexts of [match, noneMatch]) {
     if (contexts === undefined || contexts === '*') continue
-    to.whole(contexts.length)
+    to.varint(contexts.length)
     for (const context of contexts) writeVector(to, context)
   }
 }
@@ -205,7 +205,7 @@ function writePut(to: Writer, put: PutRequest): void {
   if (value !== undefined) to.bytes(value)
   if (context !== undefined) writeVector(to, context)
   if (quorum !== undefined) writeQuorum(to, quorum)
-  if (expiresAt !== undefined) to.whole(expiresAt)
+  if (expiresAt !== undefined) to.varint(expiresAt)
   if (pin !== undefined) to.hex(pin, PIN_DIGITS)
 }
 
@@ -217,7 +217,7 @@ function readPut(from: Reader, put: Draft<PutRequest>): PutRequest {
     put.value = from.bytes('the value', flags & PUT.pin ? LARGE_RECORD_BYTES : PLAIN_VALUE_BYTES)
   if (flags & PUT.context) put.context = readVector(from)
   if (flags & PUT.quorum) put.quorum = readQuorum(from)
-  if (flags & PUT.expiresAt) put.expiresAt = from.whole('expiresAt')
+  if (flags & PUT.expiresAt) put.expiresAt = from.varint('expiresAt')
   if (flags & PUT.pin) put.pin = from.hex(PIN_DIGITS / 2)
   if (flags & PUT.update) put.update = true
   const bytes = put.value?.length ?? 0
@@ -277,7 +277,7 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
   if (address !== undefined) to.text(address)
   if (coordinates !== undefined) writeCoordinate(to, coordinates)
   if (object !== undefined) to.text(object)
-  if (depth !== undefined) to.whole(depth)
+  if (depth !== undefined) to.varint(depth)
   if (capability !== undefined) to.text(capability)
   if (proof !== undefined) to.text(proof)
   if (attempt !== undefined) writeAttempt(to, attempt)
@@ -289,7 +289,7 @@ export function readCaller(from: Reader): { readonly caller: Caller; readonly ha
   if (flags & CALLER.address) caller.address = from.text('the address', 64)
   if (flags & CALLER.coordinates) caller.coordinates = readCoordinate(from)
   if (flags & CALLER.object) caller.object = readKey(from)
-  if (flags & CALLER.depth) caller.depth = from.whole('depth')
+  if (flags & CALLER.depth) caller.depth = from.varint('depth')
   if (flags & CALLER.capability) caller.capability = readCapability(from)
   if (flags & CALLER.proof) caller.proof = from.text('the proof', PROOF_CHARACTERS)
   if (flags & CALLER.attempt) caller.attempt = readAttempt(from)
@@ -303,8 +303,8 @@ function writeAttempt(to: Writer, { id, scope, elapsedMs, ttlMs }: Attempt): voi
   to.byte((elapsedMs === undefined ? 0 : ATTEMPT.elapsedMs) | (ttlMs === undefined ? 0 : ATTEMPT.ttlMs))
   to.text(id)
   to.text(scope)
-  if (elapsedMs !== undefined) to.whole(elapsedMs)
-  if (ttlMs !== undefined) to.whole(ttlMs)
+  if (elapsedMs !== undefined) to.varint(elapsedMs)
+  if (ttlMs !== undefined) to.varint(ttlMs)
 }
 
 function readAttempt(from: Reader): Attempt {
@@ -313,8 +313,8 @@ function readAttempt(from: Reader): Attempt {
     id: from.utf8('the id', IDEMPOTENCY_KEY_CHARACTERS),
     scope: from.text('the scope', IDEMPOTENCY_KEY_CHARACTERS)
   }
-  if (flags & ATTEMPT.elapsedMs) attempt.elapsedMs = from.whole('elapsedMs')
-  if (flags & ATTEMPT.ttlMs) attempt.ttlMs = from.whole('ttlMs')
+  if (flags & ATTEMPT.elapsedMs) attempt.elapsedMs = from.varint('elapsedMs')
+  if (flags & ATTEMPT.ttlMs) attempt.ttlMs = from.varint('ttlMs')
   return attempt
 }
 

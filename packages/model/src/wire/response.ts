@@ -73,16 +73,16 @@ export function readResponse(from: Reader): ClientResponse {
 
 /** instructions · steps · memory */
 function writeUsage(to: Writer, { instructions, steps, memory }: Usage): void {
-  to.whole(instructions)
-  to.whole(steps)
-  to.whole(memory)
+  to.varint(instructions)
+  to.varint(steps)
+  to.varint(memory)
 }
 
 function readUsage(from: Reader): Usage {
   return {
-    instructions: from.whole('instructions'),
-    steps: from.whole('steps'),
-    memory: from.whole('memory')
+    instructions: from.varint('instructions'),
+    steps: from.varint('steps'),
+    memory: from.varint('memory')
   }
 }
 
@@ -90,7 +90,7 @@ const SILENT = 1
 
 /** number of replies · for each: flags (silent) · dot · value */
 function writeReplies(to: Writer, replies: GetResponse['replies']): void {
-  to.whole(replies.length)
+  to.varint(replies.length)
   for (const { value, dot, silent } of replies) {
     to.byte(silent ? SILENT : 0)
     writeDot(to, dot)
@@ -152,9 +152,9 @@ type Inspected = Pick<InspectResponse, 'versions' | 'replicas' | 'quorum' | 'spe
 
 /** number of versions · the versions · number of replicas · the replicas · quorum · the budgets */
 function writeInspected(to: Writer, { versions, replicas, quorum, spent }: Inspected): void {
-  to.whole(versions.length)
+  to.varint(versions.length)
   for (const version of versions) writeVersion(to, version)
-  to.whole(replicas.length)
+  to.varint(replicas.length)
   for (const replica of replicas) writeReplica(to, replica)
   writeQuorum(to, quorum)
   writeSpent(to, spent)
@@ -186,14 +186,14 @@ function writeVersion(to: Writer, version: VersionSummary): void {
       (expiresAt === undefined ? 0 : VERSION.expiresAt)
   )
   writeDot(to, dot)
-  to.whole(handlers.length)
+  to.varint(handlers.length)
   for (const name of handlers) to.text(name)
-  to.whole(stateBytes)
-  to.whole(writtenAt)
+  to.varint(stateBytes)
+  to.varint(writtenAt)
   if (codeHash !== undefined) to.hex(codeHash, HASH_DIGITS)
   if (owner !== undefined) to.text(owner)
   if (timers !== undefined) writeTimers(to, timers)
-  if (expiresAt !== undefined) to.whole(expiresAt)
+  if (expiresAt !== undefined) to.varint(expiresAt)
 }
 
 function readVersion(from: Reader): VersionSummary {
@@ -203,13 +203,13 @@ function readVersion(from: Reader): VersionSummary {
     kind,
     dot: readDot(from),
     handlers: from.list('handlers', HANDLERS, readHandler),
-    stateBytes: from.whole('stateBytes'),
-    writtenAt: from.whole('writtenAt')
+    stateBytes: from.varint('stateBytes'),
+    writtenAt: from.varint('writtenAt')
   }
   if (flags & VERSION.codeHash) version.codeHash = from.hex(HASH_DIGITS / 2)
   if (flags & VERSION.owner) version.owner = readNode(from)
   if (flags & VERSION.timers) version.timers = readTimers(from)
-  if (flags & VERSION.expiresAt) version.expiresAt = from.whole('expiresAt')
+  if (flags & VERSION.expiresAt) version.expiresAt = from.varint('expiresAt')
   return version
 }
 
@@ -237,10 +237,10 @@ function readReplica(from: Reader): ReplicaSummary {
 function writeSpent(to: Writer, spent: BudgetUsage): void {
   const { cpuMicros, bytes, ownerCpuMicros, ownerBytes, operations, ownerOperations, storage } = spent
   for (const { spent, allowed, penalty, waitMs } of [cpuMicros, bytes, ownerCpuMicros, ownerBytes])
-    for (const number of [spent, allowed, penalty, waitMs]) to.whole(number)
+    for (const number of [spent, allowed, penalty, waitMs]) to.varint(number)
   for (const { left, allowed } of [operations, ownerOperations])
-    for (const number of [left, allowed]) to.whole(number)
-  for (const number of [storage.objectBytes, storage.ownerBytes, storage.allowed]) to.whole(number)
+    for (const number of [left, allowed]) to.varint(number)
+  for (const number of [storage.objectBytes, storage.ownerBytes, storage.allowed]) to.varint(number)
 }
 
 function readSpent(from: Reader): BudgetUsage {
@@ -252,24 +252,24 @@ function readSpent(from: Reader): BudgetUsage {
     operations: readOperations(from),
     ownerOperations: readOperations(from),
     storage: {
-      objectBytes: from.whole('objectBytes'),
-      ownerBytes: from.whole('ownerBytes'),
-      allowed: from.whole('allowed')
+      objectBytes: from.varint('objectBytes'),
+      ownerBytes: from.varint('ownerBytes'),
+      allowed: from.varint('allowed')
     }
   }
 }
 
 function readBudget(from: Reader): BudgetUsage['bytes'] {
   return {
-    spent: from.whole('spent'),
-    allowed: from.whole('allowed'),
-    penalty: from.whole('penalty'),
-    waitMs: from.whole('waitMs')
+    spent: from.varint('spent'),
+    allowed: from.varint('allowed'),
+    penalty: from.varint('penalty'),
+    waitMs: from.varint('waitMs')
   }
 }
 
 function readOperations(from: Reader): BudgetUsage['operations'] {
-  return { left: from.whole('left'), allowed: from.whole('allowed') }
+  return { left: from.varint('left'), allowed: from.varint('allowed') }
 }
 
 // ── failures ──
@@ -284,9 +284,9 @@ const DETAIL_KINDS = ['text', 'number'] as const
 export function writeFailure(to: Writer, { code, message, details }: Failure): void {
   to.text(code)
   to.text(message)
-  if (details === undefined) return to.whole(0)
+  if (details === undefined) return to.varint(0)
   const entries = Object.entries(details)
-  to.whole(entries.length + 1)
+  to.varint(entries.length + 1)
   for (const [name, detail] of entries) {
     to.text(name)
     to.byte(typeof detail === 'number' ? 1 : 0)
@@ -300,7 +300,7 @@ export function readFailure(from: Reader): Failure {
     code: from.text('the code', CODE_CHARACTERS),
     message: from.text('the message', SENTENCE_CHARACTERS)
   }
-  const count = from.whole('the details', 0, DETAILS + 1)
+  const count = from.varint('the details', 0, DETAILS + 1)
   if (count > 0) failure.details = readDetails(from, count - 1)
   return failure
 }

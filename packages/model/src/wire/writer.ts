@@ -35,20 +35,20 @@ export class Writer {
     const bytes = new Uint8Array(this.#at - this.#start)
     bytes.set(this.#slab.subarray(this.#start, this.#at))
     this.#at = this.#start
-    if (this.#slab.length > SLAB_BYTES) this.#renew(0)
+    if (this.#slab.length > SLAB_BYTES) this.#newSlab(0)
     return bytes
   }
 
   byte(value: number): void {
-    if (this.#at === this.#slab.length) this.#renew(1)
+    if (this.#at === this.#slab.length) this.#newSlab(1)
     this.#slab[this.#at++] = value
   }
 
   /** An unsigned varint (LEB128): seven bits in each byte, the lowest first. The highest bit is set in all bytes but the last. */
-  whole(value: number): void {
+  varint(value: number): void {
     if (!(value >= 0 && Number.isSafeInteger(value)))
       throw new TypeError(`${value} is not a whole number of at least 0`)
-    this.#provide(MAX_WHOLE)
+    this.#reserve(MAX_VARINT_BYTES)
     let rest = value
     for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80)) this.#slab[this.#at++] = (rest % 0x80) | 0x80
     for (; rest >= 0x80; rest >>>= 7) this.#slab[this.#at++] = (rest & 0x7f) | 0x80
@@ -57,30 +57,30 @@ export class Writer {
 
   /** Bytes without their length, which the reader must know. */
   raw(bytes: Uint8Array): void {
-    this.#provide(bytes.length)
+    this.#reserve(bytes.length)
     this.#slab.set(bytes, this.#at)
     this.#at += bytes.length
   }
 
   /** The length of the bytes, then the bytes. */
   bytes(bytes: Uint8Array): void {
-    this.whole(bytes.length)
+    this.varint(bytes.length)
     this.raw(bytes)
   }
 
   /** The length of the text in UTF-8 bytes, then these bytes. */
   text(text: string): void {
     const { length } = text
-    this.#provide(MAX_WHOLE + 3 * length)
-    if (length <= LOOPED && this.#ascii(text)) return
-    this.whole(Buffer.byteLength(text))
+    this.#reserve(MAX_VARINT_BYTES + 3 * length)
+    if (length <= MAX_LOOPED_LENGTH && this.#ascii(text)) return
+    this.varint(Buffer.byteLength(text))
     this.#at += this.#slab.write(text, this.#at)
   }
 
   /** Hexadecimal digits in lower case, two in each byte. */
   hex(text: string, digits: number): void {
     if (text.length !== digits) throw new TypeError(`"${text.slice(0, 80)}" has not ${digits} digits`)
-    this.#provide(digits / 2)
+    this.#reserve(digits / 2)
     for (let at = 0; at < digits; at += 2) {
       const high = DIGITS[text.charCodeAt(at)] as number
       const low = DIGITS[text.charCodeAt(at + 1)] as number
@@ -91,13 +91,13 @@ export class Writer {
 
   /** Four bytes, big-endian. */
   float32(value: number): void {
-    this.#provide(4)
+    this.#reserve(4)
     this.#at = this.#slab.writeFloatBE(value, this.#at)
   }
 
   /** Eight bytes, big-endian. */
   float64(value: number): void {
-    this.#provide(8)
+    this.#reserve(8)
     this.#at = this.#slab.writeDoubleBE(value, this.#at)
   }
 
@@ -115,12 +115,12 @@ export class Writer {
     return true
   }
 
-  #provide(bytes: number): void {
-    if (this.#at + bytes > this.#slab.length) this.#renew(bytes)
+  #reserve(bytes: number): void {
+    if (this.#at + bytes > this.#slab.length) this.#newSlab(bytes)
   }
 
   /** Makes a new slab with room for the current message and this many more bytes. */
-  #renew(bytes: number): void {
+  #newSlab(bytes: number): void {
     const before = this.#slab.subarray(this.#start, this.#at)
     this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * before.length + bytes))
     this.#slab.set(before)
@@ -133,10 +133,10 @@ export class Writer {
 export const writer = new Writer()
 
 /** The longest whole number, in bytes. */
-const MAX_WHOLE = 8
+const MAX_VARINT_BYTES = 8
 
 /** Up to this length text is written character by character. Its length fits into one byte. */
-const LOOPED = 100
+const MAX_LOOPED_LENGTH = 100
 
 /** For each ASCII character, its value as a hexadecimal digit; 255 if it is not one. */
 const DIGITS = new Uint8Array(128).fill(255)

@@ -29,7 +29,7 @@ export type QuorumSettings = readonly [n: number, r: number, w: number, strict?:
 
 /** See peers/probe.ts. */
 export interface ProbeFrames {
-  readonly question: Uint8Array
+  readonly request: Uint8Array
   readonly answer: Uint8Array
   /** Whether a frame answers the question. Nodes of earlier versions answer in their own way. */
   readonly isAnswer: (frame: Uint8Array) => boolean

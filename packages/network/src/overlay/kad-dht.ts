@@ -22,7 +22,7 @@ interface Discovery {
 
 interface Internals {
   readonly network: Discovery & {
-    _writeReadMessage(this: Discovery, stream: Stream, question: unknown, options: unknown): Promise<Answer>
+    _writeReadMessage(this: Discovery, stream: Stream, request: unknown, options: unknown): Promise<Answer>
     sendRequest(
       to: PeerId,
       message: { readonly type: 'FIND_NODE'; readonly key: Uint8Array },
@@ -107,11 +107,11 @@ export function checkMessages(dht: KadDHT): void {
     return serve(stream, connection)
   }
   const exchange = network._writeReadMessage
-  network._writeReadMessage = async (stream, question, options) => {
+  network._writeReadMessage = async (stream, request, options) => {
     limitBytes(stream, ANSWER_BYTES)
     const named: PeerInfo[] = []
     const collector: Discovery = { safeDispatchEvent: (_, { detail }) => named.push(detail) }
-    const answer = await exchange.call(collector, stream, question, options)
+    const answer = await exchange.call(collector, stream, request, options)
     if (named.length > ANSWER_PEERS || answer.providers.length > 0)
       throw violation(
         `the answer names ${answer.closer.length} peers and ${answer.providers.length} providers`

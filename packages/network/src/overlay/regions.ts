@@ -51,7 +51,7 @@ export class Regions {
   /** When a lookup found all nodes of a small network. */
   #smallNetworkAt = Number.NEGATIVE_INFINITY
   /** When both halves of the whole space were known. */
-  #wholeAt = Number.NEGATIVE_INFINITY
+  #allKnownAt = Number.NEGATIVE_INFINITY
 
   constructor(refreshMs: number) {
     this.#refreshMs = refreshMs
@@ -74,7 +74,7 @@ export class Regions {
       prefix >>>= 1
       at = Math.min(at, other)
       if (length > 1) at = this.#note(length - 1, prefix, at)
-      else this.#wholeAt = Math.max(this.#wholeAt, at)
+      else this.#allKnownAt = Math.max(this.#allKnownAt, at)
     }
   }
 
@@ -89,9 +89,10 @@ export class Regions {
     nowMs: number
   ): Freshness {
     const isSmallNetwork = countWithin(0) <= BUCKET_SIZE
-    const wholeAgeMs = nowMs - Math.max(this.#wholeAt, isSmallNetwork ? this.#smallNetworkAt : this.#wholeAt)
-    if (wholeAgeMs <= this.#refreshMs) return 'fresh'
-    let best: Freshness = wholeAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
+    const allKnownAgeMs =
+      nowMs - Math.max(this.#allKnownAt, isSmallNetwork ? this.#smallNetworkAt : this.#allKnownAt)
+    if (allKnownAgeMs <= this.#refreshMs) return 'fresh'
+    let best: Freshness = allKnownAgeMs <= this.#refreshMs * DROP_AFTER ? 'stale' : 'none'
     for (const [length, known] of this.#knownAt.entries()) {
       const at = known?.get(prefixOf(position, length))
       if (at === undefined) continue
@@ -127,7 +128,7 @@ export class Regions {
   markStale(position: Uint8Array, nowMs: number): void {
     const stale = nowMs - this.#refreshMs - 1
     this.#smallNetworkAt = Math.min(this.#smallNetworkAt, stale)
-    this.#wholeAt = Math.min(this.#wholeAt, stale)
+    this.#allKnownAt = Math.min(this.#allKnownAt, stale)
     for (const [length, known] of this.#knownAt.entries()) {
       const prefix = prefixOf(position, length)
       const at = known?.get(prefix)
@@ -139,7 +140,7 @@ export class Regions {
     this.#knownAt.length = 0
     this.#size = 0
     this.#smallNetworkAt = Number.NEGATIVE_INFINITY
-    this.#wholeAt = Number.NEGATIVE_INFINITY
+    this.#allKnownAt = Number.NEGATIVE_INFINITY
   }
 
   // The length of the prefix of the largest fresh region around the position.

@@ -31,7 +31,7 @@ export interface PresenceOwner {
   /** A node entered the roster. */
   onNewNode(peer: NodeId): void
   /** A peer of the same cluster is connected, whatever it speaks. */
-  onMet(connection: Connection, told: IdentifyResult): void
+  onMet(connection: Connection, identified: IdentifyResult): void
   /** This node was alone and found another one, or it reached a bootstrap node: it should make itself known in the overlay. */
   onJoined(): void
 }
@@ -153,16 +153,18 @@ export class Presence {
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
-    const told = await this.#retry(connection, () => this.#libp2p.services.identify.identify(connection))
-    if (told === undefined) return
-    const { protocols, agentVersion = '' } = told
-    const listenAddrs = usable(told.listenAddrs)
+    const identified = await this.#retry(connection, () =>
+      this.#libp2p.services.identify.identify(connection)
+    )
+    if (identified === undefined) return
+    const { protocols, agentVersion = '' } = identified
+    const listenAddrs = usable(identified.listenAddrs)
     if (!(await this.#retry(connection, () => this.#gate.admits(connection, protocols)))) {
       // Stop advertising a peer that now belongs to another cluster.
       await this.#routingTable.remove(remotePeer)
       return
     }
-    this.#owner.onMet(connection, { ...told, listenAddrs })
+    this.#owner.onMet(connection, { ...identified, listenAddrs })
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&

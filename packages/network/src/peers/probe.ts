@@ -24,7 +24,7 @@ export class Probe {
     const answered = Promise.withResolvers<boolean>()
     const late = setTimeout(answered.resolve, ms, false).unref()
     this.#asked.set(peer, answered)
-    this.#send(peer, this.#frames.question)
+    this.#send(peer, this.#frames.request)
     try {
       return await answered.promise
     } finally {
@@ -35,8 +35,8 @@ export class Probe {
 
   /** Returns whether the frame belongs to a probe, and so is not for the owner. */
   takes(from: NodeId, frame: Uint8Array): boolean {
-    const { question, answer, isAnswer } = this.#frames
-    if (frame.length === question.length && Buffer.compare(frame, question) === 0) {
+    const { request, answer, isAnswer } = this.#frames
+    if (frame.length === request.length && Buffer.compare(frame, request) === 0) {
       this.#send(from, answer)
       return true
     }

@@ -59,17 +59,17 @@ export function readDialBackAnswer(fields: Fields, port: number): DialledBack | 
 
 /** The client to connect to, or undefined if the sender wants to become a client. */
 export function readRelayRequest({ to }: Fields): NodeId | undefined {
-  return to === undefined ? undefined : peerIn('to', to)
+  return to === undefined ? undefined : readPeerId('to', to)
 }
 
 /** The peer whose connection a relay hands over. */
 export function readHandover({ from }: Fields): NodeId {
-  return peerIn('from', from)
+  return readPeerId('from', from)
 }
 
 export function readPunchOffer({ token, id, at }: Fields): PunchOffer {
   if (!isToken(token)) throw invalid('token', 'up to 16 hex digits')
-  if (!isWhole(id, 2 ** 32 - 1)) throw invalid('id', 'a stream id')
+  if (!isPositiveInteger(id, 2 ** 32 - 1)) throw invalid('id', 'a stream id')
   if (!Array.isArray(at)) throw invalid('at', 'a list')
   // Earlier versions pass on unchecked what third nodes told them, so a bad entry is not the sender's fault.
   const endpoints = at.filter(isEndpoint).map(({ host, port }) => ({ host, port }))
@@ -97,14 +97,14 @@ function isHost(value: unknown): value is string {
 }
 
 function isPort(value: unknown): value is number {
-  return isWhole(value, 65_535)
+  return isPositiveInteger(value, 65_535)
 }
 
-function isWhole(value: unknown, max: number): value is number {
+function isPositiveInteger(value: unknown, max: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max
 }
 
-function peerIn(field: string, value: unknown): NodeId {
+function readPeerId(field: string, value: unknown): NodeId {
   // Decoding base58 takes quadratic time.
   if (typeof value === 'string' && /^[1Q]\w{1,127}$/.test(value)) return peerIdFromString(value).toString()
   throw invalid(field, 'a peer id')

@@ -134,13 +134,13 @@ export class Reachability {
   }
 
   /** A peer of the same cluster is connected. */
-  met(connection: Connection, told: IdentifyInfo): void {
+  met(connection: Connection, identified: IdentifyInfo): void {
     if (!isTcp(connection)) return
-    this.#peers.set(connection, told)
+    this.#peers.set(connection, identified)
     if (connection.direction === 'inbound')
       this.#witnesses.set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
     connection.addEventListener('close', () => this.#lost(connection))
-    const ip = told.observedAddr && ipOf(told.observedAddr)
+    const ip = identified.observedAddr && ipOf(identified.observedAddr)
     if (ip !== undefined && !this.#networks.isOwn(ip)) this.#isBehindNat = true
     this.#check()
   }

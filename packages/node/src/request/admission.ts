@@ -54,7 +54,7 @@ const UNCONTENDED_FACTOR = 3
 const LONGEST_FACTOR = 8
 
 /** A request in flight. */
-interface Open {
+interface InFlight {
   readonly from: string
   readonly since: Millis
   readonly isUncontended: boolean
@@ -63,7 +63,7 @@ interface Open {
 export class Admission {
   readonly #options: AdmissionOptions
   readonly #share: number
-  readonly #open = new TransitMap<number, Open>()
+  readonly #inFlight = new TransitMap<number, InFlight>()
   /** Requests in flight from each origin. */
   readonly #byOrigin = new Map<string, number>()
   #allowed: number
@@ -83,18 +83,18 @@ export class Admission {
   }
 
   /** A request arrives. Returns the failure to refuse it with; otherwise it is in flight, and `ended` has to follow. */
-  begin(name: number, from: string, now: Millis): Failure | undefined {
+  begin(id: number, from: string, now: Millis): Failure | undefined {
     const own = this.#byOrigin.get(from) ?? 0
     const origins = this.#byOrigin.size + (own === 0 ? 1 : 0)
     const limit = own + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
-    if (this.#open.size >= limit || own >= Math.ceil(this.#share * this.#allowed)) {
-      const used = this.#open.size
+    if (this.#inFlight.size >= limit || own >= Math.ceil(this.#share * this.#allowed)) {
+      const used = this.#inFlight.size
       const message = `this node has ${used} requests in flight, and no room for more at the moment; try again`
       return { code: 'BUSY', message, details: { used, allowed: this.#allowed } }
     }
-    this.#open.set(name, { from, since: now, isUncontended: this.#open.size < UNCONTENDED })
+    this.#inFlight.set(id, { from, since: now, isUncontended: this.#inFlight.size < UNCONTENDED })
     this.#byOrigin.set(from, own + 1)
-    this.#peak = Math.max(this.#peak, this.#open.size)
+    this.#peak = Math.max(this.#peak, this.#inFlight.size)
     return undefined
   }
 
@@ -103,14 +103,14 @@ export class Admission {
    *
    * @param refused whether another node refused it with BUSY. Then its time says nothing.
    */
-  ended(name: number, now: Millis, refused: boolean): void {
-    const request = this.#open.get(name)
+  ended(id: number, now: Millis, refused: boolean): void {
+    const request = this.#inFlight.get(id)
     if (request === undefined) return
-    this.#open.delete(name)
+    this.#inFlight.delete(id)
     const left = (this.#byOrigin.get(request.from) ?? 1) - 1
     if (left === 0) this.#byOrigin.delete(request.from)
     else this.#byOrigin.set(request.from, left)
-    if (!refused) this.#note(now - request.since, request.isUncontended)
+    if (!refused) this.#recordLatency(now - request.since, request.isUncontended)
     if (this.#times.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
   }
 
@@ -119,25 +119,25 @@ export class Admission {
     return this.#allowed
   }
 
-  #note(ms: Millis, isUncontended: boolean): void {
+  #recordLatency(ms: Millis, isUncontended: boolean): void {
     if (this.#times.length < MAX_TIMES) this.#times.push(ms)
     if (isUncontended) this.#uncontendedTimes[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
   }
 
   #adjust(now: Millis): void {
     const { requestsAtMost, requestsAtLeast, requestPatienceMs } = this.#options
-    const distant = Math.min(
+    const distantTargetMs = Math.min(
       LONGEST_FACTOR * requestPatienceMs,
       UNCONTENDED_FACTOR * medianOf(this.#uncontendedTimes)
     )
-    const targetMs = Math.max(requestPatienceMs, distant)
+    const targetMs = Math.max(requestPatienceMs, distantTargetMs)
     const median = medianOf(this.#times)
     const isUsed = this.#peak >= 0.75 * this.#allowed
     if (median > targetMs) this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
     else if (isUsed && median < targetMs / 2)
       this.#allowed = Math.min(requestsAtMost, Math.ceil(this.#allowed * 1.25))
     this.#times = []
-    this.#peak = this.#open.size
+    this.#peak = this.#inFlight.size
     this.#adjustedAt = now
   }
 }

@@ -76,7 +76,7 @@ export class Coordinator {
     this.permissions = new Permissions({
       hints,
       ask: (turn) => this.#askPermission(turn),
-      tell: (turn, granted) => objects.permitted(turn, granted),
+      onDecision: (turn, granted) => objects.permitted(turn, granted),
       isIdle: (key) => objects.isIdle(key)
     })
     this.repeats = new Repeats({

@@ -78,7 +78,7 @@ export interface PermissionsInit {
   /** Asks the origin. Answered by `answered`. */
   readonly ask: (turn: number) => void
   /** Tells the objects core. */
-  readonly tell: (turn: number, granted: boolean) => void
+  readonly onDecision: (turn: number, granted: boolean) => void
   /** Whether the object has no event in flight. */
   readonly isIdle: (key: Key) => boolean
 }
@@ -124,14 +124,14 @@ export class Permissions {
     if (open === undefined) return this.#init.ask(turn)
     open.isNeeded = true
     if (open.askedAfter === undefined) this.#ask(turn, open)
-    else this.#tell(turn, open)
+    else this.#decide(turn, open)
   }
 
   answered(turn: number, granted: boolean): void {
     const open = this.#open.get(turn)
-    if (open === undefined) return this.#init.tell(turn, granted)
+    if (open === undefined) return this.#init.onDecision(turn, granted)
     open.granted = granted
-    this.#tell(turn, open)
+    this.#decide(turn, open)
   }
 
   ended(turn: number): void {
@@ -153,7 +153,7 @@ export class Permissions {
   }
 
   // Permission from before a pause is void: the client may have given up since.
-  #tell(turn: number, { granted, isNeeded, askedAfter }: Open): void {
-    if (isNeeded && granted !== undefined) this.#init.tell(turn, granted && askedAfter === this.#pauses)
+  #decide(turn: number, { granted, isNeeded, askedAfter }: Open): void {
+    if (isNeeded && granted !== undefined) this.#init.onDecision(turn, granted && askedAfter === this.#pauses)
   }
 }

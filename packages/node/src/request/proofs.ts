@@ -95,9 +95,11 @@ export class Proofs {
     const [header = '', text = '', signature = '', ...more] = proof.split('.')
     try {
       const claims = parsed(text) as Claims
-      const isWhole = more.length === 0 && isHeader(header) && isWellFormed(claims)
+      const isWellFormedProof = more.length === 0 && isHeader(header) && isWellFormed(claims)
       const isSame =
-        isWhole && claims.req === sha256(signedPart(request)) && hasTerms(request, claims, this.#quorum)
+        isWellFormedProof &&
+        claims.req === sha256(signedPart(request)) &&
+        hasTerms(request, claims, this.#quorum)
       return isSame && this.#verifier?.isSigned(claims.sub, `${header}.${text}`, signature)
         ? claims
         : undefined

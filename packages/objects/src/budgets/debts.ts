@@ -54,7 +54,7 @@ export class Debts {
 
   /** A budget was charged. Sets the time to store debts, if any has changed. */
   noted(now: Millis): void {
-    if (this.#due === undefined && this.#hasNews) this.#due = now + this.#options.debtsMs
+    if (this.#due === undefined && this.#hasChanges) this.#due = now + this.#options.debtsMs
   }
 
   deadline(): Deadline | undefined {
@@ -66,7 +66,7 @@ export class Debts {
     this.#due = undefined
     const debts: Debt[] = []
     for (const kind of DEBT_KINDS)
-      for (const [name, state] of this.#ledgers[kind].news(DEBTS_PER_BATCH - debts.length))
+      for (const [name, state] of this.#ledgers[kind].takeChanges(DEBTS_PER_BATCH - debts.length))
         debts.push({
           kind,
           name,
@@ -76,7 +76,7 @@ export class Debts {
     this.noted(now)
   }
 
-  get #hasNews(): boolean {
-    return DEBT_KINDS.some((kind) => this.#ledgers[kind].hasNews)
+  get #hasChanges(): boolean {
+    return DEBT_KINDS.some((kind) => this.#ledgers[kind].hasChanges)
   }
 }

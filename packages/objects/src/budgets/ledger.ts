@@ -11,7 +11,7 @@ const NAMES = 10_000
 
 interface Account {
   readonly budget: Budget
-  readonly tally: SlidingSum
+  readonly recent: SlidingSum
   /** When the account last became the most recently used one. */
   touchedAt: Millis
 }
@@ -33,43 +33,43 @@ export interface AccountSummary {
 
 export class Ledger {
   readonly #perMinute: number
-  readonly #terms: BudgetLimits
+  readonly #limits: BudgetLimits
   readonly #debtFree = new LruMap<string, Account>(NAMES)
   readonly #owing = new LruMap<string, Account>(NAMES)
-  /** Names whose debt has changed since `news` reported it. */
+  /** Names whose debt has changed since `takeChanges` reported it. */
   readonly #changedDebts = new Set<string>()
 
   /** @param perMinute what each name may spend in a minute, and at once */
   constructor(perMinute: number) {
     this.#perMinute = perMinute
-    this.#terms = { max: perMinute, perMs: perMinute / MINUTE_MS }
+    this.#limits = { max: perMinute, perMs: perMinute / MINUTE_MS }
   }
 
   /** Charges a name. Returns true if its budget has just run dry. */
   spend(name: string, amount: number, now: Millis): boolean {
     const known = this.#debtFree.peek(name)
-    const account = known ?? this.#owing.get(name) ?? accountOf(new Budget(this.#terms, now))
+    const account = known ?? this.#owing.get(name) ?? accountOf(new Budget(this.#limits, now))
     const isDry = account.budget.spend(amount, now)
-    account.tally.add(amount, now)
+    account.recent.add(amount, now)
     if (known === undefined || Math.abs(now - account.touchedAt) >= TOUCHED_MS || account.budget.isOwing(now))
-      this.#keep(name, account, now)
+      this.#file(name, account, now)
     return isDry
   }
 
   /** Takes over a debt that an earlier run of the node stored. */
   restore(name: string, state: BudgetState, now: Millis): void {
     if (this.#find(name) !== undefined) return
-    this.#keep(name, accountOf(Budget.from(this.#terms, state)), now)
+    this.#file(name, accountOf(Budget.from(this.#limits, state)), now)
     if (this.#owing.get(name) === undefined) this.#changedDebts.add(name)
   }
 
   /** Whether any debt has changed. */
-  get hasNews(): boolean {
+  get hasChanges(): boolean {
     return this.#changedDebts.size > 0
   }
 
   /** Takes up to `max` changed debts. A name without a state has no debt any more. */
-  news(max: number): [name: string, state: BudgetState | undefined][] {
+  takeChanges(max: number): [name: string, state: BudgetState | undefined][] {
     const names = [...this.#changedDebts].slice(0, max)
     for (const name of names) this.#changedDebts.delete(name)
     return names.map((name) => [name, this.#owing.get(name)?.budget.state])
@@ -87,7 +87,7 @@ export class Ledger {
     return this.#owing.peek(name)?.budget.waitMs(now) ?? 0
   }
 
-  #keep(name: string, account: Account, now: Millis): void {
+  #file(name: string, account: Account, now: Millis): void {
     account.touchedAt = now
     const wasOwing = this.#owing.peek(name) !== undefined
     const isOwing = account.budget.isOwing(now)
@@ -102,11 +102,11 @@ export class Ledger {
     }
   }
 
-  statement(name: string, now: Millis): AccountSummary {
+  summary(name: string, now: Millis): AccountSummary {
     const account = this.#find(name)
     const penalty = account?.budget.penalty(now) ?? 1
     return {
-      spent: account?.tally.lastMinute(now) ?? 0,
+      spent: account?.recent.lastMinute(now) ?? 0,
       allowed: this.#perMinute / penalty,
       penalty,
       waitMs: account?.budget.waitMs(now) ?? 0
@@ -119,7 +119,7 @@ export class Ledger {
 }
 
 function accountOf(budget: Budget): Account {
-  return { budget, tally: new SlidingSum(), touchedAt: Number.NEGATIVE_INFINITY }
+  return { budget, recent: new SlidingSum(), touchedAt: Number.NEGATIVE_INFINITY }
 }
 
 /**

@@ -89,7 +89,7 @@ export class Spending {
     const reservedMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
     if (over !== undefined && reservedMs > 0) {
       this.#counts.add(over.count)
-      return exceeded(over, Math.min(over.statement.waitMs, reservedMs))
+      return exceeded(over, Math.min(over.summary.waitMs, reservedMs))
     }
     const busy = this.shareRefusal(isBackground, now)
     if (busy === undefined && over !== undefined) {
@@ -126,9 +126,9 @@ export class Spending {
       ['ownerBytesOverspent', 'the objects of this owner have sent their bytes', this.#ownerBytes, owner]
     ] as const
     for (const [count, what, ledger, name] of checks) {
-      const statement = ledger.statement(name, now)
+      const summary = ledger.summary(name, now)
       const isCpu = ledger === this.#cpu || ledger === this.#ownerCpu
-      if (statement.waitMs > 0) return { count, what, statement, unit: isCpu ? 'ms' : 'bytes' }
+      if (summary.waitMs > 0) return { count, what, summary, unit: isCpu ? 'ms' : 'bytes' }
     }
     return undefined
   }
@@ -169,10 +169,10 @@ export class Spending {
   /** What the object and its owner have spent at this node. */
   of({ key, owner }: Spender, now: Millis): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
     return {
-      cpuMicros: inMillis(line(this.#cpu.statement(key, now))),
-      bytes: line(this.#bytes.statement(key, now)),
-      ownerCpuMicros: inMillis(line(this.#ownerCpu.statement(owner, now))),
-      ownerBytes: line(this.#ownerBytes.statement(owner, now))
+      cpuMicros: inMillis(line(this.#cpu.summary(key, now))),
+      bytes: line(this.#bytes.summary(key, now)),
+      ownerCpuMicros: inMillis(line(this.#ownerCpu.summary(owner, now))),
+      ownerBytes: line(this.#ownerBytes.summary(owner, now))
     }
   }
 
@@ -213,12 +213,12 @@ const EXPECTED_DECAY = 0.99
 interface Overspent {
   readonly count: 'cpuOverspent' | 'bytesOverspent' | 'ownersOverspent' | 'ownerBytesOverspent'
   readonly what: string
-  readonly statement: AccountSummary
+  readonly summary: AccountSummary
   readonly unit: 'ms' | 'bytes'
 }
 
-function exceeded({ what, statement, unit }: Overspent, waitMs: Millis): Failure {
-  const { allowed, penalty } = statement
+function exceeded({ what, summary, unit }: Overspent, waitMs: Millis): Failure {
+  const { allowed, penalty } = summary
   const shown = unit === 'ms' ? `${allowed / MICROS_PER_MS} ms` : `${allowed} bytes`
   const less = penalty === 1 ? '' : `, a ${penalty === 2 ? 'half' : `${penalty}th`} because they overdo it`
   const message = `${what}, ${shown} a minute${less}; try again ${retryText(waitMs)}`

@@ -99,32 +99,32 @@ export interface Founding {
 
 export function writeFounding(to: Writer, { id, groups }: Founding): void {
   to.hex(id, NONCE_DIGITS)
-  to.whole(groups)
+  to.varint(groups)
 }
 
 export function readFounding(from: Reader): Founding {
-  return { id: from.actor(), groups: from.whole('the groups', 1, MOST_GROUPS) }
+  return { id: from.actor(), groups: from.varint('the groups', 1, MAX_GROUPS) }
 }
 
-export const MOST_GROUPS = 64
+export const MAX_GROUPS = 64
 
 export const FOUNDING = format(writeFounding, readFounding)
 
 /** Without a seat, the node keeps the group's data only for a recovery. */
 export const SEAT = format<{ readonly era: number; readonly seat?: Seat | undefined }>(
   (to, { era, seat }) => {
-    to.whole(era)
+    to.varint(era)
     writeOptional(to, seat, writeSeat)
   },
-  (from) => ({ era: from.whole('the era'), seat: readOptional(from, readSeat) })
+  (from) => ({ era: from.varint('the era'), seat: readOptional(from, readSeat) })
 )
 
 export const VOTE = format<{ readonly term: number; readonly votedFor: Seat | undefined }>(
   (to, { term, votedFor }) => {
-    to.whole(term)
+    to.varint(term)
     writeOptional(to, votedFor, writeSeat)
   },
-  (from) => ({ term: from.whole('the term'), votedFor: readOptional(from, readSeat) })
+  (from) => ({ term: from.varint('the term'), votedFor: readOptional(from, readSeat) })
 )
 
 export const CHECKPOINT = format<{ readonly checkpoint: Checkpoint; readonly base: Position }>(

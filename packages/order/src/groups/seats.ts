@@ -15,7 +15,7 @@ import {
   FOUNDING_KEY,
   type Founding,
   groupKeys,
-  MOST_GROUPS,
+  MAX_GROUPS,
   SEAT,
   unlessDamaged,
   VOTE
@@ -376,7 +376,7 @@ function standingOf(place: Place | undefined): Standing | undefined {
  * must not act as the member that it was.
  */
 export function withoutSeats(disk: Disk): Change[] {
-  return Array.from({ length: MOST_GROUPS }, (_, index) => groupKeys(index).seat).flatMap((key): Change[] => {
+  return Array.from({ length: MAX_GROUPS }, (_, index) => groupKeys(index).seat).flatMap((key): Change[] => {
     const stored = disk.read(key)
     const { era, seat } = (stored && unlessDamaged(() => SEAT.decode(stored))) ?? { era: 0 }
     return seat === undefined ? [] : [[key, SEAT.encode({ era })]]

@@ -42,10 +42,10 @@ export const HIGHEST_SUM = 2 ** 47
 
 export const CLOCKS = format<{ readonly time: Millis; readonly age: Millis }>(
   (to, { time, age }) => {
-    to.whole(time)
-    to.whole(age)
+    to.varint(time)
+    to.varint(age)
   },
-  (from) => ({ time: from.whole('the time'), age: from.whole('the age', 0, HIGHEST_SUM) })
+  (from) => ({ time: from.varint('the time'), age: from.varint('the age', 0, HIGHEST_SUM) })
 )
 
 export const OBJECT = format<{ readonly codeHash: string | undefined; readonly version: Sibling }>(
@@ -74,8 +74,8 @@ export function readVersion(
 }
 
 export const BYTES = format<number>(
-  (to, bytes) => to.whole(bytes),
-  (from) => from.whole('the bytes', 0, HIGHEST_SUM)
+  (to, bytes) => to.varint(bytes),
+  (from) => from.varint('the bytes', 0, HIGHEST_SUM)
 )
 
 export interface Receipt {

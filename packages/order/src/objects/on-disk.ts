@@ -2,7 +2,7 @@
 // this way. Each object is as of the last entry in a member's log, which may not have been committed.
 import { bareKey, EMPTY_RECORD, type Key, type ObjectRecord } from '@halley/model'
 import { type Disk, Journal, under } from '../disk/journal.ts'
-import { FOUNDING, FOUNDING_KEY, groupKeys, MOST_GROUPS, SEAT, unlessDamaged } from '../disk/layout.ts'
+import { FOUNDING, FOUNDING_KEY, groupKeys, MAX_GROUPS, SEAT, unlessDamaged } from '../disk/layout.ts'
 import { ORDER_DEFAULTS } from '../options.ts'
 import { groupOf } from '../order.ts'
 import { Log } from '../raft/log.ts'
@@ -19,7 +19,7 @@ export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
 
 /** All objects by their keys as clients see them, each from the longest log of its group. A damaged one has no record. */
 export function* recordsOnDisks(disks: readonly Disk[]): Iterable<[string, ObjectRecord | undefined]> {
-  for (let group = 0; group < MOST_GROUPS; group++) {
+  for (let group = 0; group < MAX_GROUPS; group++) {
     const view = latestView(disks, group)
     if (view === undefined) continue
     for (const [key] of view.scan(under(KEYS.object))) {

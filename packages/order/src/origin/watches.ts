@@ -9,7 +9,7 @@ export interface WatchesInit {
   readonly ask: (key: Key, query: Query, done: (outcome: Outcome) => void) => () => void
   /** The actor of all versions, once that is known. */
   readonly actor: () => string | undefined
-  readonly news: (key: Key) => void
+  readonly onChange: (key: Key) => void
 }
 
 /** What a watcher has seen of an object. */
@@ -44,7 +44,7 @@ export class Watches {
   }
 
   /** Whether the leader has something that was not shown. */
-  newsFor(key: Key, { context, versions }: Shown): 'none' | 'settled' {
+  changeSince(key: Key, { context, versions }: Shown): 'none' | 'settled' {
     const known = this.#keys.get(key)?.known
     if (known === undefined || known === 'unreachable') return known === undefined ? 'none' : 'settled'
     const isLater = known.revision > (context[this.#init.actor() ?? ''] ?? 0)
@@ -64,7 +64,7 @@ export class Watches {
     followed.cancel = this.#init.ask(key, { kind: 'watch', key, revision }, (outcome) => {
       followed.known = 'revision' in outcome ? outcome : 'unreachable'
       this.#poll(key, followed)
-      this.#init.news(key)
+      this.#init.onChange(key)
     })
   }
 }

@@ -20,7 +20,7 @@ import {
   writeRequest,
   writeResponse
 } from '@halley/model'
-import { type Founding, MOST_GROUPS, readFounding, writeFounding } from '../disk/layout.ts'
+import { type Founding, MAX_GROUPS, readFounding, writeFounding } from '../disk/layout.ts'
 import {
   type Listed,
   MEMBER_STATES,
@@ -104,8 +104,8 @@ const TYPES = [
 
 function writeNote(to: Writer, note: Note): void {
   to.byte(TYPES.indexOf(note.type))
-  to.whole(note.group)
-  to.whole(note.era)
+  to.varint(note.group)
+  to.varint(note.era)
   switch (note.type) {
     case 'raft':
       writeSeat(to, note.from)
@@ -115,7 +115,7 @@ function writeNote(to: Writer, note: Note): void {
     case 'seated':
       return writeSeat(to, note.seat)
     case 'invite':
-      return to.whole(note.term)
+      return to.varint(note.term)
     case 'dismiss':
       return writeSeatInTerm(to, note)
     case 'find':
@@ -126,7 +126,7 @@ function writeNote(to: Writer, note: Note): void {
     case 'ask':
     case 'answer':
       to.text(note.origin)
-      to.whole(note.id)
+      to.varint(note.id)
       return note.type === 'ask' ? writeQuery(to, note.query) : writeResult(to, note.result)
     case 'recover':
       return
@@ -135,7 +135,7 @@ function writeNote(to: Writer, note: Note): void {
 
 function readNote(from: Reader): Note {
   const type = from.oneOf('the type', TYPES)
-  const [group, era] = [from.whole('the group', 0, MOST_GROUPS - 1), readCounter(from, 'the era')]
+  const [group, era] = [from.varint('the group', 0, MAX_GROUPS - 1), readCounter(from, 'the era')]
   return { group, era, ...readBody(from, type) }
 }
 
@@ -155,9 +155,9 @@ function readBody(from: Reader, type: Note['type']): NoteBody {
     case 'found':
       return { type, standing: readOptional(from, readStanding) }
     case 'ask':
-      return { type, origin: readNode(from), id: from.whole('the id'), query: readQuery(from) }
+      return { type, origin: readNode(from), id: from.varint('the id'), query: readQuery(from) }
     case 'answer':
-      return { type, origin: readNode(from), id: from.whole('the id'), result: readResult(from) }
+      return { type, origin: readNode(from), id: from.varint('the id'), result: readResult(from) }
     case 'recover':
       return { type }
   }
@@ -165,7 +165,7 @@ function readBody(from: Reader, type: Note['type']): NoteBody {
 
 function writeSeatInTerm(to: Writer, { seat, term }: { readonly seat: string; readonly term: number }): void {
   writeSeat(to, seat)
-  to.whole(term)
+  to.varint(term)
 }
 
 function readSeatInTerm(from: Reader): { readonly seat: string; readonly term: number } {
@@ -178,7 +178,7 @@ function writeText(to: Writer, text: string | NodeId): void {
 
 function writeStanding(to: Writer, { seat, term, last, members, leader, leading }: Standing): void {
   writeOptional(to, seat, writeSeat)
-  to.whole(term)
+  to.varint(term)
   writePosition(to, last)
   writeMembers(to, members)
   writeOptional(to, leader, writeText)
@@ -213,11 +213,11 @@ function writeQuery(to: Writer, query: Query): void {
       return writeCaller(to, query.caller, false)
     case 'watch':
       to.text(bareKey(query.key))
-      return to.whole(query.revision)
+      return to.varint(query.revision)
     case 'list':
       to.text(query.prefix)
       to.text(query.after)
-      to.whole(query.limit)
+      to.varint(query.limit)
       return to.byte(Number(query.withRecords))
   }
 }
@@ -237,7 +237,7 @@ function readQuery(from: Reader): Query {
         kind,
         prefix,
         after,
-        limit: from.whole('the limit', 1, PAGE_OBJECTS),
+        limit: from.varint('the limit', 1, PAGE_OBJECTS),
         withRecords: readBoolean(from, 'records')
       }
     }
@@ -255,7 +255,7 @@ function writeResult(to: Writer, result: Result): void {
       writeResponse(to, result.response)
       return to.byte(Number(result.isRecorded))
     case 'presence':
-      to.whole(result.revision)
+      to.varint(result.revision)
       return to.byte(Number(result.exists))
     case 'page':
       writeList(to, result.objects, writeListed)
@@ -287,7 +287,7 @@ function readResult(from: Reader): Result {
 
 function writeListed(to: Writer, { key, revision, stateBytes, writtenAt, codeHash, record }: Listed): void {
   to.text(key)
-  for (const number of [revision, stateBytes, writtenAt]) to.whole(number)
+  for (const number of [revision, stateBytes, writtenAt]) to.varint(number)
   writeOptional(to, codeHash, writeHash)
   writeOptional(to, record, writeRecord)
 }
@@ -296,8 +296,8 @@ function readListed(from: Reader): Listed {
   return {
     key: readKey(from),
     revision: readCounter(from, 'the revision'),
-    stateBytes: from.whole('the bytes'),
-    writtenAt: from.whole('writtenAt'),
+    stateBytes: from.varint('the bytes'),
+    writtenAt: from.varint('writtenAt'),
     codeHash: readOptional(from, readHash),
     record: readOptional(from, readRecord)
   }

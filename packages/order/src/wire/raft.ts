@@ -22,7 +22,7 @@ const STATE_KEY_BYTES = KEY_BYTES + 64
 const ITEMS = 10_000
 
 export function readCounter(from: Reader, name: string): number {
-  return from.whole(name, 0, HIGHEST)
+  return from.varint(name, 0, HIGHEST)
 }
 
 export function readBoolean(from: Reader, name: string): boolean {
@@ -30,7 +30,7 @@ export function readBoolean(from: Reader, name: string): boolean {
 }
 
 export function writeList<T>(to: Writer, items: readonly T[], write: (to: Writer, item: T) => void): void {
-  to.whole(items.length)
+  to.varint(items.length)
   for (const item of items) write(to, item)
 }
 
@@ -60,8 +60,8 @@ export function readSeat(from: Reader): Seat {
 
 /** index · term */
 export function writePosition(to: Writer, { index, term }: Position): void {
-  to.whole(index)
-  to.whole(term)
+  to.varint(index)
+  to.varint(term)
 }
 
 export function readPosition(from: Reader): Position {
@@ -97,7 +97,7 @@ export function readCheckpoint(from: Reader): Checkpoint {
 }
 
 function writeStateKey(to: Writer, key: string): void {
-  to.whole(key.length)
+  to.varint(key.length)
   for (let at = 0; at < key.length; at++) to.byte(key.charCodeAt(at))
 }
 
@@ -130,7 +130,7 @@ function readPair(from: Reader): Pair {
 
 /** term · changes · optional members */
 export function writeEntry(to: Writer, { term, changes, members }: Entry): void {
-  to.whole(term)
+  to.varint(term)
   writeList(to, changes, writeChange)
   writeOptional(to, members, writeMembers)
 }
@@ -156,8 +156,8 @@ const BALLOTS = ['pre', 'real', 'transfer'] as const
 /** type (1 byte) · term · round, if the type has one · the other fields, in the order of raft/messages.ts */
 export function writeRaftMessage(to: Writer, message: RaftMessage): void {
   to.byte(TYPES.indexOf(message.type))
-  to.whole(message.term)
-  if ('round' in message) to.whole(message.round)
+  to.varint(message.term)
+  if ('round' in message) to.varint(message.round)
   switch (message.type) {
     case 'vote':
       to.byte(BALLOTS.indexOf(message.ballot))
@@ -168,21 +168,21 @@ export function writeRaftMessage(to: Writer, message: RaftMessage): void {
     case 'append':
       writePosition(to, message.previous)
       writeList(to, message.entries, writeEntry)
-      to.whole(message.commit)
-      to.whole(message.shared)
+      to.varint(message.commit)
+      to.varint(message.shared)
       return to.byte(Number(message.isIdle))
     case 'appended':
-      return to.whole(message.index)
+      return to.varint(message.index)
     case 'mismatch':
-      to.whole(message.previous)
-      return to.whole(message.hint)
+      to.varint(message.previous)
+      return to.varint(message.hint)
     case 'snapshot':
       writeCheckpoint(to, message.checkpoint)
       writeStateKey(to, message.after)
       writeList(to, message.pairs, writeChange)
       return to.byte(Number(message.isLast))
     case 'installed':
-      to.whole(message.index)
+      to.varint(message.index)
       return writeStateKey(to, message.upTo)
     case 'campaign':
       return

@@ -275,7 +275,7 @@ export class Writes {
       } else {
         this.#scheduleLateCopies(write)
         emit({ type: 'committed', turn, record, dots })
-        this.#tellFormerHomes(write)
+        this.#sendToFormerHomes(write)
       }
     }
     if (quorumWrite.phase === 'acknowledged') return
@@ -295,7 +295,7 @@ export class Writes {
 
   // If the write lowered the object's N, its former homes get the new version too. One that misses it finds out when it compares its copy
   // with the homes.
-  #tellFormerHomes({ commit, list, record }: Write): void {
+  #sendToFormerHomes({ commit, list, record }: Write): void {
     const { self, isDown, remote } = this.#init
     const { key, quorum, formerN = 0 } = commit
     for (const home of list.slice(quorum.n, formerN))

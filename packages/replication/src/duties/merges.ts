@@ -80,7 +80,7 @@ export class Merges {
   }
 
   /** The durable copy of this key has versions that onMerge should merge. */
-  versionsMet(key: Key): void {
+  onSiblings(key: Key): void {
     const known = this.#pending.get(key)
     if (known?.phase === 'merging') known.hasMore = true
     // The copy has changed, so the merge may succeed now.

@@ -96,21 +96,21 @@ export class ExtraCopies {
   ): void {
     const { replica, preferences, options, now, self } = this.#init
     const all = new Map<NodeId, LeaseAnswer>()
-    const heard = (one: LeaseAnswer): void => {
+    const onAnswer = (one: LeaseAnswer): void => {
       all.set(one.node, one)
       if (all.size === nodes.length) given(nodes.map((node) => all.get(node) as LeaseAnswer))
     }
     if (nodes.length === 0) given([])
     replica.read(key, {
       refused: (failure) => {
-        for (const node of nodes) heard({ node, failure })
+        for (const node of nodes) onAnswer({ node, failure })
       },
       copied: ({ record }) =>
         preferences.find(key, now(), (list) => {
           const homes = new Set(list.slice(0, ownQuorum(record)?.n ?? options.quorum.n))
           for (const node of nodes) {
-            if (node === self || homes.has(node)) heard({ node })
-            else this.#askForLease(key, node, record, background, heard)
+            if (node === self || homes.has(node)) onAnswer({ node })
+            else this.#askForLease(key, node, record, background, onAnswer)
           }
         })
     })
@@ -178,13 +178,13 @@ export class ExtraCopies {
     node: NodeId,
     record: ObjectRecord,
     background: boolean,
-    heard: (given: LeaseAnswer) => void
+    onAnswer: (given: LeaseAnswer) => void
   ): void {
     const { options, rpcs, now, isDown, counts } = this.#init
     const unanswered = (): void => {
       this.#holders.get(key)?.delete(node)
       const message = `${node} is down, or did not answer in time`
-      heard({ node, failure: { code: 'NO_REPLICA', message } })
+      onAnswer({ node, failure: { code: 'NO_REPLICA', message } })
     }
     if (isDown(node)) return unanswered()
     const forMs = options.leaseMs
@@ -198,8 +198,8 @@ export class ExtraCopies {
         background,
         answered: (answer) => {
           if (answer.type === 'leased') this.#remember(key, node, { until, digest: hexOf(answer.digest) })
-          if (answer.type === 'failed') heard({ node, failure: answer.failure })
-          else heard({ node })
+          if (answer.type === 'failed') onAnswer({ node, failure: answer.failure })
+          else onAnswer({ node })
         },
         unanswered
       }

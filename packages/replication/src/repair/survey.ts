@@ -63,7 +63,7 @@ export function surveyHomes(
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(({ writtenAt }) => writtenAt))
   const wasGiven = homes.some((home) => !keepsFor(home, key))
-  const heard = (): void => {
+  const onAnswer = (): void => {
     if (--open === 0) done({ isKnown, isSuperseded, witnesses: wasGiven ? witnesses : 0, silent })
   }
   if (open === 0) done({ isKnown, isSuperseded, witnesses, silent })
@@ -76,11 +76,11 @@ export function surveyHomes(
           isKnown = true
           isSuperseded ||= record.siblings.some(({ dot }) => wasSuperseded(answer, dot))
         } else if (answer.since < Math.max(writtenAt, awaySince())) witnesses++
-        heard()
+        onAnswer()
       },
       unanswered: () => {
         silent++
-        heard()
+        onAnswer()
       }
     })
   }

@@ -60,7 +60,7 @@ export interface ReplicaInit extends RevisionRules {
   /** A changed copy is durable. `isOwn`: this node has written a version of it. */
   readonly changed: (key: Key, record: ObjectRecord, isOwn: boolean) => void
   /** A copy with concurrent versions for onMerge has become durable. */
-  readonly versionsMet: (key: Key) => void
+  readonly onSiblings: (key: Key) => void
   /** A copy with timers was written. Its next timer is due at `wakesAt`; undefined if it has none any more. */
   readonly timersChanged: (key: Key, wakesAt: Millis | undefined) => void
   /** The copy's `local` was out of date, and is dropped. */
@@ -218,7 +218,7 @@ export class Replica {
     const entry = this.#takeStoring(id)
     if (entry?.storing === undefined) return
     this.#isDiskRefusing = false
-    const { changed, versionsMet, timersChanged, trees } = this.#init
+    const { changed, onSiblings, timersChanged, trees } = this.#init
     const { copy, acknowledge, before, after, timers } = entry.storing
     entry.storing = undefined
     entry.disowned = undefined
@@ -227,7 +227,7 @@ export class Replica {
     entry.durable = copy
     const isOwn = acknowledge.some(({ dots }) => dots.length > 0)
     if (hasChanged) changed(entry.key, copy.record, isOwn)
-    if (hasChanged && needsMerge(copy.record, BEFORE_ALL)) versionsMet(entry.key)
+    if (hasChanged && needsMerge(copy.record, BEFORE_ALL)) onSiblings(entry.key)
     if (timers !== undefined) timersChanged(entry.key, timers.wakesAt)
     trees.stored(before, after)
     for (const { growth } of acknowledge) trees.storage.release(growth)

@@ -177,7 +177,7 @@ export class Serving {
   /** What this node knows of the key. Answered by `known`, or `failed`. */
   #versions(from: NodeId, { id, n, key }: Rpc<'versions'>): void {
     const { replica, doubted, since } = this.#init
-    const tell = ({ context, siblings }: ObjectRecord): void =>
+    const answerWith = ({ context, siblings }: ObjectRecord): void =>
       this.#answer(from, {
         type: 'known',
         id,
@@ -189,14 +189,14 @@ export class Serving {
     // The caller may be in doubt about its own copy. So this node answers even if its copy is in doubt too, including a doubt that arose
     // while the copy was being loaded.
     const known = doubted(key)
-    if (known !== undefined) return tell(known)
+    if (known !== undefined) return answerWith(known)
     const refused = (failure: Failure): void => {
       const found = doubted(key)
       if (found === undefined) this.#answer(from, { type: 'failed', id, failure })
-      else tell(found)
+      else answerWith(found)
     }
     // The other node may drop its copy because of this one, so it is read from the disk itself.
-    replica.read(key, { copied: ({ record }) => tell(record), refused }, true)
+    replica.read(key, { copied: ({ record }) => answerWith(record), refused }, true)
   }
 
   /** Whether this node counts itself among the key's `n` homes. */

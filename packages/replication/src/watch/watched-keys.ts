@@ -46,10 +46,10 @@ export interface WatchedKeysInit {
   readonly now: () => Millis
   readonly wall: () => Millis
   /** A home has reported a change. */
-  readonly news: (key: Key) => void
+  readonly onChange: (key: Key) => void
 }
 
-interface Followed {
+interface WatchedKey {
   readonly key: Key
   /** The nodes responsible for the key when it was renewed last. */
   list: PreferenceList
@@ -73,17 +73,17 @@ const EXPIRY_RETRY_MS = 1_000
 
 export class WatchedKeys {
   readonly #init: WatchedKeysInit
-  readonly #keys = new Map<Key, Followed>()
-  readonly #deadlines = new Deadlines<Followed>()
+  readonly #keys = new Map<Key, WatchedKey>()
+  readonly #deadlines = new Deadlines<WatchedKey>()
 
   constructor(init: WatchedKeysInit) {
     this.#init = init
   }
 
   follow(key: Key): void {
-    const followed = { key, list: [], reports: new Map(), copy: undefined, renewAt: 0, cancel: () => {} }
-    this.#keys.set(key, followed)
-    this.#renew(followed)
+    const watched = { key, list: [], reports: new Map(), copy: undefined, renewAt: 0, cancel: () => {} }
+    this.#keys.set(key, watched)
+    this.#renew(watched)
   }
 
   unfollow(key: Key): void {
@@ -92,15 +92,15 @@ export class WatchedKeys {
   }
 
   /**
-   * Whether the homes report a change that a watcher has not seen (`shown`). `settled`: enough of them have it that a read must find it.
+   * Whether the homes report a change that a watcher has not seen (`seen`). `settled`: enough of them have it that a read must find it.
    *
    * It also counts as a change if no home has all that the watcher has seen: the object was lost, or deleted and then purged.
    */
-  newsFor(key: Key, shown: SeenVersions): 'none' | 'unsettled' | 'settled' {
+  changeSince(key: Key, seen: SeenVersions): 'none' | 'unsettled' | 'settled' {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
-    const newer = reports.filter((present) => present !== undefined && isNewer(present, shown)).length
+    const newer = reports.filter((summary) => summary !== undefined && isNewer(summary, seen)).length
     if (newer === 0) {
-      const isGone = reports.every((present) => present && !descends(present.context, shown.context))
+      const isGone = reports.every((summary) => summary && !descends(summary.context, seen.context))
       return isGone && reports.length > 0 ? 'unsettled' : 'none'
     }
     const isSettled = newer >= Math.min(this.#init.options.quorum.w, reports.length)
@@ -113,24 +113,24 @@ export class WatchedKeys {
     const { copy, reports } = this.#keys.get(key) ?? {}
     // Some of the nodes that reported may be unreachable by now. A strict read must not count them.
     if (copy === undefined || reports === undefined || strict) return undefined
-    const present = [...reports.values()].filter((one) => one !== undefined)
-    const coversAll = present.every(({ context }) => descends(copy.context, context))
-    return coversAll && present.length >= (ownQuorum(copy) ?? quorum).r ? copy : undefined
+    const summary = [...reports.values()].filter((one) => one !== undefined)
+    const coversAll = summary.every(({ context }) => descends(copy.context, context))
+    return coversAll && summary.length >= (ownQuorum(copy) ?? quorum).r ? copy : undefined
   }
 
   /** The union of the homes' reports for the key. */
   knownOf(key: Key): SeenVersions {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])].filter(
-      (present) => present !== undefined
+      (summary) => summary !== undefined
     )
-    const context = reports.reduce((all, present) => join(all, present.context), EMPTY_VECTOR)
+    const context = reports.reduce((all, summary) => join(all, summary.context), EMPTY_VECTOR)
     return reports.length === 0
       ? { context }
       : { context, versions: Math.max(...reports.map((one) => one.versions)) }
   }
 
   /** A home reports its versions. */
-  heard(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
+  onReport(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
     this.#store(from, key, { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }, record)
   }
 
@@ -156,41 +156,41 @@ export class WatchedKeys {
   }
 
   tick(now: Millis): void {
-    for (const followed of this.#deadlines.due(now)) this.#renew(followed)
+    for (const watched of this.#deadlines.due(now)) this.#renew(watched)
   }
 
-  #renewAll(isConcerned: (followed: Followed) => boolean): void {
-    const concerned = [...this.#keys.values()].filter(isConcerned)
-    for (const [at, followed] of concerned.entries())
-      this.#renewBy(followed, this.#init.now() + RENEWAL_SPACING_MS * (at + 1))
+  #renewAll(isAffected: (watched: WatchedKey) => boolean): void {
+    const affected = [...this.#keys.values()].filter(isAffected)
+    for (const [at, watched] of affected.entries())
+      this.#renewBy(watched, this.#init.now() + RENEWAL_SPACING_MS * (at + 1))
   }
 
-  #renewBy(followed: Followed, at: Millis): void {
-    if (followed.renewAt <= at) return
-    followed.cancel()
-    followed.renewAt = at
-    followed.cancel = this.#deadlines.set(at, 'a watched key is checked', followed)
+  #renewBy(watched: WatchedKey, at: Millis): void {
+    if (watched.renewAt <= at) return
+    watched.cancel()
+    watched.renewAt = at
+    watched.cancel = this.#deadlines.set(at, 'a watched key is checked', watched)
   }
 
-  #renew(followed: Followed): void {
+  #renew(watched: WatchedKey): void {
     const { now, preferences } = this.#init
-    followed.renewAt = Number.POSITIVE_INFINITY
-    followed.copy = undefined
-    this.#renewBy(followed, now() + this.#renewMs)
-    preferences.find(followed.key, now(), (list) => this.#ask(followed, list))
+    watched.renewAt = Number.POSITIVE_INFINITY
+    watched.copy = undefined
+    this.#renewBy(watched, now() + this.#renewMs)
+    preferences.find(watched.key, now(), (list) => this.#ask(watched, list))
   }
 
   get #renewMs(): Millis {
     return Math.max(RENEW_MS, RENEWAL_SPACING_MS * this.#keys.size)
   }
 
-  #ask(followed: Followed, list: PreferenceList): void {
+  #ask(watched: WatchedKey, list: PreferenceList): void {
     const { self, options, isDown } = this.#init
-    const { key, reports } = followed
-    if (this.#keys.get(key) !== followed) return
+    const { key, reports } = watched
+    if (this.#keys.get(key) !== watched) return
     const nodes = list.filter((node) => node === self || !isDown(node)).slice(0, options.quorum.n)
-    followed.list = list
-    followed.reports = new Map(nodes.map((node) => [node, reports.get(node)]))
+    watched.list = list
+    watched.reports = new Map(nodes.map((node) => [node, reports.get(node)]))
     for (const node of nodes) this.#askNode(node, key)
   }
 
@@ -200,26 +200,26 @@ export class WatchedKeys {
     if (node === self) return replica.read(key, { copied: ({ record }) => copied(record), refused: () => {} })
     if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { copied, failed: () => {} })
     const forMs = 3 * this.#renewMs
-    // The answer comes to `heard`, like the notices.
+    // The answer comes to `onReport`, like the notices.
     const caller = { background: true, answered: () => {}, unanswered: () => {} }
     rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'watch', id, key, forMs }), caller)
   }
 
-  #store(from: NodeId, key: Key, present: CopySummary, copy?: ObjectRecord): void {
-    const followed = this.#keys.get(key)
-    if (followed?.reports.has(from) !== true) return
-    const before = followed.reports.get(from)
-    followed.reports.set(from, present)
-    followed.copy = copy ?? followed.copy
-    this.#awaitExpiry(followed, present)
-    if (before === undefined || !isSameSummary(before, present)) this.#init.news(key)
+  #store(from: NodeId, key: Key, summary: CopySummary, copy?: ObjectRecord): void {
+    const watched = this.#keys.get(key)
+    if (watched?.reports.has(from) !== true) return
+    const before = watched.reports.get(from)
+    watched.reports.set(from, summary)
+    watched.copy = copy ?? watched.copy
+    this.#awaitExpiry(watched, summary)
+    if (before === undefined || !isSameSummary(before, summary)) this.#init.onChange(key)
   }
 
   // A home sends no notice when a version expires. It is asked at that time.
-  #awaitExpiry(followed: Followed, { expiresAt }: CopySummary): void {
+  #awaitExpiry(watched: WatchedKey, { expiresAt }: CopySummary): void {
     if (expiresAt === undefined) return
     const { now, wall } = this.#init
     const leftMs = expiresAt - wall()
-    this.#renewBy(followed, now() + (leftMs > 0 ? leftMs + 1 : EXPIRY_RETRY_MS))
+    this.#renewBy(watched, now() + (leftMs > 0 ? leftMs + 1 : EXPIRY_RETRY_MS))
   }
 }

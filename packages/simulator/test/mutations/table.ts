@@ -236,7 +236,7 @@ const WATCHING: readonly Mutation[] = [
   {
     what: 'checks a watched key only once',
     file: 'replication/src/watch/watched-keys.ts',
-    find: 'this.#renewBy(followed, now() + this.#renewMs)',
+    find: 'this.#renewBy(watched, now() + this.#renewMs)',
     replace: ''
   },
   {
@@ -588,8 +588,8 @@ const BUDGETS: readonly Mutation[] = [
   {
     what: 'runs handlers of objects without budget',
     file: 'objects/src/budgets/spending.ts',
-    find: 'if (statement.waitMs > 0)',
-    replace: 'if (statement.waitMs > Number.MAX_VALUE)'
+    find: 'if (summary.waitMs > 0)',
+    replace: 'if (summary.waitMs > Number.MAX_VALUE)'
   },
   {
     what: 'fills the budgets of objects twice as fast',

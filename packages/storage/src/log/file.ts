@@ -34,9 +34,9 @@ export async function createLogFile(file: string): Promise<Buffer> {
   const handle = await open(file, 'w', PRIVATE_FILE)
   try {
     const zeros = new Uint8Array(LOG_SEGMENT_BYTES / 4)
-    await writeWhole(handle, writeHead(salt), 0)
+    await writeFully(handle, writeHead(salt), 0)
     for (let at = LOG_BLOCK_BYTES; at < LOG_FILE_BYTES; at += zeros.length)
-      await writeWhole(handle, zeros, at)
+      await writeFully(handle, zeros, at)
     await handle.sync()
   } catch (error) {
     await handle.close()
@@ -57,7 +57,7 @@ export async function openLogFile(file: string): Promise<LogFile> {
   const handle = await open(file, constants.O_RDWR | (isSynced ? constants.O_DSYNC : 0))
   return {
     async write(bytes, at) {
-      await writeWhole(handle, bytes, at)
+      await writeFully(handle, bytes, at)
       if (!isSynced) await handle.datasync()
     },
     close: () => handle.close()
@@ -98,7 +98,7 @@ function writeHead(salt: Uint8Array): Buffer {
 }
 
 /** Writes all bytes. On a full disk the first write may store a part of them; the next one then fails and gives the reason. */
-async function writeWhole(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+async function writeFully(handle: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
   let done = 0
   while (done < bytes.length)
     done += (await handle.write(bytes, done, bytes.length - done, at + done)).bytesWritten

@@ -95,7 +95,7 @@ export async function createLoggedEngine(
       await checkpointed()
       beginCheckpoint()
     }
-    if (!(await base.reserve(demandWith(changes)))) return false
+    if (!(await base.reserve(pendingSizeWith(changes)))) return false
     try {
       await log.append(changes, length)
     } catch (error) {
@@ -108,7 +108,7 @@ export async function createLoggedEngine(
   }
 
   /** The room in the database for all pending changes and these. */
-  function demandWith(changes: readonly Change[]): WriteSize {
+  function pendingSizeWith(changes: readonly Change[]): WriteSize {
     const newer = addWriteSize(pending.newer.demand, changes)
     const older = pending.older?.demand
     if (older === undefined) return newer
@@ -165,9 +165,9 @@ export async function createLoggedEngine(
   // The note goes with the last piece: the database says that it has the generation only when it has all of it.
   async function writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
     let last: Change[] = []
-    for (const piece of commitBatches(generation)) {
+    for (const batch of commitBatches(generation)) {
       if (last.length > 0) await base.commitReserved(last)
-      last = piece
+      last = batch
     }
     await base.commitReserved(last, note)
   }
@@ -231,7 +231,7 @@ export async function createLoggedEngine(
     // The compacted file may have been renamed just before the failure; see `compact`.
     syncFolder(dirname(file))
     // Not `commitReserved`: the checkpoint that failed may have used a part of the reserved space.
-    for (const piece of commitBatches(pending.copy().newer)) await base.commit(piece)
+    for (const batch of commitBatches(pending.copy().newer)) await base.commit(batch)
     await endLog()
     pending.clear()
     broken = undefined
@@ -241,9 +241,9 @@ export async function createLoggedEngine(
     if (snapshots > 0) throw refused('a backup of it is being made')
   }
 
-  async function compact(alone: RunExclusive, isClosing: () => boolean): Promise<void> {
+  async function compact(exclusively: RunExclusive, isClosing: () => boolean): Promise<void> {
     const old = base
-    const compaction = await alone(async () => {
+    const compaction = await exclusively(async () => {
       await checkpointed()
       refuseDuringBackup()
       const begun = new Compaction(old)
@@ -252,7 +252,7 @@ export async function createLoggedEngine(
     })
     try {
       await compaction.copy()
-      await alone(async () => {
+      await exclusively(async () => {
         if (isClosing()) throw new StorageError('CLOSED', 'the storage is closed')
         await flush()
         await endLog()
