@@ -166,12 +166,24 @@ test('what cannot be ordered is refused with its alternative, and stores nothing
   assert.equal((await c().get('odd')).found, false)
 })
 
-test('a lost lock is not renewed with `ifMatch`, whereas a put with its context creates it again', async () => {
-  const { context } = await a().put('lock', { value: 'Ann' })
+test('a lost lock is not renewed, whether it was deleted or has expired', async () => {
+  const { context: deleted } = await a().put('lock', { value: 'Ann' })
   await b().delete('lock')
-  await assert.rejects(c().put('lock', { value: 'Ann', ifMatch: context }), { code: 'PRECONDITION_FAILED' })
-  await c().put('lock', { value: 'Ann', context })
-  assert.equal((await a().get('lock')).value, 'Ann')
+  const { context: expired } = await a().put('lock', { value: 'Ann', ttl: 1 })
+  await until(async () => !(await b().get('lock')).found, 'the lock has expired')
+  for (const context of [deleted, expired]) {
+    await assert.rejects(c().put('lock', { value: 'Ann', ifMatch: context }), { code: 'PRECONDITION_FAILED' })
+    await assert.rejects(c().put('lock', { value: 'Ann', context }), { code: 'CONFLICT' })
+  }
+})
+
+test('the context of a delete, or of a get that found nothing, creates the object', async () => {
+  const { context: absent } = await a().get('vacancy')
+  await b().put('vacancy', { value: 1, context: absent })
+  await assert.rejects(c().put('vacancy', { value: 2, context: absent }), { code: 'CONFLICT' })
+  const { context: deleted } = await a().delete('vacancy')
+  await b().put('vacancy', { value: 3, context: deleted })
+  assert.equal((await c().get('vacancy')).value, 3)
 })
 
 test('the log says why a timer cannot use `local`', async () => {

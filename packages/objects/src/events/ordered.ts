@@ -1,7 +1,7 @@
 // What differs in the events of an ordered object. It has one version, and every member of its group must be able to continue from the log
 // alone. So whatever makes siblings, lives at one node, or reaches out of an event that may still be discarded is refused here, with the
 // alternative.
-import { covers, type Edit, type Failure, isOrdered } from '@halley/model'
+import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { type EventContext, handles, type Step, type TurnRequest } from '../step.ts'
 import { SELECTS } from './timers.ts'
@@ -24,12 +24,18 @@ function requestRefusal({ request, live: [version] }: EventContext): Failure | u
   if (request.quorum !== undefined) return OWN_QUORUM
   if ((request.restored?.siblings.length ?? 0) > 1)
     return unsupported('has one version, and the export has several. Merge them first')
+  const { context, conditions, update } = request
+  if (context === undefined || conditions?.match !== undefined) return undefined
   // Elsewhere such a put would become a sibling. Here it would silently overwrite what the client has not seen.
-  const { context, conditions } = request
-  const isStale = version !== undefined && context !== undefined && !covers(context, version.dot)
-  if (!isStale || handles(version, 'onUpdate') || conditions?.match !== undefined) return undefined
-  const message =
-    'the object has changed since the answer with this context; nothing was written. Get it again, or put without a context'
+  if (version !== undefined)
+    return covers(context, version.dot) || handles(version, 'onUpdate') ? undefined : conflict('has changed')
+  // Otherwise the holder of a lock that has expired would take it again without noticing.
+  const isRevival = hasSeenObject(context) && conditions?.noneMatch !== '*' && update !== true
+  return isRevival ? conflict('was deleted or has expired') : undefined
+}
+
+function conflict(what: string): Failure {
+  const message = `the object ${what} since the answer with this context; nothing was written. Get it again, or put without a context`
   return { code: 'CONFLICT', message }
 }
 

@@ -14,6 +14,7 @@ import {
   type ClientResponse,
   type Commit,
   type Dot,
+  entryOfRevision,
   type Failure,
   type Key,
   type Millis,
@@ -224,7 +225,8 @@ export class Service {
     const answers = new Map<NodeId, ObjectRecord | undefined>()
     for (const seat of request.op === 'inspect' ? voters : []) {
       const match = followers.get(seat)?.match ?? Number.POSITIVE_INFINITY
-      answers.set(nodeOf(seat), match >= (found.version?.dot.counter ?? 1) ? record : undefined)
+      const needed = found.version === undefined ? 1 : entryOfRevision(found.version.dot.counter)
+      answers.set(nodeOf(seat), match >= needed ? record : undefined)
     }
     const quorum = { n: voters.length, r: majority, w: majority }
     return { record, local: null, quorum, list: voters.map(nodeOf), answers, at }
@@ -327,7 +329,7 @@ export class Service {
     const answer = (): void => {
       for (const asker of askers) this.#answer(asker, { kind: 'presence', ...presence })
     }
-    if (presence.revision <= leader.commit) answer()
+    if (entryOfRevision(presence.revision) <= leader.commit) answer()
     else leader.afterCommit(answer)
   }
 }

@@ -1,4 +1,4 @@
-// The objects of one group, as its leader reads and writes them. Each write is one entry of the log, and the entry's index is the object's
+// The objects of one group, as its leader reads and writes them. Each write is one entry of the log, whose index gives the object's
 // revision. Methods that read throw Damaged.
 //
 // A group has two clocks, and every entry records both:
@@ -17,6 +17,7 @@ import {
   type Millis,
   type ObjectRecord,
   orderedKey,
+  revisionAt,
   type Sibling,
   siblingBytes,
   VALUE_BYTES
@@ -128,12 +129,14 @@ export class Store {
   }
 
   presenceOf(version: Sibling | undefined): Presence {
-    return { revision: version?.dot.counter ?? this.#init.log.last.index, exists: version !== undefined }
+    const revision = version?.dot.counter ?? revisionAt(this.#init.log.last.index, false)
+    return { revision, exists: version !== undefined }
   }
 
   /** The version that this content becomes in the next entry. */
   next(content: Content): Sibling {
-    return { ...content, dot: { actor: this.#init.actor, counter: this.#init.log.last.index + 1 } }
+    const { actor, log } = this.#init
+    return { ...content, dot: { actor, counter: revisionAt(log.last.index + 1, content.kind === 'value') } }
   }
 
   /** Appends an entry with these changes, and those of the draft. */

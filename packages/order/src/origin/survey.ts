@@ -1,5 +1,5 @@
 // Asks the nodes how all groups stand: for `health`, for listings, and before a founding or a recovery. A survey changes nothing.
-import type { Millis, NodeId } from '@halley/model'
+import { type Millis, type NodeId, revisionAt } from '@halley/model'
 import type { Founding } from '../disk/layout.ts'
 import type { MemberState, NoteOf, Standing } from '../notes.ts'
 import { allVoters, isMajority, nodeOf } from '../raft/members.ts'
@@ -24,7 +24,7 @@ export interface GroupView {
   readonly members: readonly GroupMember[]
   /** While the members change: those before. The group needs a majority of both. */
   readonly outgoing?: readonly GroupMember[]
-  /** The last entry of the longest log that was found; 0 if no node has one. */
+  /** Of the last entry in the longest log that was found; 0 if no node has one. */
   readonly revision: number
   /** The node with that log. A recovery continues from there. */
   readonly survivor?: NodeId
@@ -171,7 +171,7 @@ function viewOf(group: number, poll: Poll): GroupView {
     ...(leader === undefined ? {} : { leader }),
     members: shown(members.voters),
     ...(members.outgoing === undefined ? {} : { outgoing: shown(members.outgoing) }),
-    revision: last.index,
+    revision: revisionAt(last.index, true),
     survivor: best.node,
     era: best.era
   }

@@ -85,8 +85,9 @@ function write(
   slackMs: Millis
 ): ReturnType<Operation['apply']> {
   const { step, expected, start, end, response } = call
+  const fitsAbsent = !step.matching && (expected === '' || step.op === 'delete')
   const isExpected =
-    expected === undefined || (state === undefined ? !step.matching : state.items[0] === expected)
+    expected === undefined || (state === undefined ? fitsAbsent : state.items[0] === expected)
   const isAllowed = step.absent ? state === undefined : isExpected
   if (isDecided(call) && !response?.ok) return isAllowed ? IMPOSSIBLE : state
   if (!isAllowed) return IMPOSSIBLE
