@@ -63,8 +63,17 @@ export interface Standing {
   readonly members: Members
   /** The leader, if the node has heard from it lately. */
   readonly leader?: NodeId | undefined
-  /** From the leader itself: whether it takes requests, and the state of each voter, in the order of `allVoters`. */
-  readonly leading?: { readonly isServing: boolean; readonly states: readonly MemberState[] } | undefined
+  /** From the leader itself. */
+  readonly leading?: Leading | undefined
+}
+
+export interface Leading {
+  /** Whether it takes requests. */
+  readonly isServing: boolean
+  /** Of each voter, in the order of `allVoters`. */
+  readonly states: readonly MemberState[]
+  /** False just after a rest: the states may be as old as that was long. */
+  readonly isFresh: boolean
 }
 
 export type NoteBody =

@@ -1,7 +1,7 @@
 // The settings of ordered objects, and what the core counts.
 import type { Counts, Quorum } from '@halley/model'
+import type { RaftTimes } from './raft/leader.ts'
 import type { LogLimits } from './raft/log.ts'
-import type { RaftTimes } from './raft/raft.ts'
 
 export interface OrderTuning extends RaftTimes, LogLimits {
   /** Groups that the founder creates for ordered objects, at most 64. These objects use at most this many times N nodes. */
@@ -28,6 +28,7 @@ export const ORDER_DEFAULTS: OrderTuning = {
   // An election then starts within 2.1 s, and one lost heartbeat starts none.
   heartbeatMs: 500,
   electionMs: 1_500,
+  restMs: 10_000,
   replaceAfterMs: 15_000,
   ringReplaceAfterMs: 120_000,
   receiptMs: 600_000,

@@ -286,6 +286,7 @@ export class Order {
     const reply = (result: Result): void =>
       this.#send(from, { type: 'answer', group: index, era, origin, id, result })
     const group = this.#seats?.groupAt(index, era)
+    group?.raft.rouse()
     const leader = group?.raft.leaderSeat
     if (group?.service === undefined) {
       if (leader === undefined || from !== origin) reply({ kind: 'elsewhere', mayHaveRun: false })

@@ -86,7 +86,7 @@ function start(stored = new Map<string, Uint8Array>()) {
 
 function append(to: string, term: number): Note {
   const entries = [{ term, changes: [] }]
-  const progress = { previous: { index: 0, term: 0 }, commit: 0, shared: 0, round: 1, isIdle: false }
+  const progress = { previous: { index: 0, term: 0 }, commit: 0, shared: 0, round: 1, pace: 'busy' as const }
   return {
     ...AT,
     type: 'raft',

@@ -63,9 +63,9 @@ function samples(random: Prng, self: string, seat: string, term: number): NoteBo
       commit: index,
       shared: 0,
       round,
-      isIdle: false
+      pace: 'busy'
     },
-    { type: 'append', term, previous: last, entries, commit: index, shared: index, round, isIdle: false },
+    { type: 'append', term, previous: last, entries, commit: index, shared: index, round, pace: 'busy' },
     { type: 'appended', term, index, round },
     { type: 'mismatch', term, previous: index, hint: 0, round },
     {
@@ -78,7 +78,8 @@ function samples(random: Prng, self: string, seat: string, term: number): NoteBo
       round
     },
     { type: 'installed', term, index, upTo: 'o', round },
-    { type: 'campaign', term }
+    { type: 'campaign', term },
+    { type: 'rouse', term }
   ]
   const [key, caller] = [orderedKey('k'), { id: self }]
   const query = { origin: self, id: random.below(1e6) }

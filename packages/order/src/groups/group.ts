@@ -77,6 +77,7 @@ export class Group {
     const reign = this.#reign
     const leading = reign && {
       isServing: reign.service.isServing,
+      isFresh: reign.leader.isFresh,
       states: allVoters(members).map((voter) => reign.steward.stateOf(voter))
     }
     return { seat, term, last: log.last, members, leader: leaderSeat && nodeOf(leaderSeat), leading }
@@ -93,7 +94,7 @@ export class Group {
   }
 
   beat(): void {
-    this.raft.beat()
+    this.raft.beat(this.service?.mayRest === true && this.steward?.mayRest === true)
     this.service?.beat()
     this.steward?.beat()
   }

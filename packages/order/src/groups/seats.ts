@@ -22,7 +22,7 @@ import {
 } from '../disk/layout.ts'
 import type { Note, NoteBody, NoteOf, Standing } from '../notes.ts'
 import { Log } from '../raft/log.ts'
-import { NO_MEMBERS, NONCE_DIGITS, nodeOf, type Seat } from '../raft/members.ts'
+import { allVoters, NO_MEMBERS, NONCE_DIGITS, nodeOf, type Seat } from '../raft/members.ts'
 import type { Checkpoint } from '../raft/messages.ts'
 import { Group, type Surroundings } from './group.ts'
 
@@ -55,6 +55,8 @@ export class Seats {
   #founding: Founding | undefined
   #isFounding = false
   #beatAt: Millis = 0
+  /** All resting groups beat at the same time, so that their heartbeats share messages. */
+  #restBeatAt: Millis = 0
   #tickAt: Millis = Number.POSITIVE_INFINITY
 
   constructor(init: SeatsInit) {
@@ -83,7 +85,10 @@ export class Seats {
   }
 
   get deadline(): Millis {
-    return this.#places.size === 0 ? Number.POSITIVE_INFINITY : Math.min(this.#beatAt, this.#tickAt)
+    if (this.#places.size === 0) return Number.POSITIVE_INFINITY
+    for (const place of this.#places.values())
+      if (!isResting(place)) return Math.min(this.#beatAt, this.#tickAt)
+    return Math.min(Math.max(this.#beatAt, this.#restBeatAt), this.#tickAt)
   }
 
   groupOf(index: number): Group | undefined {
@@ -130,12 +135,14 @@ export class Seats {
     const { now, options } = this.#init
     if (now() < this.deadline) return false
     const isBeat = now() >= this.#beatAt
+    const isRestBeat = isBeat && now() >= this.#restBeatAt
     if (isBeat) this.#beatAt = now() + options.heartbeatMs
+    if (isRestBeat) this.#restBeatAt = now() + options.restMs
     this.#tickAt = Number.POSITIVE_INFINITY
     for (const [index, place] of this.#places) {
       const group = this.groupOf(index)
       group?.tick()
-      if (isBeat) group?.beat()
+      if (isResting(place) ? isRestBeat : isBeat) group?.beat()
       if (isBeat && place.is !== 'changing') this.#seekIfLeaderless(index, place)
       this.#touched.add(index)
     }
@@ -157,7 +164,9 @@ export class Seats {
   lost(node: NodeId): void {
     for (const index of this.#places.keys()) {
       const raft = this.groupOf(index)?.raft
-      if (raft?.leaderSeat !== undefined && nodeOf(raft.leaderSeat) === node) raft.leaderLost()
+      if (raft === undefined) continue
+      if (allVoters(raft.log.configuration.members).some((seat) => nodeOf(seat) === node)) raft.rouse()
+      if (raft.leaderSeat !== undefined && nodeOf(raft.leaderSeat) === node) raft.leaderLost()
     }
   }
 
@@ -179,6 +188,7 @@ export class Seats {
       if (place?.is === 'remains' && era >= place.era && note.standing?.leading?.isServing)
         this.#purge(index, era)
     } else if (note.type === 'find') {
+      seated?.raft.rouse()
       if (note.stray !== undefined && nodeOf(note.stray.seat) === from) {
         group?.raft.observe(note.stray.term)
         group?.steward?.stray(note.stray.seat)
@@ -363,6 +373,10 @@ export class Seats {
   #nonce(): string {
     return sha256(this.#init.unique()).slice(0, NONCE_DIGITS)
   }
+}
+
+function isResting(place: Place): boolean {
+  return place.is === 'seat' && place.group.raft.isResting
 }
 
 function standingOf(place: Place | undefined): Standing | undefined {

@@ -58,12 +58,18 @@ export class Steward {
   #commits: [number, number]
   #calmSince: Millis
   #isRetiring = false
+  #isContent = false
 
   constructor(init: StewardInit) {
     this.#init = init
     this.#commits = [init.leader.commit, init.leader.commit]
     this.#calmSince = init.now()
     this.#lookUp()
+  }
+
+  /** Whether the last review has left nothing to do. */
+  get mayRest(): boolean {
+    return this.#isContent
   }
 
   beat(): void {
@@ -136,6 +142,7 @@ export class Steward {
 
   #review(): void {
     const { leader, counts, now } = this.#init
+    this.#isContent = false
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
     const { voters, isForming } = leader.members
     const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#list)
@@ -150,6 +157,7 @@ export class Steward {
       leader.reconfigure(wanted)
     }
     this.#calmSince = now()
+    leader.rouse()
   }
 
   /** The seats that should vote, in the order of the list. Undefined stands for a node that was invited a moment ago. */
@@ -222,6 +230,7 @@ export class Steward {
   #spread(first: Seat): void {
     const { leader, seat: own, now } = this.#init
     const isMoved = first !== own && this.stateOf(first) === 'current'
+    this.#isContent = !isMoved && this.#newcomers.size === 0
     if (isMoved && now() - this.#calmSince < CALM_MS) return
     this.#calmSince = now()
     if (isMoved) leader.handOver(first)

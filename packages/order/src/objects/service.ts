@@ -116,6 +116,11 @@ export class Service {
     return this.#hasRoom ? this.#init.now() + Math.max(0, this.#wakes.dueIn) : Number.POSITIVE_INFINITY
   }
 
+  /** Watches need heartbeats to end in time. A timer needs them so that a dead leader is replaced before it is due. */
+  get mayRest(): boolean {
+    return this.#askers.size === 0 && this.#wakes.dueIn > 2 * this.#init.options.restMs
+  }
+
   /** The value under a key of the state. */
   read(key: string): Uint8Array | undefined {
     return this.#store.view.read(key)

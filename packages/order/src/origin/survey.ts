@@ -53,6 +53,9 @@ export interface SurveyInit {
 /** Nodes have this long to answer. They are asked again halfway, with the members that the first answers have named. */
 const SURVEY_MS = 2_000
 
+/** A leader that has rested is asked again after this time, until it knows which members are still there. */
+const STALE_MS = 100
+
 export class Survey {
   readonly #init: SurveyInit
   #polls = new Map<number, Poll>()
@@ -81,6 +84,8 @@ export class Survey {
     const poll = this.#polls.get(note.group)
     if (poll === undefined || poll.answers.size >= ANSWERS) return
     poll.answers.set(from, note)
+    if (note.standing?.leading?.isFresh === false)
+      this.#repeatsAt = Math.min(this.#repeatsAt, this.#init.now() + STALE_MS)
     this.#endIfComplete()
   }
 
@@ -88,7 +93,7 @@ export class Survey {
     const now = this.#init.now()
     if (now >= this.#endsAt) this.#end()
     else if (now >= this.#repeatsAt) {
-      this.#repeatsAt = Number.POSITIVE_INFINITY
+      this.#repeatsAt = now + SURVEY_MS / 2
       for (const [group, poll] of this.#polls) if (!hasLeader(poll)) this.#ask(group, poll)
     }
   }
@@ -131,7 +136,7 @@ export class Survey {
 const ANSWERS = 128
 
 function hasLeader({ answers }: Poll): boolean {
-  return [...answers.values()].some(({ standing }) => standing?.leading !== undefined)
+  return [...answers.values()].some(({ standing }) => standing?.leading?.isFresh === true)
 }
 
 /** The most advanced first. */

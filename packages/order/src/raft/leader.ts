@@ -7,11 +7,23 @@
 //    │  ▲                           │
 //    │  └── a mismatch, or silence ◄┘
 //    └── it needs entries that were dropped ──► installing a snapshot ──► streaming
+//
+// A group in which nothing has happened for `restMs` rests: its heartbeats are that far apart, and its followers wait that much longer
+// (CockroachDB calls this quiescence). It rests once all followers have answered a heartbeat that says so. Any request rouses it.
 import type { Millis } from '@halley/model'
 import type { Change, Journal, Pair } from '../disk/journal.ts'
 import type { Log } from './log.ts'
 import { allVoters, isVoter, type Members, reachedByMajority, type Seat } from './members.ts'
-import type { Checkpoint, Entry, MessageOf, RaftMessage } from './messages.ts'
+import type { Checkpoint, Entry, MessageOf, Pace, RaftMessage } from './messages.ts'
+
+export interface RaftTimes {
+  /** Milliseconds between the heartbeats of a group's leader. */
+  readonly heartbeatMs: number
+  /** Milliseconds of its leader's silence, plus up to 40 % at random, after which a member of a group starts an election. */
+  readonly electionMs: number
+  /** Milliseconds without requests after which a group rests, and between its heartbeats while it does. */
+  readonly restMs: number
+}
 
 export interface LeaderInit {
   readonly seat: Seat
@@ -19,7 +31,7 @@ export interface LeaderInit {
   readonly commit: number
   readonly log: Log
   readonly journal: Journal
-  readonly times: { readonly heartbeatMs: number; readonly electionMs: number }
+  readonly times: RaftTimes
   readonly now: () => Millis
   readonly send: (to: Seat, message: RaftMessage) => void
   readonly touched: () => void
@@ -83,6 +95,12 @@ export class Leader {
   #isRoundWanted = false
   #held: Held[] = []
   #transfer: { readonly to: Seat; readonly until: Millis } | undefined
+  #activeAt: Millis = 0
+  /** The round whose heartbeats announced a rest. */
+  #restRound = 0
+  #isResting = false
+  /** The first round after the last rest. */
+  #wakeRound = 0
 
   constructor(init: LeaderInit) {
     this.#init = init
@@ -116,6 +134,15 @@ export class Leader {
     return this.#transfer !== undefined
   }
 
+  get isResting(): boolean {
+    return this.#isResting
+  }
+
+  /** Whether each follower has answered since the last rest, or has had its time to. */
+  get isFresh(): boolean {
+    return this.#all(({ round, heardAt }) => round >= this.#wakeRound || this.#isSilent(heardAt))
+  }
+
   /** Answers that wait. */
   get held(): number {
     return this.#held.length
@@ -129,8 +156,19 @@ export class Leader {
     return shared
   }
 
+  /** Something happens in the group, so it does not rest. */
+  rouse(): void {
+    this.#activeAt = this.#init.now()
+    this.#restRound = 0
+    if (!this.#isResting) return
+    this.#wake()
+    this.#isRoundWanted = true
+    this.#init.touched()
+  }
+
   /** Returns the entry's index. */
   append(changes: readonly Change[], members?: Members): number {
+    this.rouse()
     this.#log.append({ term: this.term, changes, ...(members === undefined ? {} : { members }) })
     this.#init.touched()
     return this.#log.last.index
@@ -143,6 +181,7 @@ export class Leader {
 
   /** The same for a read. A majority must also confirm that no later leader had been elected when it was made (section 6.4). */
   afterConfirmation(release: () => void): void {
+    this.rouse()
     this.#held.push({ index: this.#log.last.index, round: this.#round + 1, release })
     this.#isRoundWanted = true
     this.#init.touched()
@@ -151,6 +190,7 @@ export class Leader {
   /** Starts to replicate to a seat. */
   add(seat: Seat): void {
     if (seat === this.#init.seat || this.followers.has(seat)) return
+    this.rouse()
     const follower: Follower = {
       match: 0,
       next: this.#log.last.index + 1,
@@ -174,6 +214,7 @@ export class Leader {
 
   /** Has a voter take over as soon as it has the whole log (section 3.10). The caller stops taking new requests meanwhile. */
   handOver(to: Seat): void {
+    this.rouse()
     this.#transfer = { to, until: this.#init.now() + this.#init.times.electionMs }
     this.#urge()
   }
@@ -191,7 +232,7 @@ export class Leader {
     }
     for (const [seat, follower] of this.followers) {
       const isSent = !journal.isWriting && this.#stream(seat, follower)
-      if (isNewRound && !isSent && isVoter(this.members, seat)) this.#heartbeat(seat, follower, false)
+      if (isNewRound && !isSent && isVoter(this.members, seat)) this.#heartbeat(seat, follower, 'busy')
     }
     const { index } = this.#log.last
     if (index > this.#awaited) {
@@ -204,20 +245,26 @@ export class Leader {
     if (isNewRound) this.#release()
   }
 
-  beat(): void {
+  /** @param mayRest nothing else in the group needs frequent heartbeats */
+  beat(mayRest: boolean): void {
     const { now, times, seat: own, stepDown } = this.#init
+    if (this.#isResting) this.#wake()
     const heardAt = reachedByMajority(this.members, (seat) => (seat === own ? now() : this.#of(seat).heardAt))
     // Section 6.2. Answers to heartbeats may be one interval late.
     if (now() - heardAt > times.electionMs + times.heartbeatMs) return stepDown()
     if (this.#transfer !== undefined && now() >= this.#transfer.until) this.#transfer = undefined
     this.#round++
+    const rests = mayRest && this.#isQuiet
+    if (rests) this.#restRound = this.#round
+    const pace = rests ? 'resting' : this.#held.length === 0 ? 'idle' : 'busy'
     for (const [seat, follower] of this.followers) {
       const isWaiting = follower.mode !== 'streaming' || follower.match + 1 < follower.next
       if (isWaiting && now() >= follower.retryAt) this.#retry(seat, follower)
-      else this.#heartbeat(seat, follower, this.#held.length === 0 && !isWaiting)
+      else this.#heartbeat(seat, follower, isWaiting ? 'busy' : pace)
     }
     this.#isRoundWanted = false
     this.#release()
+    this.#restIfAgreed()
   }
 
   receive(from: Seat, message: MessageOf<'appended' | 'mismatch' | 'installed'>): void {
@@ -230,6 +277,37 @@ export class Leader {
     follower.heardAt = this.#init.now()
     follower.round = Math.max(follower.round, message.round)
     this.#advance()
+    this.#restIfAgreed()
+  }
+
+  // ── resting ──
+
+  get #isQuiet(): boolean {
+    const { now, times } = this.#init
+    const { index } = this.#log.last
+    if (now() - this.#activeAt < times.restMs || this.#held.length > 0 || this.#commit < index) return false
+    return this.#all(
+      ({ match, mode, heardAt }) => match === index && mode === 'streaming' && !this.#isSilent(heardAt)
+    )
+  }
+
+  #restIfAgreed(): void {
+    if (this.#restRound === this.#round) this.#isResting = this.#all(({ round }) => round === this.#round)
+  }
+
+  /** The followers have owed no answer during the rest, so their silence counts from now. */
+  #wake(): void {
+    this.#isResting = false
+    this.#wakeRound = this.#round + 1
+    for (const follower of this.followers.values()) follower.heardAt = this.#init.now()
+  }
+
+  #all(holds: (follower: Follower) => boolean): boolean {
+    return this.followers.values().every(holds)
+  }
+
+  #isSilent(heardAt: Millis): boolean {
+    return this.#init.now() - heardAt > this.#init.times.electionMs
   }
 
   // ── replication ──
@@ -276,13 +354,12 @@ export class Leader {
   /** What was in flight may be lost. */
   #retry(seat: Seat, follower: Follower): void {
     const { mode, heardAt } = follower
-    const { now, times } = this.#init
-    const isSilent = now() - heardAt > times.electionMs
+    const { now } = this.#init
     // A probe is small. Entries and pieces of a snapshot may only be slow, so each retry of these waits longer.
     if (mode !== 'probing') follower.retryMs = Math.min(2 * follower.retryMs, LONGEST_RETRY_MS)
     follower.retryAt = now() + (mode === 'probing' ? 0 : follower.retryMs)
     if (mode === 'streaming') follower.mode = 'probing'
-    if (typeof mode === 'object' && isSilent) this.#heartbeat(seat, follower, false)
+    if (typeof mode === 'object' && this.#isSilent(heardAt)) this.#heartbeat(seat, follower, 'busy')
     else this.#probe(seat, follower)
   }
 
@@ -293,7 +370,7 @@ export class Leader {
     const needed = typeof follower.mode === 'object' ? follower.mode.checkpoint.index : follower.next - 1
     if (needed < base.index) follower.mode = { checkpoint, upTo: '' }
     const { mode } = follower
-    if (typeof mode !== 'object') return this.#send(seat, follower.next - 1, [], false)
+    if (typeof mode !== 'object') return this.#send(seat, follower.next - 1, [], 'busy')
     const piece = this.#log.snapshotPiece(mode.upTo)
     const pairs = this.inspect(seat, piece.pairs)
     if (pairs === undefined) return
@@ -315,16 +392,16 @@ export class Leader {
       return false
     }
     follower.next += entries.length
-    this.#send(seat, next - 1, entries, false)
+    this.#send(seat, next - 1, entries, 'busy')
     return true
   }
 
   /** It names an entry that the follower is known to have, so it cannot overtake anything. Index 0 is in every log. */
-  #heartbeat(seat: Seat, { match, isLost }: Follower, isIdle: boolean): void {
-    if (!isLost) this.#send(seat, match < this.#log.base.index ? 0 : match, [], isIdle)
+  #heartbeat(seat: Seat, { match, isLost }: Follower, pace: Pace): void {
+    if (!isLost) this.#send(seat, match < this.#log.base.index ? 0 : match, [], pace)
   }
 
-  #send(seat: Seat, index: number, entries: readonly Entry[], isIdle: boolean): void {
+  #send(seat: Seat, index: number, entries: readonly Entry[], pace: Pace): void {
     const previous = { index, term: this.#log.termAt(index) ?? 0 }
     const { term, commit, shared } = this
     this.#init.send(seat, {
@@ -335,7 +412,7 @@ export class Leader {
       commit,
       shared,
       round: this.#round,
-      isIdle
+      pace
     })
   }
 

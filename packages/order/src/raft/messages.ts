@@ -32,6 +32,15 @@ export interface Checkpoint extends Position {
  */
 export type Ballot = 'pre' | 'real' | 'transfer'
 
+/**
+ * - `busy`: the answer is awaited
+ * - `idle`: only a heartbeat. The answer may wait for other traffic to the leader's node
+ * - `resting`: the next heartbeat follows only after `restMs`
+ */
+export const PACES = ['busy', 'idle', 'resting'] as const
+
+export type Pace = (typeof PACES)[number]
+
 export type RaftMessage = { readonly term: number } & (
   | { readonly type: 'vote'; readonly ballot: Ballot; readonly last: Position }
   | { readonly type: 'voted'; readonly ballot: Ballot; readonly isGranted: boolean }
@@ -44,8 +53,7 @@ export type RaftMessage = { readonly term: number } & (
       readonly shared: number
       /** Echoed by the answer, which thereby confirms the leader for all reads that began before this round (section 6.4). */
       readonly round: number
-      /** Only a heartbeat: the answer may wait for other traffic to the leader's node. */
-      readonly isIdle: boolean
+      readonly pace: Pace
     }
   /** The follower has the leader's log up to `index`, durably. */
   | { readonly type: 'appended'; readonly index: number; readonly round: number }
@@ -64,6 +72,8 @@ export type RaftMessage = { readonly term: number } & (
   | { readonly type: 'installed'; readonly index: number; readonly upTo: string; readonly round: number }
   /** The leader hands over: start an election now. */
   | { readonly type: 'campaign' }
+  /** A follower of a resting group has been asked for its leader. */
+  | { readonly type: 'rouse' }
 )
 
 export type MessageOf<Type extends RaftMessage['type']> = RaftMessage & { readonly type: Type }

@@ -6,21 +6,14 @@
 //      │        └── `campaign` from the leader ───────────┘ │                    │
 //      └────────────────── a later term, or a leader ◄──────┴─ or no majority ◄──┘
 //
-// Every message from here leaves only when the term, the vote and the entries before it are durable.
+// Every vote and answer from here leaves only when the term, the vote and the entries before it are durable.
 import type { Millis, Prng } from '@halley/model'
 import type { Journal, Ticket } from '../disk/journal.ts'
 import { type GroupKeys, VOTE } from '../disk/layout.ts'
-import { Leader } from './leader.ts'
+import { Leader, type RaftTimes } from './leader.ts'
 import type { Log } from './log.ts'
 import { allVoters, isMajority, isVoter, type Seat } from './members.ts'
 import type { Ballot, MessageOf, Position, RaftMessage } from './messages.ts'
-
-export interface RaftTimes {
-  /** Milliseconds between the heartbeats of a group's leader. */
-  readonly heartbeatMs: number
-  /** Milliseconds of its leader's silence, plus up to 40 % at random, after which a member of a group starts an election. */
-  readonly electionMs: number
-}
 
 export interface RaftInit {
   readonly seat: Seat
@@ -58,6 +51,7 @@ export class Raft {
   #commit: number
   /** The leader of the current term, as long as it is heard. */
   #leaderSeat: Seat | undefined
+  /** While the group rests, this lies ahead: at the time when the next heartbeat is due. */
   #heardAt = Number.NEGATIVE_INFINITY
   #leader: Leader | undefined
   #election: { readonly ballot: Ballot; readonly granted: Set<Seat> } | undefined
@@ -98,6 +92,10 @@ export class Raft {
     return this.#leader !== undefined || isHeard ? this.#leaderSeat : undefined
   }
 
+  get isResting(): boolean {
+    return this.#leader?.isResting ?? this.#heardAt > this.#init.now()
+  }
+
   /** When `tick` is due. */
   get deadline(): Millis {
     return this.#leader === undefined ? this.#electionAt : Number.POSITIVE_INFINITY
@@ -113,10 +111,16 @@ export class Raft {
       this.#campaign('pre')
   }
 
-  /** To be called every `heartbeatMs`. */
-  beat(): void {
-    this.#leader?.beat()
+  /** To be called every `heartbeatMs`, or every `restMs` while the group rests. */
+  beat(mayRest: boolean): void {
+    this.#leader?.beat(mayRest)
     this.#apply()
+  }
+
+  /** Somebody needs the group. A follower tells the others, so that the leader shows itself or is replaced soon. */
+  rouse(): void {
+    if (this.#leader === undefined && this.isResting) this.#sendToVoters({ type: 'rouse', term: this.#term })
+    this.#endRest()
   }
 
   /** The connection to the leader's node broke. It has probably ended, so there is no point in waiting for the whole timeout. */
@@ -137,11 +141,14 @@ export class Raft {
   stepDown(): void {
     if (this.#leader !== undefined) this.#postponeElection()
     this.#leader = undefined
+    this.#endRest()
     this.#election = undefined
     this.#setLeader(undefined)
   }
 
   receive(from: Seat, message: RaftMessage): void {
+    if (message.type === 'rouse' || message.type === 'vote' || message.type === 'campaign') this.#endRest()
+    if (message.type === 'rouse') return
     if (message.type === 'vote') return this.#vote(from, message)
     // A granted pre-vote names the term that the election would have.
     if (!(message.type === 'voted' && message.ballot === 'pre' && message.isGranted))
@@ -161,6 +168,21 @@ export class Raft {
     this.#init.journal.after(Math.max(this.#voteTicket, this.log.ticket), then)
   }
 
+  /** A roused leader answers at once, so a follower counts as having missed one heartbeat already. */
+  #endRest(): void {
+    const { now, times, touched } = this.#init
+    if (this.#leader !== undefined) return this.#leader.rouse()
+    if (!this.isResting) return
+    this.#heardAt = now() - times.heartbeatMs
+    this.#postponeElection(this.#heardAt)
+    touched()
+  }
+
+  #sendToVoters(message: RaftMessage): void {
+    for (const seat of allVoters(this.log.configuration.members))
+      if (seat !== this.seat) this.#init.send(seat, message)
+  }
+
   // ── elections ──
 
   #campaign(ballot: Ballot): void {
@@ -172,8 +194,7 @@ export class Raft {
     const [term, { last }] = [this.#term + (ballot === 'pre' ? 1 : 0), this.log]
     this.whenDurable(() => {
       if (this.#election !== election) return
-      for (const seat of allVoters(this.log.configuration.members))
-        if (seat !== this.seat) this.#init.send(seat, { type: 'vote', term, ballot, last })
+      this.#sendToVoters({ type: 'vote', term, ballot, last })
       this.#count(this.seat)
     })
   }
@@ -220,9 +241,9 @@ export class Raft {
     this.#setLeader(this.seat)
   }
 
-  #postponeElection(): void {
-    const { now, times, prng } = this.#init
-    this.#electionAt = now() + times.electionMs * (1 + 0.4 * prng.next())
+  #postponeElection(from = this.#init.now()): void {
+    const { times, prng } = this.#init
+    this.#electionAt = from + times.electionMs * (1 + 0.4 * prng.next())
   }
 
   #storeVote(term: number, votedFor: Seat | undefined): void {
@@ -244,14 +265,15 @@ export class Raft {
     // A term has one leader, so only a faulty node can send this.
     if (this.#leader !== undefined) return
     this.#election = undefined
-    this.#heardAt = this.#init.now()
-    this.#postponeElection()
+    const { now, times } = this.#init
+    this.#heardAt = now() + (message.type === 'append' && message.pace === 'resting' ? times.restMs : 0)
+    this.#postponeElection(this.#heardAt)
     this.#setLeader(from)
     if (message.type === 'append') this.#append(from, message)
     else this.#install(from, message)
   }
 
-  #append(from: Seat, { previous, entries, commit, shared, round, isIdle }: MessageOf<'append'>): void {
+  #append(from: Seat, { previous, entries, commit, shared, round, pace }: MessageOf<'append'>): void {
     const { log } = this
     if (!this.#has(previous)) {
       const hint = previous.index > log.last.index ? log.last.index : this.#commit
@@ -269,7 +291,7 @@ export class Raft {
     }
     this.#shared = shared
     this.#committed(Math.min(commit, index))
-    this.#answer(from, { type: 'appended', index, round }, isIdle)
+    this.#answer(from, { type: 'appended', index, round }, pace === 'idle')
   }
 
   get #isOverfull(): boolean {

@@ -182,8 +182,9 @@ function writeStanding(to: Writer, { seat, term, last, members, leader, leading 
   writePosition(to, last)
   writeMembers(to, members)
   writeOptional(to, leader, writeText)
-  writeOptional(to, leading, (_, { isServing, states }) => {
+  writeOptional(to, leading, (_, { isServing, isFresh, states }) => {
     to.byte(Number(isServing))
+    to.byte(Number(isFresh))
     writeList(to, states, (_, state) => to.byte(MEMBER_STATES.indexOf(state)))
   })
 }
@@ -197,6 +198,7 @@ function readStanding(from: Reader): Standing {
     leader: readOptional(from, readNode),
     leading: readOptional(from, () => ({
       isServing: readBoolean(from, 'serving'),
+      isFresh: readBoolean(from, 'fresh'),
       states: from.list('states', 2 * REPLICAS, () => from.oneOf('the state', MEMBER_STATES))
     }))
   }

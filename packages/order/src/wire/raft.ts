@@ -10,7 +10,7 @@ import {
 } from '@halley/model'
 import type { Change, Pair } from '../disk/journal.ts'
 import { type Members, NONCE_DIGITS, nodeOf, type Seat } from '../raft/members.ts'
-import type { Checkpoint, Entry, Position, RaftMessage } from '../raft/messages.ts'
+import { type Checkpoint, type Entry, PACES, type Position, type RaftMessage } from '../raft/messages.ts'
 
 /** Highest index, term or round. Keys have six bytes for an index. */
 const HIGHEST = 2 ** 48 - 2 ** 32
@@ -149,7 +149,8 @@ const TYPES = [
   'mismatch',
   'snapshot',
   'installed',
-  'campaign'
+  'campaign',
+  'rouse'
 ] as const
 const BALLOTS = ['pre', 'real', 'transfer'] as const
 
@@ -170,7 +171,7 @@ export function writeRaftMessage(to: Writer, message: RaftMessage): void {
       writeList(to, message.entries, writeEntry)
       to.varint(message.commit)
       to.varint(message.shared)
-      return to.byte(Number(message.isIdle))
+      return to.byte(PACES.indexOf(message.pace))
     case 'appended':
       return to.varint(message.index)
     case 'mismatch':
@@ -185,6 +186,7 @@ export function writeRaftMessage(to: Writer, message: RaftMessage): void {
       to.varint(message.index)
       return writeStateKey(to, message.upTo)
     case 'campaign':
+    case 'rouse':
       return
   }
 }
@@ -192,7 +194,7 @@ export function writeRaftMessage(to: Writer, message: RaftMessage): void {
 export function readRaftMessage(from: Reader): RaftMessage {
   const type = from.oneOf('the type', TYPES)
   const term = readCounter(from, 'the term')
-  if (type === 'campaign') return { type, term }
+  if (type === 'campaign' || type === 'rouse') return { type, term }
   if (type === 'vote')
     return { type, term, ballot: from.oneOf('the ballot', BALLOTS), last: readPosition(from) }
   if (type === 'voted')
@@ -210,7 +212,7 @@ export function readRaftMessage(from: Reader): RaftMessage {
         entries,
         commit: index(),
         shared: index(),
-        isIdle: readBoolean(from, 'idle')
+        pace: from.oneOf('the pace', PACES)
       }
     }
     case 'appended':

@@ -58,7 +58,8 @@ function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): 
     // Longer than any message can be delayed: one that arrives after its receipt has gone is run again.
     receiptMs: prng.chance(0.1) ? 20_000 : SIMULATED_DEFAULTS.receiptMs,
     logEntries: prng.pick([0, 3, 20, 1_000]),
-    pieceBytes: prng.pick([1, 300, 2_000, SIMULATED_DEFAULTS.pieceBytes])
+    pieceBytes: prng.pick([1, 300, 2_000, SIMULATED_DEFAULTS.pieceBytes]),
+    restMs: prng.pick([500, 1_000, 3_000, SIMULATED_DEFAULTS.restMs])
   }
   // Round trips stay well below the timeout of elections, as they have to.
   const latency = { ...world.links.latency, spreadMs: Math.min(world.links.latency.spreadMs, 30) }

@@ -64,6 +64,8 @@ export class Eavesdropper {
   #raft(story: Story, { from, to, group, message }: RaftNote): void {
     const { term } = message
     if (message.type === 'campaign') this.ways.add('handover')
+    if (message.type === 'rouse') this.ways.add('rouse')
+    if (message.type === 'append' && message.pace === 'resting') this.ways.add('rest')
     if (message.type === 'voted' && message.isGranted && message.ballot !== 'pre') {
       if ((story.votes.get(`${from} ${term}`) ?? to) !== to)
         this.#violated('one vote', `${nodeOf(from)} voted twice in term ${term} of group ${group}`)

@@ -63,6 +63,7 @@ function showRaft(message: RaftMessage): string {
     case 'installed':
       return ` ${message.index} up to ${encodeURIComponent(message.upTo.slice(0, 12))}`
     case 'campaign':
+    case 'rouse':
       return ''
   }
 }

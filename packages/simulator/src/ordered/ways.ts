@@ -4,6 +4,8 @@ export const ORDERED_WAYS = [
   'joint change',
   'relay',
   'handover',
+  'rest',
+  'rouse',
   'receipt',
   'later reply',
   'tick',
