@@ -35,7 +35,7 @@ async function set({ http }: Started, key: string, value: unknown): Promise<stri
   }
 }
 
-test('small gets go on beside values of 1 MiB, and all nodes have these after kill -9, byte by byte', async (t) => {
+test('small gets continue beside values of 1 MiB, and all nodes have these after kill -9, byte by byte', async (t) => {
   const processes = await Processes.create()
   t.after(() => processes.close())
   const startAll = async (): Promise<readonly [Started, Started, Started]> => {

@@ -31,7 +31,7 @@ function store() {
   return { client, versions, gets: () => gets, most: () => most }
 }
 
-test('puts one after the other need no gets, and leave one version', async () => {
+test('puts one at a time need no gets, and leave one version', async () => {
   const { client, versions, gets } = store()
   for (let times = 0; times < 10; times++) await client.put('k', 'v')
   assert.equal(versions.get('k')?.length, 1)

@@ -15,7 +15,7 @@ function shares(shape: Popularity, count: number): number[] {
   return drawn.map((times) => times / DRAWS)
 }
 
-test('draws are whole numbers from 0 and below the count', () => {
+test('draws are integers from 0 and below the count', () => {
   fc.assert(
     fc.property(
       fc.constantFrom<Popularity>('uniform', 'zipfian'),

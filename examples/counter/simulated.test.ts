@@ -85,7 +85,7 @@ test('despite crashes, acknowledged counts are kept, and none is counted twice',
   assert.ok(neverKnown > 0)
 })
 
-test('only whole numbers are accepted', async () => {
+test('only integers are accepted', async () => {
   await using network = await createTestNetwork({ nodes: 3 })
   await network.nodes[0]!.put('count', { code })
   for (const by of [0.5, '1', null, 2 ** 53 - 1]) {

@@ -64,7 +64,7 @@ test('a worker that waits gets the next job, and asks again if the answer was lo
   assert.equal((await take(nodes[4]!, 'bob'))?.id, 'second')
 })
 
-test('the job of a worker that is gone goes to another, but not for ever', async () => {
+test('the job of a worker that is gone goes to another, but not forever', async () => {
   await using network = await createTestNetwork()
   const { nodes, advance } = network
   await nodes[0]!.ordered.put('queue', { code })

@@ -12,7 +12,7 @@ const MAX_NAME = 200
 /** Bytes of a body. */
 const LARGEST = 16_000
 const TARGETS = 1_000
-/** The most names that a request may pass through. */
+/** The maximum number of names that a request may pass through. */
 const HOPS = 8
 const HOPS_HEADER = 'rendezvous-hops'
 const ANSWER_MS = 10_000

@@ -7,7 +7,7 @@ import { Triggers } from './triggers.ts'
 
 const packet = (text: string): Packet => ({ data: new TextEncoder().encode(text) })
 
-test('a packet reaches all that listen at any node, and goes on to the longest beginning of its name', async () => {
+test('a packet reaches all that listen at any node, and continues to the longest beginning of its name', async () => {
   await using network = await createTestNetwork({ nodes: 5 })
   const all = network.nodes.map((node) => new Triggers(node))
   const ended = new AbortController()

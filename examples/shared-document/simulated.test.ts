@@ -66,7 +66,7 @@ test('a removed line comes back if somebody still writes there', async () => {
   assert.deepEqual(await read(nodes[2]!), ['one', 'two and a half', 'three'])
 })
 
-test('both sides of a split go on writing, and the document has it all', async () => {
+test('both sides of a split keep writing, and the document has it all', async () => {
   await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]

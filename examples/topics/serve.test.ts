@@ -18,7 +18,7 @@ async function publish(url: string, body: string, headers = {}): Promise<Told> {
   return (await answer.json()) as Told
 }
 
-/** The lines of a stream, which the test reads one after the other. */
+/** The lines of a stream, which the test reads one at a time. */
 async function linesOf(t: TestContext, url: string, headers = {}): Promise<() => Promise<string>> {
   const stop = new AbortController()
   t.after(() => stop.abort())
@@ -135,7 +135,7 @@ test('messages for later, for a moment, with files, and taken back', async (t) =
   }
 })
 
-test('wrong, oversized and abandoned requests are refused as ntfy does, and the front end goes on', async (t) => {
+test('wrong, oversized and abandoned requests are refused as ntfy does, and the front end continues', async (t) => {
   const url = await serveAlone(t, 'topics')
   const large = 'x'.repeat(4_097)
   for (const [method, path, body, headers, status, code] of [

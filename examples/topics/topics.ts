@@ -11,7 +11,7 @@ export const KEPT_MS = 12 * 3_600_000
 const SPLIT_MS = 3_600_000
 /** The number of delivered ids that a reader remembers, to suppress duplicates. */
 const REMEMBERED = 5_000
-/** The most messages, and characters, in one batch. A topic accepts no more at a time. */
+/** The maximum number of messages, and characters, in one batch. A topic accepts no more at a time. */
 const AT_ONCE = 20
 const CHARACTERS_AT_ONCE = 12_000
 /** The size of the cache of shelves and texts of scheduled messages, which readers share. */

@@ -100,7 +100,7 @@ export type Call =
       readonly id: number
       readonly type: 'put'
       readonly key: string
-      /** Absent: the object itself, put as `this` under its own key. */
+      /** Default: the object itself, put as `this` under its own key. */
       readonly value?: Value
       readonly nodes?: readonly string[]
     }

@@ -17,7 +17,9 @@ export interface Limits {
    * Beyond it: MEMORY_EXCEEDED.
    */
   readonly memoryBytes: number
-  /** Bytes of C stack. A call of a JavaScript function takes about 190, so 256 KiB are some 1,300 nested calls. Beyond it: STACK_EXCEEDED. */
+  /**
+   * Bytes of C stack. A call of a JavaScript function takes about 190, so 256 KiB are some 1,300 nested calls. Beyond it: STACK_EXCEEDED.
+   */
   readonly stackBytes: number
   /**
    * Bytes of the state, of `local`, and of the reply, each, in CBOR. Comet's figure for an object: 100 KB. A state that is already larger
@@ -157,9 +159,9 @@ export const ATTEMPT = {
   /** Backoff in milliseconds for code whose attempt exceeded the limits. It doubles after each such attempt. */
   restMs: 1_000,
   maxRestMs: 64_000,
-  /** The most codes whose backoff is tracked. */
+  /** The maximum number of codes whose backoff is tracked. */
   resting: 1_024,
-  /** The most microseconds that an attempt is charged. Any more on the clock is assumed to be another process's time. */
+  /** The maximum number of microseconds that an attempt is charged. Any more on the clock is assumed to be another process's time. */
   microseconds: 2_000
 } as const
 

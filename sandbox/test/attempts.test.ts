@@ -143,7 +143,7 @@ describe('attempts: attacks', async () => {
 const MOST_STEPS = ATTEMPT.limits.loadSteps + 5 * ATTEMPT.limits.steps
 
 describe('attempts: codes that take too much', () => {
-  it('rest for ever longer, and are attempted again', async () => {
+  it('back off longer each time, and are attempted again', async () => {
     let now = 0
     const attempts = await Attempts.start(Promise.resolve(module), () => now)
     const loop = request(LOOP)
@@ -169,7 +169,7 @@ describe('attempts: codes that take too much', () => {
     assert.equal(comparableReply(reply!), comparableReply(machine.run(request(GREETING))))
   })
 
-  it('take together 5 % of the thread at the most, however many they are', async () => {
+  it('take together 5 % of the thread at most, however many they are', async () => {
     let now = 0
     let attempted = 0
     const attempts = await Attempts.start(Promise.resolve(module), () => now)

@@ -52,7 +52,7 @@ async function fails(outcome: Outcome | Promise<Outcome>): Promise<string> {
 
 const value = (id: number, value: Value): CallResult => ({ id, ok: true, value })
 
-test('a handler waits for a get and goes on with what it brought', async () => {
+test('a handler waits for a get and continues with what it brought', async () => {
   const asked = await waits(
     begin('const other = await comet.get("other", ["a", "b"]); this.seen = other.n; return [other, this]', {
       state: { n: 1 }
@@ -286,7 +286,7 @@ test('calls and other actions together are at most 64', async () => {
   )
 })
 
-test('results that the chain does not wait for are refused, and it goes on waiting', async () => {
+test('results that the chain does not wait for are refused, and it keeps waiting', async () => {
   const { chain } = await waits(begin('return [await comet.get("a"), await comet.get("b")]'))
   const cycle: Record<string, unknown> = {}
   cycle.cycle = cycle
@@ -320,7 +320,7 @@ test('a chain that ended, failed, was dropped or never was is lost', async () =>
   assert.equal(await fails(sandbox.resume(dropped.chain, [value(1, 1)])), 'CHAIN_LOST')
 })
 
-test('results given at once without waiting are taken one after the other', async () => {
+test('results given at once without waiting are taken one at a time', async () => {
   const { chain } = await waits(
     begin('return (await Promise.all([1, 2, 3].map((i) => comet.get("k" + i)))).join()')
   )
@@ -332,7 +332,7 @@ test('results given at once without waiting are taken one after the other', asyn
   assert.equal(await replies(outcomes[2]!), '1,2,3')
 })
 
-test('chains go on in their own workers while others keep them busy', async () => {
+test('chains continue in their own workers while others keep them busy', async () => {
   const own = await createSandbox({ workers: 2 })
   const busy = Array.from({ length: 300 }, (_, index) =>
     own.invoke({
@@ -380,7 +380,7 @@ test('closing ends chains', async () => {
   assert.equal(await fails(own.resume(chain, [value(1, 1)])), 'CHAIN_LOST')
 })
 
-test('time, chance and what is left go on over all parts', async () => {
+test('time, chance and what is left continue over all parts', async () => {
   const body =
     'const seen = [Date.now(), Math.random(), comet.remaining()]; PAUSE; return [...seen, Date.now(), Math.random(), comet.remaining(), comet.getNodeID(), comet.getASOKey()]'
   const more = { key: 'k', node: { id: 'n' } }

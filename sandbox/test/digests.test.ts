@@ -120,7 +120,7 @@ test('they are paid for in steps, the same each time, whatever comes of them', a
   assert.equal(await steps(checked), await steps(checked))
 })
 
-test('a handler that goes on for ever with them is ended by its steps', async () => {
+test('a handler that continues forever with them is ended by its steps', async () => {
   for (const call of ["comet.hash('a')", `comet.verify('${KEY}', 'a', '${signed('a').toString('hex')}')`]) {
     const outcome = await get(sandbox, `for (;;) try { ${call} } catch {}`)
     assert.ok(!outcome.ok)

@@ -278,7 +278,7 @@ test('what is kept stays within its bounds', () => {
   assert.ok(machine.kept.programs > bytes / 2)
 })
 
-test('a code that cannot be loaded is refused in the same way again, and under other limits anew', () => {
+test('a code that cannot be loaded is refused in the same way again, and is loaded afresh under other limits', () => {
   const machine = new Machine(module, 1e8)
   const bad = request('for (let i = 0; i < 1e5; i++); export default {}')
   const first = comparableReply(machine.run(bad))

@@ -14,7 +14,7 @@ const LOCATED = {
   node: { id: 'n', coordinates: HERE }
 }
 
-test('coordinates are the node’s and the caller’s, for each event anew, and not for a merge', async () => {
+test('coordinates are the node’s and the caller’s, fresh for each event, and not for a merge', async () => {
   const body = 'return [comet.coordinates(), caller.coordinates]'
   assert.deepEqual(await reply(sandbox, body, LOCATED), [HERE, THERE])
   assert.deepEqual(await reply(sandbox, body, { ...LOCATED, node: { id: 'n', coordinates: THERE } }), [

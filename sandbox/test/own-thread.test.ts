@@ -35,7 +35,7 @@ const LARGE = { limits: { memoryBytes: 1_000_000, stateBytes: 1_000_000 } }
 describe('own thread: chains', () => {
   const code = object('async onGet ()', "return [await comet.get('a'), await comet.get('b')]")
 
-  it('wait for their host, and go on', async () => {
+  it('wait for their host, and continue', async () => {
     const first = await own.invoke({ code, event: event('get') })
     assert.ok(first.ok && first.chain !== undefined)
     const second = await own.resume(first.chain, [{ id: 1, ok: true, value: 1 }])

@@ -83,7 +83,7 @@ test('when the successor cannot start either, whatever waits is answered, and wh
   await sandbox.close()
 })
 
-test('other workers go on without one that cannot be started again', async () => {
+test('other workers continue without one that cannot be started again', async () => {
   const sandbox = await createSandbox({ workers: 2 })
   instead.push("throw new Error('no memory')")
   await started[0]!.terminate()

@@ -46,7 +46,7 @@ test('the queue is bounded as a whole', () => {
   assert.equal(queue.shift(), undefined)
 })
 
-test('a key that comes anew goes before a flood that had its turn, and again when it comes back', () => {
+test('a new key goes before a flood that had its turn, and again when it comes back', () => {
   const queue = new FairQueue<string>(100, 100)
   for (let index = 0; index < 50; index++) queue.push('flood', `f${index}`)
   assert.equal(queue.shift(), 'f0')

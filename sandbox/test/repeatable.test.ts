@@ -93,7 +93,7 @@ for (const [place, sandbox] of Object.entries(places)) {
       }
     })
 
-    it('looks anew at each invocation', async () => {
+    it('looks again at each invocation', async () => {
       const code =
         'export default { onGet ({ id }) { return id === "bob" ? Date.now() > 0 : id === "eve" ? Math.random() < 2 : 1 } }'
       const asked = (id: string): Invocation => ({ code, event: event('get', { caller: { id } }) })
@@ -112,7 +112,7 @@ for (const [place, sandbox] of Object.entries(places)) {
   })
 }
 
-it('a fractional time is told as it is', async () => {
+it('a fractional time is reported as it is', async () => {
   const sandbox = places['in the own thread']
   const asked = { event: event('get', { time: 1.5 }) }
   assert.equal(await reply(sandbox, 'return comet.getSystemTime()', asked), 1.5)

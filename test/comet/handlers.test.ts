@@ -106,7 +106,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
     )
   })
 
-  it('accepting code begins its timers anew and leaves local as it is: the object’s life goes on', async () => {
+  it('accepting code begins its timers again and leaves local as it is: the object’s life continues', async () => {
     const key = await deploy(
       here,
       `onPut () { local.kept = 1; comet.setTimer('old', { every: '1h' }) },

@@ -110,7 +110,7 @@ describe('promises that Comet’s public code does not keep', () => {
     assert.ok(ticks >= 5 && ticks <= 7, `${ticks} ticks in an hour`)
   })
 
-  it('replicas do not diverge for ever: changes on both sides of a split are merged or handed to the client', async () => {
+  it('replicas do not diverge forever: changes on both sides of a split are merged or handed to the client', async () => {
     await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
     const [here, there] = two(network)
     const code = source(

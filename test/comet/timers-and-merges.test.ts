@@ -34,7 +34,7 @@ describe('Comet, ASO Extension API: onTimer()', () => {
     assert.deepEqual((await here.get('wrong')).value, { n: 0 })
   })
 
-  it('goes on at another home when the first is down, with what was missed', async () => {
+  it('continues at another home when the first is down, with what was missed', async () => {
     await using network = await createTestNetwork({ nodes: 5 })
     const [here] = pair(network)
     const body = `at: [], sum: 0, onPut () { comet.setTimer('t', { every: '1m' }) },

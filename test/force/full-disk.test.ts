@@ -23,7 +23,7 @@ before(async () => {
 
 after(() => processes.close())
 
-test('a node with a full disk goes on serving, and recovers when there is room', {
+test('a node with a full disk keeps serving, and recovers when there is room', {
   skip: !MAY_MOUNT && 'needs Linux, and the right to mount in a namespace of its own'
 }, async () => {
   const small = await startOnSmallDisk()

@@ -5,7 +5,7 @@ import type { Episode, Round } from './round.ts'
 
 /** How many keys with violations are shown with their requests. */
 const SHOWN_KEYS = 5
-/** The most requests that are shown for a key. */
+/** The maximum number of requests that are shown for a key. */
 const LINES = 80
 
 export function summaryOf(rounds: readonly Round[]): string[] {

@@ -1,6 +1,6 @@
 // Gives each test file a time limit, and ends all processes that it leaves behind. test/unit.ts uses this module.
 //
-// Node has a limit for single tests, but none for files. Its runner waits for ever if a file loops, leaves something open, or starts a
+// Node has a limit for single tests, but none for files. Its runner waits forever if a file loops, leaves something open, or starts a
 // process that holds its output. So the process that the runner starts for a file is only a guard, which runs the file in a process group
 // of its own:
 //

@@ -231,7 +231,7 @@ describe('Comet, ASO Example: each replica counts the gets that it served', () =
   })
 })
 
-describe('Comet, Local Restriction: a handler that breaks its limits is ended; the node and the object go on', () => {
+describe('Comet, Local Restriction: a handler that breaks its limits is ended; the node and the object continue', () => {
   for (const event of ['get', 'update', 'delete'] as const) {
     it(`a failed on${event} leaves record and local state byte for byte as they were, at every node`, () => {
       let fails = false
@@ -311,7 +311,7 @@ describe('Comet, ASO Extension API, onTimer: the object acts by itself, at a fix
     for (const name of 'BC') assert.deepEqual(cluster.held(name, 'k'), cluster.held('A', 'k'))
   })
 
-  it('and goes on after its node has slept', () => {
+  it('and continues after its node has slept', () => {
     const cluster = ticking('primary')
     cluster.put('A', 'k', 0, { code: sourceOf('put.timer') })
     for (const name of 'ABCD') cluster.kill(name)

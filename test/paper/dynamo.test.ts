@@ -101,7 +101,7 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
     for (const a of 'AB') for (const b of 'CD') cluster.cut(a, b)
     cluster.put('A', 'k', ['milk', 'bread'], { context })
     cluster.put('D', 'k', ['milk', 'eggs'], { context })
-    for (const a of 'AB') for (const b of 'CD') cluster.mend(a, b)
+    for (const a of 'AB') for (const b of 'CD') cluster.heal(a, b)
     cluster.rest(60_000)
     cluster.get('A', 'k')
     const carts = values(cluster.get('A', 'k')) as string[][]
@@ -122,7 +122,7 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
     // B was not in the first put's quorum: to it the next put is the first.
     const seen = contextOf(cluster.put('B', 'k', [1]))
     cluster.put('B', 'k', [1, -1], { context: seen })
-    for (const peer of 'BC') cluster.mend('A', peer)
+    for (const peer of 'BC') cluster.heal('A', peer)
     cluster.restart('A')
     cluster.rest(60_000)
     cluster.get('A', 'k')
@@ -135,7 +135,7 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
 })
 
 describe('Dynamo 4.5: R answers make a read, W copies make a write', () => {
-  it('with (3, 2, 2) either goes on when one of the three is away, and not when two are', () => {
+  it('with (3, 2, 2) either continues when one of the three is away, and not when two are', () => {
     const cluster = new Cluster('ABC')
     cluster.kill('C')
     assert.equal(told(cluster.put('A', 'k', 'x')), 'ok')
@@ -156,7 +156,7 @@ describe('Dynamo 4.5: R answers make a read, W copies make a write', () => {
     }
   })
 
-  it('a put reads the N nodes and goes on at R; a get asks R of them, and the others where those do not agree', () => {
+  it('a put reads the N nodes and continues at R; a get asks R of them, and the others where those do not agree', () => {
     const cluster = new Cluster('ABCDE')
     cluster.put('A', 'k', 'x')
     assert.deepEqual(sent(cluster, 'read').slice(0, 2), ['A>B read', 'A>C read'])
@@ -201,13 +201,13 @@ describe('Dynamo 4.6: a sloppy quorum keeps the object writable; hints bring the
     cluster.cut('B', 'D')
     cluster.restart('B')
     assert.deepEqual(cluster.hints('D'), ['B k'], 'it is back, but D has not reached it')
-    cluster.mend('B', 'D')
+    cluster.heal('B', 'D')
     cluster.rest(60_000)
     assert.deepEqual(cluster.hints('D'), [])
     assert.equal(show(cluster.held('B', 'k')), '{a1} a1=x')
   })
 
-  it('writes go on as long as there are W nodes anywhere on the list', () => {
+  it('writes continue as long as there are W nodes anywhere on the list', () => {
     const cluster = new Cluster('ABCDEF')
     for (const name of 'ABCD') cluster.kill(name)
     assert.equal(told(cluster.put('E', 'k', 'x')), 'ok')
@@ -256,7 +256,7 @@ describe('Dynamo 4.8.3: failure is each node’s own judgement, from the traffic
     const cluster = new Cluster('ABCD')
     cluster.cut('A', 'B')
     cluster.put('A', 'k', 'x')
-    cluster.mend('A', 'B')
+    cluster.heal('A', 'B')
     cluster.rest(60_000)
     cluster.put('A', 'l', 'x')
     assert.equal(show(cluster.held('B', 'l')), '{a1} a1=x')

@@ -155,7 +155,7 @@ export class Cluster {
   }
 
   /** The two connect again. */
-  mend(a: NodeId, b: NodeId): void {
+  heal(a: NodeId, b: NodeId): void {
     this.#world.heal(a, b)
     this.#world.heal(b, a)
     this.settle()

@@ -123,7 +123,7 @@ function put(system: System, key: string, { valueBytes, code }: Objects): Promis
 const SKEW = 0.99
 
 /**
- * Draws whole numbers from 0 to count - 1. The zipfian draw is the one of YCSB, after Gray and others (SIGMOD 1994). Systems hash their
+ * Draws integers from 0 to count - 1. The zipfian draw is the one of YCSB, after Gray and others (SIGMOD 1994). Systems hash their
  * keys, so popular ones need not be scattered.
  */
 export function drawing(popularity: Popularity, count: number, prng: Prng): () => number {

@@ -44,7 +44,7 @@ const worker = {
     await system.put(key, Buffer.from(text))
     return now()
   },
-  /** Resolves when all watchers have the present state. */
+  /** Resolves when all watchers have the current state. */
   async watch(key: string, watchers: number) {
     states = []
     const { promise, resolve } = Promise.withResolvers<void>()

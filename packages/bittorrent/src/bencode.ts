@@ -87,7 +87,7 @@ class Decoder {
   #dictionary(depth: number): Dictionary {
     this.#enter(depth)
     const entries = new Map<string, Bencoded>()
-    while (!this.#left()) {
+    while (!this.#skipEnd()) {
       const length = this.#length()
       const key = this.#bytes.toString('latin1', this.#at, this.#at + length)
       if (entries.has(key) && !this.#isLoose) throw this.#invalid('a repeated key')
@@ -100,7 +100,7 @@ class Decoder {
   #list(depth: number): Bencoded[] {
     this.#enter(depth)
     const items: Bencoded[] = []
-    while (!this.#left()) items.push(this.value(depth + 1))
+    while (!this.#skipEnd()) items.push(this.value(depth + 1))
     return items
   }
 
@@ -118,7 +118,7 @@ class Decoder {
   }
 
   /** Skips the end of a list or a dictionary. Returns whether it was there. */
-  #left(): boolean {
+  #skipEnd(): boolean {
     if (this.#bytes[this.#at] !== END) return false
     this.#at++
     return true

@@ -1,4 +1,4 @@
-// Opens a UDP socket that sends with as little work as Node allows: each packet takes one call, and no address is looked up as a name.
+// Opens a UDP socket with minimal overhead: each packet is sent with one call, and without a DNS lookup.
 import { createSocket } from 'node:dgram'
 import { type Endpoint, type Family, familyOf, showEndpoint } from './addresses.ts'
 import { BittorrentError } from './errors.ts'

@@ -5,7 +5,7 @@
 import { printable } from './print.ts'
 
 export function explain(error: unknown, asJson: boolean): string {
-  return asJson ? JSON.stringify({ error: described(error) }) : sentence(error)
+  return asJson ? JSON.stringify({ error: describe(error) }) : sentence(error)
 }
 
 interface ErrorDescription {
@@ -14,7 +14,7 @@ interface ErrorDescription {
   readonly advice?: string
 }
 
-function described(error: unknown): ErrorDescription {
+function describe(error: unknown): ErrorDescription {
   const { code, details } = error as { code?: unknown; details?: object }
   const message = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ')
   if (typeof code !== 'string') return { code: 'INTERNAL', message: `unexpected: ${message}` }
@@ -22,13 +22,13 @@ function described(error: unknown): ErrorDescription {
   const isStored = whose === 'stored' && owner === undefined
   const advice = isStored
     ? 'to replace that code and keep the state: halley deploy KEY FILE'
-    : ADVICE.find(({ codes, sign }) => codes.includes(code) && sign.test(message))?.advice
+    : ADVICE.find(({ codes, pattern }) => codes.includes(code) && pattern.test(message))?.advice
   return { ...details, code, message, ...(advice === undefined ? {} : { advice }) }
 }
 
 function sentence(error: unknown): string {
   if (process.env.HALLEY_DEBUG !== undefined && error instanceof Error) return String(error.stack)
-  const { code, message, advice } = described(error)
+  const { code, message, advice } = describe(error)
   // The message may come from the code of an object, so it may contain anything.
   return printable(`halley: ${message}${advice === undefined ? '' : `; ${advice}`} (${code})`)
 }
@@ -36,7 +36,7 @@ function sentence(error: unknown): string {
 interface Advice {
   readonly codes: readonly string[]
   /** Matches the message. */
-  readonly sign: RegExp
+  readonly pattern: RegExp
   /** A sentence without its full stop. */
   readonly advice: string
 }
@@ -48,12 +48,12 @@ const NO_IMPORTS = 'nothing can be imported, so put everything into one file'
 /** For globals that handlers lack. */
 const missing = (names: string, advice: string): Advice => ({
   codes: THROWN,
-  sign: new RegExp(`ReferenceError: '(?:${names})' is not defined`),
+  pattern: new RegExp(`ReferenceError: '(?:${names})' is not defined`),
   advice
 })
 
 /** For values that cannot be stored. */
-const unstorable = (sign: RegExp, advice: string): Advice => ({ codes: VALUES, sign, advice })
+const unstorable = (pattern: RegExp, advice: string): Advice => ({ codes: VALUES, pattern, advice })
 
 const ADVICE: readonly Advice[] = [
   missing('console', 'use comet.log(…), and read it with `halley logs KEY`'),
@@ -81,36 +81,36 @@ const ADVICE: readonly Advice[] = [
   missing("[^']+", 'read properties of the object as this.NAME, and those of the replica as local.NAME'),
   {
     codes: THROWN,
-    sign: /TypeError: cannot (?:read|set) property '[^']*' of undefined/,
+    pattern: /TypeError: cannot (?:read|set) property '[^']*' of undefined/,
     advice: 'if that was `this`: arrow functions have no `this`, so write onGet() { … }'
   },
   {
     codes: THROWN,
-    sign: /could not load module/,
+    pattern: /could not load module/,
     advice: NO_IMPORTS
   },
   {
     codes: THROWN,
-    sign: /read the clock/,
+    pattern: /read the clock/,
     advice: 'read the clock in onPut or onUpdate, and store the time in the object'
   },
   {
     codes: ['CODE_INVALID'],
-    sign: /the default export must be a plain object/,
+    pattern: /the default export must be a plain object/,
     advice:
       'write export default { … } with data and functions, not a class or a function that makes the object'
   },
   {
     codes: ['CODE_INVALID'],
-    sign: /unexpected character/i,
+    pattern: /unexpected character/i,
     advice: 'use straight quotes and the plain minus sign; word processors and phones replace them'
   },
   {
     codes: ['PROMISE_PENDING'],
-    sign: /./,
+    pattern: /./,
     advice: 'a handler can only wait for promises of comet'
   },
-  { codes: ['TOKEN_INVALID'], sign: /./, advice: 'give one with --token or HALLEY_TOKEN' },
+  { codes: ['TOKEN_INVALID'], pattern: /./, advice: 'give one with --token or HALLEY_TOKEN' },
   unstorable(/an instance of Map/, 'store Object.fromEntries(map) instead'),
   unstorable(/an instance of (?:Set|WeakSet)/, 'store [...set] instead'),
   unstorable(/an instance of Date/, 'store date.getTime() or date.toISOString() instead'),

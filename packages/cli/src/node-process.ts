@@ -193,14 +193,14 @@ const SETTLED_MS = 3_000
 
 function settleMemory(): void {
   freeStartMemory()
-  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is set
-  // only now, because V8 rejects the saved code of modules once a flag differs.
+  // By default V8 lets the heap grow to four times what is live before it collects, and so multiplies every limit on memory. The flag is
+  // set only now, because V8 rejects the saved code of modules once a flag differs.
   setFlagsFromString('--heap-growing-percent=100')
 }
 
 // Starting takes twice the memory that the node needs later. V8 would keep it for hours, because it sees no need to collect it. So the
-// garbage is collected once, in a pause of about 50 ms, before the node has much to do. That includes compiled code: most functions ran only
-// for the start, and the others are compiled again.
+// garbage is collected once, in a pause of about 50 ms, before the node has much to do. That includes compiled code: most functions ran
+// only for the start, and the others are compiled again.
 function freeStartMemory(): void {
   // The code compiled so far is saved for the next start. A process that is killed later could not save it.
   flushCompileCache()

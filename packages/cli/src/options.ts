@@ -31,7 +31,7 @@ export function withOrdered(command: Command, text = 'the key is that of an orde
 /** The value of a repeatable `--node`. */
 export type Nodes = string | readonly string[]
 
-/** Adds the same, for commands that ask several nodes. @param unset the value without the option */
+/** Like `withNode`, for commands that ask several nodes. @param unset the value without the option */
 export function withNodes(command: Command, unset: Nodes = []): Command {
   const node = new Option('--node <url>', 'HTTP address of a node to ask; repeatable')
     .argParser((text: string, before: Nodes) => [...(before === unset ? [] : before), nodeArgument(text)])
@@ -58,7 +58,7 @@ export function withJson(command: Command): Command {
   return command.option('--json', 'print JSON, for programs')
 }
 
-/** An option whose value is a whole number. @param unset its default, for the description */
+/** An option whose value is an integer. @param unset its default, for the description */
 export function integerOption(
   flags: string,
   text: string,

@@ -8,7 +8,7 @@ import { Retries, resumable } from './retries.ts'
 import { stopRequest } from './stop-request.ts'
 import type { Terminal } from './terminal.ts'
 
-/** Objects that are stored at the same time. Their writes share the syncs of the disks. */
+/** Objects that are stored at the same time. Their writes share disk syncs. */
 const CONCURRENCY = 64
 
 export interface ObjectToStore {
@@ -30,7 +30,7 @@ export interface StoreOptions extends ObjectOptions {
 }
 
 /** Adds the options of `storeObjects`. */
-export function withStoring(command: Command): Command {
+export function withStoreOptions(command: Command): Command {
   const after = new Option(
     '--after <key>',
     'resume: skip the objects up to this key, which the error has named'
@@ -54,7 +54,7 @@ export async function storeObjects(
   options: StoreOptions,
   terminal: Terminal
 ): Promise<void> {
-  const storing = new Storing(options, terminal)
+  const storing = new Upload(options, terminal)
   const stop = stopRequest()
   const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
   try {
@@ -87,7 +87,7 @@ async function* behind(key: string, objects: AsyncIterable<ObjectToStore>): Asyn
   if (!isFound) throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
 }
 
-class Storing {
+class Upload {
   readonly done: StoreCounts = { imported: 0, kept: 0, expired: 0 }
   readonly #retries: Retries
   readonly #path: string
@@ -118,7 +118,7 @@ class Storing {
         if (this.#failure !== undefined) break
         this.#unfinished.set(object, this.#last)
         this.#last = object.key
-        inFlight.set(object.key, this.#one(object))
+        inFlight.set(object.key, this.#storeOne(object))
       }
     } finally {
       await Promise.all(inFlight.values())
@@ -126,7 +126,7 @@ class Storing {
     if (this.#failure !== undefined) throw this.#failure.error
   }
 
-  async #one(object: ObjectToStore): Promise<void> {
+  async #storeOne(object: ObjectToStore): Promise<void> {
     try {
       const outcome = await this.#send(object.object)
       this.done[outcome]++

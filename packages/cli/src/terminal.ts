@@ -12,9 +12,9 @@ export interface Terminal {
   status?(text: string): void
   /** Whether `out` is a terminal that may be coloured. */
   readonly colour: boolean
-  /** What the user types, or a script sends. Absent: nothing. */
+  /** Standard input. If absent, there is no input. */
   readonly input?: Readable
-  /** Asks the user a question that is answered with yes or no. Absent: the session is not interactive. */
+  /** Asks a yes/no question. Absent if the session is not interactive. */
   confirm?(question: string): Promise<boolean>
 }
 

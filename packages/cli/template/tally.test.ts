@@ -30,7 +30,7 @@ test('gets new code from its maker, and from nobody else', async (t) => {
 })
 
 test('loses nothing of what both sides of a split add', async (t) => {
-  // One copy is enough to read and to write, so that each side goes on alone.
+  // One copy is enough to read and to write, so that each side continues alone.
   const network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   t.after(() => network.close())
   const [here, , , , , there] = network.nodes

@@ -100,7 +100,7 @@ test('a value that nothing takes in says that the code is gone', async (t) => {
   assert.match(err, /no onUpdate handled the value/)
 })
 
-test('the object outlives its coordinator, and begins anew with reset', async (t) => {
+test('the object outlives its coordinator, and starts afresh with reset', async (t) => {
   const lines = ['put {add: 4}', 'crash', 'get', 'heal', 'n0 get', 'delete', 'get', 'reset', 'get']
   const { out, err } = await scripted(t, COUNTER, ...lines)
   assert.equal(out, '{"count":4}\n4\n4\n0')

@@ -47,12 +47,12 @@ const ALLOWED = { copies: 100_000, copiesOfOneHome: 25_000 }
 test('status shows counters that are not 0, and lists trouble separately', async (t) => {
   const zeros = Object.fromEntries(Object.keys(COUNTERS).map((name) => [name, 0]))
   const quiet = await printed(t, 'status', { status: { load: { reads: 0, hints: 0 }, counters: zeros } })
-  assert.match(quiet, /under way +nothing\n +trouble +none\n +counted +nothing yet\n/)
+  assert.match(quiet, /in flight +nothing\n +trouble +none\n +counted +nothing yet\n/)
   const counters = { ...zeros, puts: 12_345, storesRefused: 2, readQuorumsUnmet: 1 }
   const busy = await printed(t, 'status', { status: { load: { reads: 3, hints: 0 }, counters } })
   assert.match(
     busy,
-    /under way +reads 3\n +trouble +readQuorumsUnmet 1, storesRefused 2\n +counted +puts 12,345\n/
+    /in flight +reads 3\n +trouble +readQuorumsUnmet 1, storesRefused 2\n +counted +puts 12,345\n/
   )
 })
 

@@ -72,7 +72,7 @@ test('the log has a line for each event, with its time, also as text', async (t)
 })
 
 const full = process.platform !== 'linux' && 'only Linux has a file that is always full'
-test('a node goes on if its log cannot be written', { skip: full }, async (t) => {
+test('a node continues if its log cannot be written', { skip: full }, async (t) => {
   const data = join(temporaryFolder(t), 'data')
   const words = [LAUNCHER, 'start', '--data', data, '--http', '127.0.0.1:0', ...ALONE]
   const child = spawn('sh', ['-c', 'exec "$0" "$@" 2>/dev/full', process.execPath, ...words])

@@ -20,7 +20,7 @@ function showing(...states: readonly Change[]): FakeNode['watching'] {
   }
 }
 
-test('watch prints each state, and goes on where it was when the node is back', async (t) => {
+test('watch prints each state, and continues where it was when the node is back', async (t) => {
   const node = new FakeNode()
   node.watching = showing(ABSENT, GOT)
   const first = await startGateway(node, { host: '127.0.0.1', port: 0 })

@@ -317,7 +317,7 @@ function isSafeToRetry({ isRepeatable, idempotencyKey }: Request): boolean {
   return isRepeatable || idempotencyKey !== undefined
 }
 
-/** The error that a request ends with. A write that may have been made must not look like one that was refused. */
+/** The error that a request ends with. A write that may have been applied must not look like one that was refused. */
 function lastError({ http, mayHaveRun }: Request, error: HalleyError): HalleyError {
   return mayHaveRun && http.method !== 'GET' ? unknownOutcome(http) : error
 }

@@ -1,5 +1,5 @@
-// One WebSocket to a node (packages/gateway/src/adapters/socket-session.ts), with failure detection: the connection is abandoned if the node
-// stays silent. A slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long
+// One WebSocket to a node (packages/gateway/src/adapters/socket-session.ts), with failure detection: the connection is abandoned if the
+// node stays silent. A slow link does not count as silent, because the node sends long answers in pieces, and reports progress while a long
 // request arrives.
 import { steadyMs } from '@halley/clock'
 import { errorOf, HalleyError } from './errors.ts'
@@ -27,7 +27,7 @@ interface Events<Request> {
   closed(error: HalleyError, isFinal: boolean): void
 }
 
-/** In milliseconds. With three ticks, `silent` and `sign` add up to less than the 5 s within which a watcher leaves a node that hangs. */
+/** In milliseconds. With three ticks, `silent` and `pong` add up to less than the 5 s within which a watcher leaves a node that hangs. */
 export const TIMEOUTS = {
   /** Interval at which the timeouts below are checked. */
   tick: 250,
@@ -36,7 +36,7 @@ export const TIMEOUTS = {
   /** A node that is silent for this long while requests are in flight is pinged. */
   silent: 1_500,
   /** Timeout for the answer to the ping. */
-  sign: 2_000
+  pong: 2_000
 }
 
 /** The subprotocol that asks the node for pieces and progress reports. Nodes of earlier versions accept it, and send neither. */
@@ -118,10 +118,10 @@ export class Link<Request extends LinkRequestOptions> {
   }
 
   /** Abandons a node that is silent: it may be paused, or the network may be cut. */
-  check(nowMs: number, { connect, silent, sign }: typeof TIMEOUTS): void {
+  check(nowMs: number, { connect, silent, pong }: typeof TIMEOUTS): void {
     const uploadMs = this.#pieces === undefined ? this.#unconfirmed / CHARACTERS_PER_MS : 0
     const dueMs = this.isOpen
-      ? (this.#pingedMs ?? Infinity) + sign + uploadMs
+      ? (this.#pingedMs ?? Infinity) + pong + uploadMs
       : this.#lastReceivedMs + connect
     this.#overdue = nowMs > dueMs ? this.#overdue + 1 : 0
     // If this program itself was paused, its timers run before it reads what has arrived. So one check is not enough.

@@ -6,9 +6,9 @@ export class States<T> implements AsyncIterableIterator<T, void> {
   #end: { readonly error?: unknown } | undefined
   #wake = () => {}
 
-  /** @param left called when the consumer leaves the loop */
-  constructor(left: () => void) {
-    this.#left = left
+  /** @param onReturn called when the consumer leaves the loop */
+  constructor(onReturn: () => void) {
+    this.#left = onReturn
   }
 
   show(state: T): void {

@@ -8,7 +8,7 @@ import type { Value } from './values.ts'
 export type Sent<T> = (Storable<T> & {}) | null
 
 interface Cancelled {
-  /** Aborts the request. A write may have been made by then. */
+  /** Aborts the request. A write may already have been applied. */
   readonly signal?: AbortSignal
 }
 

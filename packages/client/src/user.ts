@@ -1,4 +1,5 @@
-// The user of a client: an Ed25519 key, which signs each request. packages/node/src/request/proofs.ts describes the proofs, and checks them.
+// The user of a client: an Ed25519 key, which signs each request. packages/node/src/request/proofs.ts describes the proofs, and checks
+// them.
 import { wallMs } from '@halley/clock'
 import { HalleyError } from './errors.ts'
 
@@ -16,7 +17,7 @@ export interface Signed {
   readonly ifNoneMatch?: string | readonly string[] | undefined
   readonly pin?: string | undefined
   readonly update?: boolean | undefined
-  /** How the write treats existing versions. Absent: as for a put. */
+  /** How the write treats existing versions. Default: as for a put. */
   readonly over?: 'set' | 'deploy' | 'rehearse' | undefined
 }
 

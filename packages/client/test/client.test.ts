@@ -152,7 +152,7 @@ test('an update changes the value and what its options name, and nothing else', 
   )
 })
 
-test('a whole number as a key stands for its digits, also in a signed request', async (t) => {
+test('an integer as a key stands for its digits, also in a signed request', async (t) => {
   const client = createClient({ nodes: gateway.url, user: await createUser() })
   t.after(() => client.close())
   await client.set(4711 as never, 'by its id')

@@ -22,7 +22,7 @@ interface Message {
   readonly cancel?: number
 }
 
-const QUICK = { tick: 5, connect: 200, silent: 50, sign: 100 }
+const QUICK = { tick: 5, connect: 200, silent: 50, pong: 100 }
 const GET = { method: 'GET', path: '/v1/objects/k' } as const
 const PUT = { method: 'PUT', path: '/v1/objects/k', body: { value: 1 } } as const
 const ONCE = { isRepeatable: false, timeoutMs: 5_000, signal: undefined }
@@ -70,7 +70,7 @@ function failing(code: string, details: object = {}): object {
   return { status: 503, body: { error: { code, message: code, ...details } } }
 }
 
-test('if the answer to a request is lost, it is repeated only if that does no harm', async (t) => {
+test('if the answer to a request is lost, it is repeated only if that is harmless', async (t) => {
   let lost = 0
   const node = await serve(t, (_, socket) => {
     if (lost++ % 2 === 1) return {}
@@ -209,7 +209,7 @@ test('a request that was not begun is sent again, whatever it is', async (t) => 
   }
 })
 
-test('a node that stands still is given up, and one that is only slow is not', async (t) => {
+test('a node that is paused is given up, and one that is only slow is not', async (t) => {
   let connections = 0
   const node = await serve(
     t,

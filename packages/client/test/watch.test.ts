@@ -33,7 +33,7 @@ async function until<T>(states: AsyncIterator<Change<T>, void>, value: T | undef
   }
 }
 
-test('a watch shows the present state and each later one, until it is left', async (t) => {
+test('a watch shows the current state and each later one, until it is left', async (t) => {
   const client = connected(t)
   const states = client.watch<string>('colour')
   assert.deepEqual((await states.next()).value?.found, false)
@@ -64,7 +64,7 @@ test('a slow loop gets the last state', async (t) => {
   assert.equal((await states.next()).value?.value, 20)
 })
 
-test('a watch goes on at another gateway, and repeats nothing', async (t) => {
+test('a watch continues at another gateway, and repeats nothing', async (t) => {
   const first = await startGateway(node, { host: '127.0.0.1', port: 0 })
   const client = connected(t, { nodes: first.url })
   await client.put('k', { value: 1 })

@@ -22,7 +22,7 @@ export interface KeySpace {
   /** The key whose copies are shown. */
   readonly key?: {
     readonly name: string
-    /** Absent: the key has no place on the circle, as in a ring of partitions. It is drawn in the middle. */
+    /** Absent if the key has no place on the circle, as in a ring of partitions. It is drawn in the middle. */
     readonly position?: number
     /** Ids of the nodes that hold a copy. */
     readonly holders: readonly string[]
@@ -125,7 +125,7 @@ function drawKey({ name, position, holders }: NonNullable<KeySpace['key']>, at: 
   ]
 }
 
-/** The most characters of the key that are shown. */
+/** The maximum number of characters of the key that are shown. */
 const KEY_CHARACTERS = 22
 
 /** A line that bends towards the centre, more so the longer it is. The bend distinguishes lines between neighbours from the circle. */

@@ -11,9 +11,9 @@ const CLIENT = `
     socket.write(head + body.length + '\\r\\n\\r\\n' + body, () => socket.destroy())
   })`
 
-test('a write whose client went while the node stood still is not carried out', async (t) => {
+test('a write whose client went while the node was paused is not carried out', async (t) => {
   const { node, ask, gateway } = await served(t)
-  // This process, and the gateway with it, stands still until the client has ended.
+  // This process, and the gateway with it, is paused until the client has ended.
   assert.equal(spawnSync(process.execPath, ['-e', CLIENT, new URL(gateway.url).port]).status, 0)
   const { status } = await ask('PUT', '/v1/objects/k', { headers: JSON_BODY, body: '{"value": "wanted"}' })
   assert.equal(status, 200)

@@ -90,7 +90,7 @@ test('an id may not be used twice at a time', async (t) => {
   node.getting = () => promise.then(() => ABSENT)
   send({ id: 1, path: '/v1/objects/k' })
   send({ id: 1, path: '/v1/objects/k' })
-  assert.match((await next()).body.error.message, /the request 1 is still under way/)
+  assert.match((await next()).body.error.message, /the request 1 is still in flight/)
 })
 
 test('a client may have many requests in flight, but not any number', async (t) => {

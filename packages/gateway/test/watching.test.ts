@@ -49,7 +49,7 @@ async function open(t: TestContext, url: string, headers: Record<string, string>
 }
 
 describe('a watch over HTTP', () => {
-  it('sends the present state and each change, with ids that are ETags', async (t) => {
+  it('sends the current state and each change, with ids that are ETags', async (t) => {
     const { node, gateway } = await served(t)
     const fed = feed(GOT)
     node.watching = fed.changes

@@ -87,7 +87,7 @@ export interface HalleyNode {
   lookup(key: string): Promise<string[]>
   /**
    * Repairs the copies of one key. Without a key, starts anti-entropy: everything that this node holds is compared with the other homes.
-   * Both also happen automatically in time.
+   * Both also happen automatically.
    */
   repair(key?: string): Promise<RepairReport>
   /**
@@ -178,7 +178,7 @@ export type ObjectStore = Pick<
  * names the members of the key's group, its leader first. Any method may throw NO_MAJORITY.
  */
 export interface OrderedObjects extends ObjectStore {
-  /** How the groups stand, as their members say now. There are none until the cluster's first ordered request. */
+  /** The state of the groups, as their members report it now. There are none until the cluster's first ordered request. */
   groups(): Promise<readonly GroupView[]>
   /**
    * Makes each group without a majority continue from its longest log that can be found. Writes that only the missing members had are lost.
@@ -191,7 +191,7 @@ export interface OrderedObjects extends ObjectStore {
 export interface Recovery {
   /** There were no groups, and this node has created them. */
   readonly founded: boolean
-  /** The groups that had no majority, as they stood before. One without a `survivor` begins empty. */
+  /** The groups that had no majority, in their state before the recovery. One without a `survivor` begins empty. */
   readonly groups: readonly GroupView[]
 }
 
@@ -369,7 +369,7 @@ export interface WriteResult extends Answer {
   readonly signed?: boolean
   /** What the object answered, with `comet.answer`. */
   readonly value?: Value
-  /** For a put: SHA-256 of the code that the object has now. Absent: it has none. */
+  /** For a put: SHA-256 of the code that the object has now. Absent if it has none. */
   readonly code?: string
   /** For a put with code: the object did not take the code, and still runs its former code. */
   readonly codeKept?: true
@@ -396,7 +396,7 @@ export interface PeerView {
   readonly rttMs?: number
   /** Estimated from the coordinates of both nodes; absent if they are not known. */
   readonly estimatedRttMs?: number
-  /** The peer's version of Halley. Absent: it has not been connected yet. */
+  /** The peer's version of Halley. Absent if it has not been connected yet. */
   readonly version?: string
 }
 
@@ -406,7 +406,7 @@ export interface Status {
   readonly placement: 'xor' | 'ring'
   /** The cluster of the node, and whether the node fits into it. */
   readonly cluster?: ClusterView
-  /** The names of the cluster that [users](client.md#users) sign requests for. Absent: it has no id yet. */
+  /** The names of the cluster that [users](client.md#users) sign requests for. Absent if it has no id yet. */
   readonly audience?: readonly string[]
   /** Whether other nodes can dial this one, and what it relays for nodes that cannot be dialled. */
   readonly reach?: ReachView
@@ -417,13 +417,13 @@ export interface Status {
   readonly peers: number
   /** Absent until a round trip is measured. */
   readonly coordinates?: Coordinate
-  /** How far this machine's clock is ahead of most nodes' clocks; negative if it is behind. Absent: less than a minute. */
+  /** How far this machine's clock is ahead of most nodes' clocks; negative if it is behind. Absent if less than a minute. */
   readonly clockAheadMs?: number
   /** Current warnings for the operator, a sentence each, such as a disk that refuses writes. */
   readonly warnings: readonly string[]
-  /** The result of the last count. Absent: there has been none yet. */
+  /** The result of the last count. Absent if there has been none yet. */
   readonly copies?: CopiesView
-  /** Absent: the database is in memory. */
+  /** Absent if the database is in memory. */
   readonly disk?: DiskView
   readonly records: number
   readonly uptimeMs: number
@@ -443,9 +443,9 @@ export interface CopiesView {
   readonly short: readonly number[]
   /** The share of the keys that could not be counted, from 0 to 1, because nodes did not answer. */
   readonly unknown: number
-  /** Estimated time until no copy is missing, at the repair rate of the last minute. Absent: there is no repair, or it cannot finish. */
+  /** Estimated time until no copy is missing, at the repair rate of the last minute. Absent if there is no repair, or it cannot finish. */
   readonly repairedInMs?: number
-  /** Other nodes that refuse writes, and so get no copies. Absent: none. */
+  /** Other nodes that refuse writes, and so get no copies. Absent if there are none. */
   readonly refusing?: readonly RefusingNode[]
 }
 
@@ -472,7 +472,7 @@ export interface HealthView {
   /** `12 objects have one copy less than they should; repaired in about 40 s` */
   readonly summary: string
   readonly copies: CopiesView
-  /** The groups of ordered objects. Absent: the cluster has none. */
+  /** The groups of ordered objects. Absent if the cluster has none. */
   readonly groups?: readonly GroupView[]
   /** Why no further node may be stopped now, a sentence each. Empty: one may. */
   readonly beforeStop: readonly string[]
@@ -539,7 +539,7 @@ export interface MemberView {
   readonly self: boolean
   /** Whether this node considers the member up. */
   readonly up: boolean
-  /** The member's version of Halley when it was last connected. Absent: it never was. */
+  /** The member's version of Halley when it was last connected. Absent if it never was. */
   readonly version?: string
   /** Partitions of which it is the first node, and of which it is one of the first N. */
   readonly first: number

@@ -29,7 +29,7 @@ export class Audience {
     this.#isSecretRequired = secrets.length > 0 && !secretOptional
   }
 
-  /** What clients are to sign for: every node that this one admits accepts one of these names. None while the cluster has no id. */
+  /** The audiences that clients should sign for. Every node that this one admits accepts one of them. Empty while the cluster has no id. */
   get names(): string[] {
     const { id } = this.kept
     const tags = this.#isSecretRequired ? this.#tags : ['']

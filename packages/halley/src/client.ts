@@ -65,7 +65,7 @@ import { type ExportedVersion, recordOf } from './exports.ts'
 import { checkGuards } from './guards.ts'
 import type { RequestName } from './health/request-tracer.ts'
 
-/** Programs written for earlier versions may name these flags. They are never set, and nodes ignore them. */
+/** These flags remain in the type only for programs written for earlier versions. They are never set, and nodes ignore them. */
 interface AskedGet extends GetRequest {
   readonly direct?: true
   readonly hedged?: true
@@ -89,9 +89,9 @@ export interface Asked {
     signal?: AbortSignal
   ): Promise<ClientResponse>
   /**
-   * Waits for a state of an object that a watcher has not seen. Absent: objects cannot be watched here.
+   * Waits for a state of an object that a watcher has not seen. If absent, objects cannot be watched here.
    *
-   * @param seen what this returned last. Absent: nothing, so that it returns the present state
+   * @param seen the previous result of this function. Without it, the current state is returned
    * @returns undefined if the node stops, or if the signal aborts
    */
   next?(request: AskedGet, caller: Caller, seen?: unknown, signal?: AbortSignal): Promise<unknown>
@@ -168,7 +168,7 @@ export class Client {
       return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin) }
     })
     const waitMs = wait === undefined ? undefined : checked(() => waitOf(wait))
-    return got(request.key, await this.#ask(request, asked, waitMs))
+    return toGetResult(request.key, await this.#ask(request, asked, waitMs))
   }
 
   watch(
@@ -220,7 +220,7 @@ export class Client {
       if (seen === undefined) return
       const { response } = seen
       if (seen.isRefused && !response.ok) throw errorOf(response.failure)
-      if (response.ok) state = got(key, response)
+      if (response.ok) state = toGetResult(key, response)
       yield response.ok ? state : { ...state, error: errorOf(response.failure) }
     }
   }
@@ -351,7 +351,7 @@ function checkedId(id: string): string {
   throw new HalleyError('REQUEST_INVALID', message)
 }
 
-// An older coordinator does not know conditions, `set` and `deploy`. It takes such a request for one with a pin that no code has.
+// An older coordinator does not support conditions, `set` or `deploy`. It decodes such a request as one with a pin that no code matches.
 function isOutdated({ code, details }: Failure): boolean {
   return code === 'PIN_MISMATCH' && details?.pin === CONDITIONAL_PIN
 }
@@ -469,7 +469,7 @@ function contextIn(key: Key, vector: VersionVector): Pick<GetResult, 'context' |
   return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
 }
 
-function got(key: Key, response: Exclude<ClientResponse, FailedResponse>): GetResult {
+function toGetResult(key: Key, response: Exclude<ClientResponse, FailedResponse>): GetResult {
   if (response.op !== 'get') throw mismatch(response)
   const { coordinator, usage, context } = response
   const answer = { ...contextIn(key, context), usage, coordinator }

@@ -40,7 +40,7 @@ export interface DriverInit extends Running {
   readonly storage: Storage
   readonly membership: MembershipFile
   readonly requests: OperatorRequests
-  /** Gets lines for the log. Absent: there is none. */
+  /** Gets lines for the log. Absent if there is none. */
   readonly log?: (event: UntimedEvent) => void
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals

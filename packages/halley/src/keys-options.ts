@@ -1,4 +1,4 @@
-// The options of a listing of keys, in both key spaces.
+// The options for listing keys, of always-writable and of ordered objects.
 import { ModelError, parseKey } from '@halley/model'
 
 export interface KeysOptions {
@@ -6,7 +6,7 @@ export interface KeysOptions {
   readonly prefix?: string
   /** Only keys after this one, which need not exist. Default: from the first key on. */
   readonly after?: string
-  /** Most keys of the page, 1 to 1,000. Default: 100. */
+  /** The maximum number of keys in a page, 1 to 1,000. Default: 100. */
   readonly limit?: number
 }
 

@@ -26,7 +26,7 @@ export interface ListedKey {
   /** For an ordered object: see GetResult. */
   readonly revision?: number
   readonly stateBytes: number
-  /** SHA-256 of the code, in hex. Absent: it has none. */
+  /** SHA-256 of the code, in hex. Absent if it has none. */
   readonly codeHash?: string
   /** Milliseconds since 1970. */
   readonly writtenAt: number

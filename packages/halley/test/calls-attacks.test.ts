@@ -41,7 +41,7 @@ function invocations({ member }: Cluster): number {
   )
 }
 
-/** When nothing that was begun goes on any more. */
+/** When nothing that was begun continues any more. */
 async function idle({ member }: Cluster): Promise<void> {
   const end = performance.now() + 60_000
   const turns = () => Array.from({ length: NODES }, (_, at) => member(at).node.load.turns)
@@ -145,7 +145,7 @@ test('a pair that plays ping-pong ends after eight balls', async (t) => {
   await client.get('ping').catch(() => {})
   await idle(net)
   const ran = invocations(net) - before
-  // Each waits for the other until its time is over; what then goes on is one deeper.
+  // Each waits for the other until its time is over; what then continues is one deeper.
   assert.ok(ran <= 1 + CALL_DEPTH, `${ran} invocations`)
   const [calls = 0] = counted(net, 'calls')
   assert.ok(calls <= CALL_DEPTH)

@@ -109,7 +109,7 @@ test('while a handler waits no other event of the object runs; its continuations
   await assert.rejects(client.get('endless'), { code: 'INSTRUCTIONS_EXCEEDED' })
 })
 
-test('replicas that are gone are told as such, each for itself', async () => {
+test('replicas that are gone are reported as such, each for itself', async () => {
   await using cluster = createCluster(3, sandbox)
   const { client } = cluster.member(0)
   const code = `export default {

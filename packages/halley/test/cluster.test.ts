@@ -65,7 +65,7 @@ test('what cannot be the name or the secret of a cluster is refused at the start
     await assert.rejects(createNode(options), { code: 'CLUSTER_INVALID' })
 })
 
-test('a node that serves alone goes on when nodes with another quorum join it', async () => {
+test('a node that serves alone continues when nodes with another quorum join it', async () => {
   const alone = await start({ n: 1, r: 1, w: 1 })
   await alone.put('key', { value: 1 })
   for (const _ of [1, 2]) await start({ n: 3, r: 3, w: 3, bootstrap: alone.addresses() })

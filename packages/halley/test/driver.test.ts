@@ -85,7 +85,7 @@ test('a failed assertion is logged and counted, and the node keeps running', asy
   assert.equal(node.counts.invariantsBroken, 1)
 })
 
-test('an object whose only copy is damaged is told as lost', async () => {
+test('an object whose only copy is damaged is reported as lost', async () => {
   await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 }, checkEveryMs: 50 })
   await cluster.member(0).client.put('alone', { value: 'x', n: 1 })
   const { storage, logged } = cluster.member(0)
@@ -97,7 +97,7 @@ test('an object whose only copy is damaged is told as lost', async () => {
   )
 })
 
-test('a put whose client has gone is not made by a node that stood still', async (t) => {
+test('a put whose client has gone is not made by a node that was paused', async (t) => {
   await using cluster = createCluster(1, sandbox, { quorum: { n: 1, r: 1, w: 1 } })
   const { client, node } = cluster.member(0)
   const code = 'export default { colour: "red", onUpdate (incoming) { return incoming } }'
@@ -106,7 +106,7 @@ test('a put whose client has gone is not made by a node that stood still', async
   let stoodMs = 0
   t.mock.method(performance, 'now', () => real() + stoodMs)
   const gone = new AbortController()
-  // While the handler runs, the process stands still.
+  // While the handler runs, the process is paused.
   const put = client.put('key', { value: { colour: 'blue' }, context, signal: gone.signal })
   stoodMs = 1_000
   gone.abort()

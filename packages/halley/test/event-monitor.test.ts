@@ -131,7 +131,7 @@ test('a node may be stopped while more nodes are up than quorums need', () => {
 
 test('a repair is told when it begins and when it is over', () => {
   const watched = new Watched()
-  assert.deepEqual(watched.see({ counters: { transfers: 3 } }), [], 'requests under way leave as much')
+  assert.deepEqual(watched.see({ counters: { transfers: 3 } }), [], 'requests in flight leave as much')
   assert.deepEqual(watched.see({ counters: { transfers: 500 } }), ['repair-begins'])
   assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }), [])
   assert.deepEqual(watched.see({ counters: { transfers: 503, hintsDelivered: 500 } }, 20), ['repair-ends'])

@@ -129,7 +129,7 @@ test('a folder of one placement is not taken for another', async () => {
   })
 })
 
-test('a strict ring refuses what too few of a key’s own nodes can decide, where another one goes on', async () => {
+test('a strict ring refuses what too few of a key’s own nodes can decide, where another one continues', async () => {
   for (const strict of [true, false]) {
     const nodes = await startMany(5, { strict })
     const [near, far] = nodes as [HalleyNode, HalleyNode]

@@ -80,7 +80,7 @@ test('it does not end while something is not answered', async (t) => {
   assert.equal(asked.at(-1), '1 close')
 })
 
-test('chains go on in the sandbox that holds them, and are lost with it', async (t) => {
+test('chains continue in the sandbox that holds them, and are lost with it', async (t) => {
   const parts = played(t)
   const { late, asked } = parts
   parts.answer = async () => WAITS

@@ -1,4 +1,4 @@
-// The machine's clock is set, or the machine has slept: what objects see and are told goes by the clock at once. A process that stood still
+// The machine's clock is set, or the machine has slept: what objects see and are told goes by the clock at once. A process that was paused
 // notices it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -23,7 +23,7 @@ async function until(changes: AsyncGenerator<Change, void, void>, isLast: (chang
 }
 
 describe('a watcher', () => {
-  it('gets the present state, each later one, and the deletion, at every node', async (t) => {
+  it('gets the current state, each later one, and the deletion, at every node', async (t) => {
     const cluster = clusterOf(t, {})
     await cluster.member(0).client.put('k', { value: 1 })
     const all = [0, 1, 2].map((at) => cluster.member(at).client.watch('k'))
@@ -94,7 +94,7 @@ describe('an object with onGet', () => {
     await changes.return()
   })
 
-  it('that fails is a change with the error, and the watch goes on', async (t) => {
+  it('that fails is a change with the error, and the watch continues', async (t) => {
     const { client } = clusterOf(t, {}).member(0)
     const code = `export default { on: true, onGet() { if (!this.on) throw new Error('off'); return 'on' }, onUpdate(incoming) { this.on = incoming.on } }`
     await client.put('k', { code })

@@ -38,7 +38,7 @@ export interface LookupRow {
   readonly addresses?: readonly string[]
 }
 
-/** What one node did and knew, at the end of the run or when it left. */
+/** One node's traffic and routing table, at the end of the run or when it left. */
 export interface NodeRow {
   readonly node: number
   readonly id: string
@@ -55,9 +55,9 @@ export interface NodeRow {
   readonly stale: readonly number[]
   /** How many of the nodes that are truly nearest to it are in its routing table: of k, or of its leaf set. */
   readonly near?: number
-  /** How many nodes have it in their routing tables at the end of the run. Absent: it has left before. */
+  /** How many nodes have it in their routing tables at the end of the run. Absent if it has left before. */
   readonly known?: number
-  /** Objects that it holds. Absent: there are none. */
+  /** Objects that it holds. Absent if there are none. */
   readonly stored?: number
   /** Its share of the key space, as a multiple of the mean. Absent if it has left, or is responsible for no keys. */
   readonly keys?: number

@@ -131,13 +131,13 @@ export class Script {
     if (leavesAt < this.lasts) this.#queue.add(leavesAt, LEAVE, node)
   }
 
-  /** @param isForGood whether it leaves without a replacement */
-  #leave(node: number, isForGood: boolean): ScriptStep {
+  /** @param isPermanent whether it leaves without a replacement */
+  #leave(node: number, isPermanent: boolean): ScriptStep {
     const { now: at } = this.#queue
     this.#online.splice(this.#online.indexOf(node), 1)
     this.#leavesAt[node] = Number.POSITIVE_INFINITY
-    const isSame = this.#phase.churn.identity === 'same' && !isForGood
-    if (!isForGood) {
+    const isSame = this.#phase.churn.identity === 'same' && !isPermanent
+    if (!isPermanent) {
       const next = isSame ? node : this.#create()
       if (this.#trace === undefined)
         this.#queue.add(at + (this.#absence?.(this.#random.churn) ?? 0), ARRIVE, next)

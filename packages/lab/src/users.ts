@@ -3,7 +3,7 @@
 import { descends, EMPTY_VECTOR, join, type Value, type VersionVector } from '@halley/model'
 
 /** The number of recent puts remembered per object. A get rarely misses more. */
-const KEPT = 1_000
+const MAX_RECENT_PUTS = 1_000
 
 interface ObjectHistory {
   /** The join of all contexts that clients have received for the object. */
@@ -34,7 +34,7 @@ export class Users {
     known.context = join(known.context, context)
     if (kind === 'get') return
     known.puts.push(context)
-    if (known.puts.length <= KEPT) return
+    if (known.puts.length <= MAX_RECENT_PUTS) return
     known.puts.shift()
     known.dropped++
   }
@@ -61,8 +61,8 @@ export function payloadOf(payload: string): Value {
   }
 }
 
-/** The most values of a reply that are examined. */
-const MAX_CONTEXTS = 1_000
+/** The maximum number of values of a reply that are examined. */
+const MAX_EXAMINED_VALUES = 1_000
 
 /** The numbers in what a program answered, and the nodes that it names. */
 export function contentOf(
@@ -72,13 +72,13 @@ export function contentOf(
   const [numbers, nodes]: [number[], Set<string>] = [[], new Set()]
   if (typeof answer === 'number') numbers.push(answer)
   else if (Array.isArray(answer))
-    numbers.push(...answer.slice(0, MAX_CONTEXTS).filter((one) => typeof one === 'number'))
+    numbers.push(...answer.slice(0, MAX_EXAMINED_VALUES).filter((one) => typeof one === 'number'))
   const open: Value[] = [answer]
-  for (let seen = 0; open.length > 0 && seen < MAX_CONTEXTS; seen++) {
+  for (let seen = 0; open.length > 0 && seen < MAX_EXAMINED_VALUES; seen++) {
     const value = open.shift()
     if (typeof value === 'string' && isNode(value)) nodes.add(value)
     else if (typeof value === 'object' && value !== null && !(value instanceof Uint8Array))
-      open.push(...Object.values(value).slice(0, MAX_CONTEXTS))
+      open.push(...Object.values(value).slice(0, MAX_EXAMINED_VALUES))
   }
   return { numbers, nodes: [...nodes] }
 }

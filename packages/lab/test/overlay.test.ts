@@ -200,7 +200,7 @@ describe('the overlay', () => {
     'replacement: ping, attempts: 3, timeout: 3 rtt',
     'proximity: both, routing: recursive, k: 8'
   ])
-    it(`goes on through churn with ${overlay}`, async () => {
+    it(`continues through churn with ${overlay}`, async () => {
       const { lookups } = await run(
         `nodes: 200\nduration: 10 min\nworkload.every: 30 s\n${CHURN}\noverlay: { ${overlay} }`
       )
@@ -331,8 +331,8 @@ describe('closed forms', () => {
   const isNear = (found: number, expected: number, bound: number): void =>
     assert.ok(Math.abs(found - expected) < bound, `${found} rather than ${expected}`)
 
-  // J. Kong and others, A General Framework for Scalability and Performance Analysis of DHT Routing Systems, DSN 2006. A target differs from
-  // the asking node in h of 12 bits, and each step mends one.
+  // J. Kong and others, A General Framework for Scalability and Performance Analysis of DHT Routing Systems, DSN 2006. A target differs
+  // from the asking node in h of 12 bits, and each step mends one.
   it('failures leave as many nodes in reach of a tree and of a hypercube as the theory says', async () => {
     const bits = 12
     const inReach = (of: (bits: number, failures: number) => number, failures: number): number => {

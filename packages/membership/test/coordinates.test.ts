@@ -134,7 +134,7 @@ describe('coordinates: trouble', () => {
       assert.deepEqual(node.own, new Coordinates(createPrng('x')).own)
     })
 
-  it('a round trip of 0 ms, as a coarse clock measures it, does no harm', () => {
+  it('a round trip of 0 ms, as a coarse clock measures it, is harmless', () => {
     const [a, b] = [new Coordinates(createPrng('a')), new Coordinates(createPrng('b'))]
     for (let round = 0; round < 200; round++) {
       a.sample(b.own, 0)

@@ -16,7 +16,7 @@ function town(
   return { town: made, ids }
 }
 
-/** How many rounds pass until everybody knows the same: 40 at the most. */
+/** How many rounds pass until everybody knows the same: 40 at most. */
 function rounds(made: Town): number {
   for (let round = 0; round < 40; round++) {
     if (made.agrees) return round
@@ -106,7 +106,7 @@ describe('gossip: nodes that are away', () => {
     assert.equal(made.core('n5').members.length, 9)
   })
 
-  it('a seed that is gone does no harm', () => {
+  it('a seed that is gone is harmless', () => {
     const { town: made } = town(6)
     made.crash('n0')
     made.start('newcomer', { seeds: ['n0', 'n4'] })

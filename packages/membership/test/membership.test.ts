@@ -96,7 +96,7 @@ describe('membership: leaving', () => {
     assert.deepEqual(made.said('B'), ['departed 1 ok', 'gone'])
   })
 
-  it('goes on after a crash', () => {
+  it('continues after a crash', () => {
     const made = town('A', 'B', 'C')
     made.leave('B')
     made.crash('B')

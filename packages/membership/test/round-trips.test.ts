@@ -171,7 +171,7 @@ describe('round trips: samples', () => {
     assert.deepEqual(bench.rounds.own, own)
   })
 
-  it('the lowest of a peer’s last four counts, so that a short delay does no harm', () => {
+  it('the lowest of a peer’s last four counts, so that a short delay is harmless', () => {
     const steady = new Bench()
     const delayed = new Bench()
     for (const [bench, late] of [

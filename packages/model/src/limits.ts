@@ -29,13 +29,16 @@ export const PAYLOAD_BYTES = 64 * KiB
 /** Deepest nesting of a value. JSON written by people stays below 20. */
 export const VALUE_DEPTH = 64
 
-/** Most contexts in one condition of a request. A client usually knows one of them. */
+/** The maximum number of contexts in one condition of a request. A client usually knows one of them. */
 export const CONDITION_CONTEXTS = 16
 
-/** Most siblings after a put. If a put would leave more, it is refused. */
+/** The maximum number of siblings after a put. If a put would leave more, it is refused. */
 export const SIBLINGS = 16
 
-/** Most siblings in a record. It is larger, because during a network partition several coordinators may each have accepted SIBLINGS. */
+/**
+ * The maximum number of siblings in a record. It is larger, because during a network partition several coordinators may each have accepted
+ * SIBLINGS.
+ */
 export const RECORD_SIBLINGS = 4 * SIBLINGS
 
 /** This many entries of a version vector are kept, however old they are. Dynamo's vectors have 10 entries at most. */
@@ -44,13 +47,13 @@ export const VECTOR_KEEP = 32
 /** A merge keeps this many of the latest entries of a version vector, besides those of the actors that wrote the siblings. */
 export const VECTOR_LATEST = 192
 
-/** Most entries of a version vector: the latest ones, and one for each sibling. */
+/** The maximum number of entries of a version vector: the latest ones, and one for each sibling. */
 export const VECTOR_ENTRIES = VECTOR_LATEST + RECORD_SIBLINGS
 
 /** Highest counter of an actor. With a write every millisecond it lasts for 8,900 years. */
 export const VECTOR_COUNTER = 2 ** 48 - 1
 
-/** Most bytes of all siblings after a put: four objects of maximum size. */
+/** The maximum number of bytes of all siblings after a put: four objects of maximum size. */
 export const SIBLINGS_BYTES = 4 * (CODE_BYTES + VALUE_BYTES)
 
 /** Largest encoded record, in bytes: the siblings that four separated coordinators may accept, and the vector. */
@@ -65,20 +68,20 @@ export const LARGE_RECORD_BYTES = 2 * LARGE_SIBLINGS_BYTES + 64 * KiB
 /** Largest frame between nodes, in bytes: one record or one request, and its envelope. */
 export const FRAME_BYTES = LARGE_RECORD_BYTES + 64 * KiB
 
-/** Most handlers of an object. There are fewer than ten that a node calls. */
+/** The maximum number of handlers of an object. There are fewer than ten that a node calls. */
 export const HANDLERS = 32
 
 /** Longest name of a handler, in characters. */
 export const HANDLER_CHARACTERS = 64
 
-/** Most timers of an object, and the longest name of a timer, in UTF-8 bytes. */
+/** The maximum number of timers of an object, and the longest name of a timer, in UTF-8 bytes. */
 export const TIMERS = 16
 export const TIMER_NAME_BYTES = 64
 
 /** Shortest interval of a timer, in milliseconds. An operator cannot allow less, so that objects of others do not keep a node busy. */
 export const TIMER_EVERY_MS = 100
 
-/** Most replicas of an object: one lookup finds this many nodes (Kademlia's k). */
+/** The maximum number of replicas of an object: one lookup finds this many nodes (Kademlia's k). */
 export const REPLICAS = 20
 
 /** Longest lifetime that a put may ask for, in milliseconds: ten years. */
@@ -124,11 +127,11 @@ export const MEMBER_STAMP = 2 ** 40
 
 export const MEMBER_ZONE_CHARACTERS = 64
 
-/** Most addresses of a member, and the longest one, in characters. */
+/** The maximum number of addresses of a member, and the longest one, in characters. */
 export const MEMBER_ADDRESSES = 4
 export const MEMBER_ADDRESS_CHARACTERS = 128
 
-/** Most members in one message of gossip, which then has at most 200 KiB. Further ones follow in later messages. */
+/** The maximum number of members in one message of gossip, which then has at most 200 KiB. Further ones follow in later messages. */
 export const GOSSIP_MEMBERS = 256
 
 /** For gossip, members are divided into this many groups by id. A digest has 8 bytes for each group. */
@@ -138,16 +141,16 @@ export const GOSSIP_DIGEST_BYTES = 8 * GOSSIP_GROUPS
 /** Largest encoded membership, in bytes: the most members, each with at most 1 KiB. */
 export const MEMBERSHIP_BYTES = 1_024 * MEMBERS
 
-/** Most partitions of the ring. */
+/** The maximum number of partitions of the ring. */
 export const RING_PARTITIONS = 65_536
 
-/** Most regions that one anti-entropy message compares. The answer has 16 sums of 12 bytes for each: 12 KiB in all. */
+/** The maximum number of regions that one anti-entropy message compares. The answer has 16 sums of 12 bytes for each: 12 KiB in all. */
 export const COMPARED_REGIONS = 64
 
 /** The size of the sum of a region, in bytes: 64 bits from the digests of its copies, and how many copies there are. */
 export const SUM_BYTES = 12
 
-/** Most keys in one listing, which then has at most 256 KiB. A further message asks for the rest. */
+/** The maximum number of keys in one listing, which then has at most 256 KiB. A further message asks for the rest. */
 export const LISTED_KEYS = 256
 
 /**

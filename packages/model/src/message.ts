@@ -187,7 +187,7 @@ export type Message =
       readonly forMs: Millis
       readonly bytes: number
     }
-  /** The node accepts the lease. `digest`: the `contentDigest` of its present copy, or no bytes if it has none. */
+  /** The node accepts the lease. `digest`: the `contentDigest` of its current copy, or no bytes if it has none. */
   | { readonly type: 'leased'; readonly id: MessageId; readonly digest: Uint8Array }
   /**
    * Tracing: the next RPC with the same id belongs to the client request named `request` in the logs. There is no answer to this message.
@@ -196,7 +196,8 @@ export type Message =
   /** Subscribes, for `forMs`, to changes of the node's durable copy of the key. Answered by `present`, as is each change. */
   | { readonly type: 'watch'; readonly id: MessageId; readonly key: Key; readonly forMs: Millis }
   /**
-   * A summary of a node's copy (see Present). It has the id of the latest `watch`. The node that coordinated the change may add the copy.
+   * A summary of a node's copy (see CopySummary). It has the id of the latest `watch`. The node that coordinated the change may add the
+   * copy.
    */
   | ({
       readonly type: 'present'
@@ -208,7 +209,7 @@ export type Message =
   | { readonly type: 'versions'; readonly id: MessageId; readonly n: number; readonly key: Key }
   /**
    * `home`: the node that answers considers itself one of the `n` homes, and will not drop its copy. `since`: when its database was
-   * created. If that was only recently, it means nothing that the node does not know a version.
+   * created. If that was recently, the node's lack of a version proves nothing.
    */
   | {
       readonly type: 'known'

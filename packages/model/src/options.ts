@@ -12,12 +12,12 @@ type OptionType =
   /** A `name` has no spaces. A `duration` is in milliseconds, and its flag takes text such as `90s`. */
   | { readonly type: 'switch' | 'text' | 'name' | 'list' | 'duration' }
   | { readonly type: 'choice'; readonly choices: readonly string[] }
-  /** A whole number. If it may be 0, the flag spells that `off`. */
+  /** An integer. If it may be 0, the flag spells that `off`. */
   | { readonly type: 'number'; readonly range: Bounds }
 
 export type OptionRow = OptionType & {
   readonly flag: string
-  /** A value, or words if the default depends on something else. */
+  /** A value, or a description if the default depends on something else. */
   readonly default?: number | string
   /** The name of another option in backticks becomes its flag in `--help`. */
   readonly text: string
@@ -206,7 +206,7 @@ export const LIMIT_OPTIONS = {
 const CPU_PER_MINUTE: Bounds = [1, 64 * 60_000]
 const DISK_BYTES: Bounds = [1, 999_999_999_999_999]
 
-/** The part of createNode's `tuning` that has flags. The ranges apply to the flags; the library takes any whole number from 1. */
+/** The part of createNode's `tuning` that has flags. The ranges apply to the flags; the library takes any integer from 1. */
 export const TUNING_OPTIONS = {
   handlerPercent: {
     flag: '--handler-percent <percent>',
@@ -295,7 +295,7 @@ export const TUNING_OPTIONS = {
   }
 } as const satisfies OptionTable
 
-/** Says what the row allows, if it is a number or a choice and the value is something else. */
+/** Checks a value against a numeric or choice option. Returns a description of the allowed values if it is invalid. */
 export function optionFault(name: string, row: OptionRow, value: unknown): string | undefined {
   if (row.type === 'choice' && !row.choices.includes(value as string))
     return `${name} is "${String(value)}"; it must be ${row.choices.join(' or ')}`

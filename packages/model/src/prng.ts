@@ -5,7 +5,7 @@ import { sha256 } from './key.ts'
 export interface Prng {
   /** A number in [0, 1), with 32 random bits. */
   next(): number
-  /** A whole number in [0, below). */
+  /** An integer in [0, below). */
   below(below: number): number
   /** True with this probability. */
   chance(probability: number): boolean

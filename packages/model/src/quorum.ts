@@ -14,7 +14,7 @@ export const DEFAULT_QUORUM: Quorum = Object.freeze({ n: 3, r: 2, w: 2 })
 
 /**
  * Checks the numbers in `requested`. Missing ones are taken from `base`; R and W are made smaller if N is smaller than they are.
- * @throws ModelError QUORUM_INVALID unless 1 ≤ R, W ≤ N ≤ REPLICAS, all whole numbers
+ * @throws ModelError QUORUM_INVALID unless 1 ≤ R, W ≤ N ≤ REPLICAS, all integers
  */
 export function parseQuorum(
   requested: { n?: unknown; r?: unknown; w?: unknown },

@@ -1,4 +1,5 @@
-// The requests of clients and their responses. A request says what its caller wants, and not how nodes deliver it (packages/node/src/request/plan.ts).
+// The requests of clients and their responses. A request says what its caller wants, and not how nodes deliver it
+// (packages/node/src/request/plan.ts).
 import type { Coordinate } from './coordinate.ts'
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
@@ -28,7 +29,10 @@ export interface Caller {
   readonly depth?: number
   /** With this the object can answer the client later, once; see `capabilityOf`. */
   readonly capability?: string
-  /** Signed by the user of the client. Each node that gets a request checks the proof, and then sets `user` (packages/node/src/request/proofs.ts). */
+  /**
+   * Signed by the user of the client. Each node that gets a request checks the proof, and then sets `user`
+   * (packages/node/src/request/proofs.ts).
+   */
   readonly proof?: string
   /** The public key of the user, proven here. It is never sent. */
   readonly user?: string
@@ -46,7 +50,7 @@ export interface Attempt {
   readonly id: string
   /** Who may use the id, such as a digest of the client's token. Equal ids in different scopes name different requests. */
   readonly scope: string
-  /** How long ago the client sent the first attempt: 0 if this is the first. Absent: the client does not say. */
+  /** How long ago the client sent the first attempt: 0 if this is the first. Absent if the client does not say. */
   readonly elapsedMs?: Millis
   /** The lifetime that a put asks for. Its `expiresAt` differs from attempt to attempt. */
   readonly ttlMs?: Millis
@@ -87,7 +91,7 @@ export interface PutRequest {
    * conditions, though perhaps none that could fail.
    */
   readonly restored?: ObjectRecord
-  /** How the put treats existing versions. Absent: the object and the context decide. A put with `over` always has conditions, too. */
+  /** How the put treats existing versions. If absent, the object and the context decide. A put with `over` always has conditions, too. */
   readonly over?: PutMode
 }
 
@@ -193,7 +197,7 @@ export interface WriteResponse extends SuccessResponse {
   readonly signed?: boolean
   /** What a handler gave to comet.answer. */
   readonly value?: EncodedValue
-  /** For a put: the hash of the code that the latest version has now. Absent: it has none. */
+  /** For a put: the hash of the code that the latest version has now. Absent if it has none. */
   readonly code?: string
   /** For a put with code: no version has taken the code. */
   readonly codeKept?: true
@@ -205,7 +209,7 @@ export interface WriteResponse extends SuccessResponse {
 interface BudgetSummary {
   /** What was used in about the last minute. */
   readonly spent: number
-  /** What may be used in a minute at present. The penalty is taken into account. */
+  /** What may be used in a minute now. The penalty is taken into account. */
   readonly allowed: number
   /** The usual budget is divided by this number, 1 to 16. It grows when the budget is used up again and again. */
   readonly penalty: number

@@ -18,7 +18,7 @@ describe('parseJsonText', () => {
     )
   })
 
-  it('returns whole numbers exactly, or refuses them and suggests a bigint', () => {
+  it('returns integers exactly, or refuses them and suggests a bigint', () => {
     const digits = fc.tuple(fc.bigInt(-(10n ** 25n), 10n ** 25n), fc.nat(25))
     fc.assert(
       fc.property(digits, ([number, zeros]) => {

@@ -37,7 +37,7 @@ describe('pruning', () => {
     })
   })
 
-  it('goes on in steps of a second if a clock was a century ahead', () => {
+  it('continues in steps of a second if a clock was a century ahead', () => {
     const { dot: _, ...content } = sibling('b1=y')
     const next = applyEdits(
       record('{a1@4000000000}'),

@@ -10,7 +10,7 @@ import { Writer } from '../src/wire/writer.ts'
 import { dot, record, vector } from './words.ts'
 
 describe('parts', () => {
-  it('whole numbers have seven bits in each byte', () => {
+  it('integers have seven bits in each byte', () => {
     const sizes = [0, 127, 128, 2 ** 14 - 1, 2 ** 14, 2 ** 31, 2 ** 32, 2 ** 49 - 1, 2 ** 49, 2 ** 53 - 1]
     const to = new Writer()
     for (const number of sizes) to.varint(number)

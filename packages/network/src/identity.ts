@@ -47,7 +47,7 @@ function identityFromFile(path: string, stored: Uint8Array): Identity {
 
 /**
  * Writes an identity to a new file. Returns false if the file exists: an identity is never overwritten.
- * @param hardLink the system's own; tests replace it
+ * @param hardLink creates a hard link; tests replace it
  */
 export async function saveIdentity(path: string, identity: Identity, hardLink = link): Promise<boolean> {
   const draft = `${path}.${randomBytes(6).toString('hex')}`

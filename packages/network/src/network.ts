@@ -191,10 +191,10 @@ class Libp2pNetwork implements Network {
       events,
       onConnection: (peer) => this.#links.endBackoff(peer),
       probe: async (peer) => probe === undefined || probe.ask(peer, PROBE_MS),
-      onMet: (connection, identified) => {
-        reachability.met(connection, identified)
-        shortcuts.met(connection, identified)
-        this.#moves.met(connection)
+      onAdmitted: (connection, identified) => {
+        reachability.onAdmitted(connection, identified)
+        shortcuts.onAdmitted(connection, identified)
+        this.#moves.onAdmitted(connection)
       },
       onNewNode: (peer) => this.#overlay.onNewNode(peer),
       onJoined: () => void this.#overlay.join().then(() => this.#firstJoin?.())
@@ -203,7 +203,7 @@ class Libp2pNetwork implements Network {
       reachability.moved()
       void this.#upnp?.open()
       this.#links.endBackoffs()
-      this.#presence.hurry()
+      this.#presence.redialNow()
     }
     this.#moves = new Moves(
       host,
@@ -254,9 +254,9 @@ class Libp2pNetwork implements Network {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#firstJoin = resolve
     const late = setTimeout(resolve, this.#tuning.joinTimeoutMs)
-    this.#presence.pursueBootstrap(bootstrap)
+    this.#presence.keepDialingBootstrap(bootstrap)
     for (const [peer, addresses] of lost) this.#directory.learn(peer, addresses)
-    this.#presence.pursue(lost.map(([peer]) => peer))
+    this.#presence.redial(lost.map(([peer]) => peer))
     await promise
     clearTimeout(late)
   }
@@ -355,7 +355,7 @@ class Libp2pNetwork implements Network {
   #dialDiscovered(): void {
     this.#host.addEventListener('peer:discovery', ({ detail }) => {
       // libp2p reports each node only once, so the redialer continues until it answers.
-      if (this.#presence.connected().length < BUCKET_SIZE) this.#presence.pursue([detail.id.toString()])
+      if (this.#presence.connected().length < BUCKET_SIZE) this.#presence.redial([detail.id.toString()])
     })
   }
 }

@@ -73,7 +73,7 @@ export interface ClusterView {
   /** Undefined until the node has met others, or has given up waiting for them. `none`: the cluster began with the first release. */
   readonly id?: string
   readonly name?: string
-  /** Whether other nodes have to know the secret. Undefined: this node has none. */
+  /** Whether other nodes have to know the secret. Undefined if this node has none. */
   readonly secret?: 'optional' | 'required'
   /** With a secret: how many connected nodes have not proved that they know it. */
   readonly withoutSecret?: number
@@ -95,12 +95,12 @@ export interface ReachView {
 
 /** What a node does for others that cannot be dialled. */
 export interface RelayView {
-  /** Most connections that are relayed at a time. */
+  /** The maximum number of connections that are relayed at a time. */
   readonly connections: number
   readonly bytesPerSecond: number
   /** Nodes that others reach through this one. */
   readonly clients: number
-  /** Connections that are relayed at present. */
+  /** Connections that are relayed now. */
   readonly relayed: number
   readonly relayedBytes: number
   /** Clients and connections that were refused. */

@@ -11,7 +11,7 @@ after(stopAll)
 
 const LISTEN_HOST = '127.0.0.1'
 
-/** A port mapping: what comes to its port goes on to `target`, once that is known. */
+/** A port mapping: what comes to its port continues to `target`, once that is known. */
 class Mapping {
   readonly #server: Server
   target = 0

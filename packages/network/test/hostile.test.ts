@@ -56,7 +56,7 @@ describe('a node under attack', () => {
     atVictim.frames.length = 0
   })
 
-  const knock = (): Socket => {
+  const probe = (): Socket => {
     const socket = createConnection({ port, host: '127.0.0.1' })
     // Being cut off is what these sockets are for.
     socket.on('error', () => {})
@@ -72,7 +72,7 @@ describe('a node under attack', () => {
 
   it('survives random bytes on its port', async () => {
     for (let index = 0; index < 20; index++) {
-      const socket = knock()
+      const socket = probe()
       const end = new Promise((resolve) => socket.on('close', resolve))
       socket.write(randomBytes(1 + index * 500))
       socket.end()
@@ -81,7 +81,7 @@ describe('a node under attack', () => {
   })
 
   it('admits others while connections hang half open', async () => {
-    const hanging = Array.from({ length: 40 }, knock)
+    const hanging = Array.from({ length: 40 }, probe)
     // Watched from the start: on a busy machine the victim may have given some up before the newcomer is in.
     const cut = hanging.map((socket) => new Promise((resolve) => socket.on('close', resolve).resume()))
     await Promise.all(hanging.map((socket) => new Promise((resolve) => socket.on('connect', resolve))))
@@ -94,7 +94,7 @@ describe('a node under attack', () => {
 
   it('survives connections that break in the middle of the handshake', async () => {
     for (const length of [1, 10, 20, 40, 60]) {
-      const socket = knock()
+      const socket = probe()
       const end = new Promise((resolve) => socket.on('close', resolve))
       socket.write(
         Buffer.concat([Buffer.from('\x13/multistream/1.0.0\n\x07/noise\n\x00\x20'), randomBytes(length)])

@@ -25,7 +25,7 @@ it('a lookup is over when the k nearest nodes that it has heard of have answered
   assert.deepEqual(progress.nearest(), near)
 })
 
-it('a lookup goes on when it hears of a nearer node', () => {
+it('a lookup continues when it hears of a nearer node', () => {
   const progress = progressOf(BY_DISTANCE.slice(1, 40))
   for (const node of BY_DISTANCE.slice(1, BUCKET_SIZE + 1)) progress.answered(node)
   assert.equal(progress.isOver(), true)

@@ -179,7 +179,7 @@ describe('a machine that moves', () => {
     )
     await until(() => dead.status !== 'open', 'the end of the dead connection')
     assert.deepEqual([givenUp, alive.status], [[silent.peerId.toString()], 'open'])
-    moves.met(await laptop.dial(silent.getMultiaddrs()))
+    moves.onAdmitted(await laptop.dial(silent.getMultiaddrs()))
     await isTold
   })
 })

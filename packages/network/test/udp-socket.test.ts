@@ -14,8 +14,8 @@ async function open(t: TestContext): Promise<UdpSocket> {
 const at = ({ port }: UdpSocket) => ({ host: '127.0.0.1', port })
 const NOBODY = { host: '127.0.0.1', port: 9 }
 const LONG_MS = 60_000
-const A = { token: 'a', itsToken: 'b' }
-const B = { token: 'b', itsToken: 'a' }
+const A = { token: 'a', peerToken: 'b' }
+const B = { token: 'b', peerToken: 'a' }
 
 it('a node learns at which address others see it', async (t) => {
   const [a, b] = [await open(t), await open(t)]
@@ -27,7 +27,7 @@ it('a node learns at which address others see it', async (t) => {
 it('two nodes that knock at the same time find the way, although one does not know the address of the other', async (t) => {
   const [a, b] = [await open(t), await open(t)]
   // The first node has the private address of the other one, too.
-  const ways = await Promise.all([a.knock([at(a), at(b)], A, LONG_MS), b.knock([NOBODY], B, LONG_MS)])
+  const ways = await Promise.all([a.probe([at(a), at(b)], A, LONG_MS), b.probe([NOBODY], B, LONG_MS)])
   assert.deepEqual(ways, [at(b), at(a)])
   const [one, other] = [a.connect(1, 2, ways[0]!), b.connect(2, 1, ways[1]!)]
   one.write(Buffer.from('hello'))
@@ -36,14 +36,14 @@ it('two nodes that knock at the same time find the way, although one does not kn
 
 it('a node does not answer who knocks with another token', async (t) => {
   const [a, b] = [await open(t), await open(t)]
-  const ways = [a.knock([at(b)], A, 200), b.knock([at(a)], { ...B, token: 'c' }, 200)]
+  const ways = [a.probe([at(b)], A, 200), b.probe([at(a)], { ...B, token: 'c' }, 200)]
   assert.deepEqual(await Promise.all(ways), [at(b), undefined])
 })
 
 it('an address that the library cannot send to is a lost packet, also in a timer', async (t) => {
   const socket = await open(t)
   const odd = ['localhost', '::1'].map((host) => ({ host, port: socket.port }))
-  assert.equal(await socket.knock(odd, A, 250), undefined)
+  assert.equal(await socket.probe(odd, A, 250), undefined)
 })
 
 it('a taken port is no obstacle to the start of a node', async (t) => {

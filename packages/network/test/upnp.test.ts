@@ -71,7 +71,7 @@ it('opens the port, and closes it at the end', async (t) => {
   ])
 })
 
-it('takes the next port if another machine has the first one, and a lease for ever if there is no other', async (t) => {
+it('takes the next port if another machine has the first one, and a lease forever if there is no other', async (t) => {
   const { calls, search } = await router(t, (request) =>
     request.includes('Port>4001<') && request.includes('ExternalPort>4001<')
       ? '718'

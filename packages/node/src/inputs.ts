@@ -47,7 +47,7 @@ export type Input =
   | { readonly type: 'peer.lost'; readonly peer: NodeId }
   /** A large message is being transferred to or from the peer, so the peer's answers will be late. */
   | { readonly type: 'peer.transferring'; readonly peer: NodeId }
-  /** Cluster mismatch: for this reason, other nodes would not see this node's writes. Undefined: the mismatch is over. */
+  /** Cluster mismatch: for this reason, other nodes would not see this node's writes. Undefined if the mismatch is over. */
   | { readonly type: 'cluster.misfit'; readonly reason: string | undefined }
   /** Answers `placement.find`: the nodes nearest to the key, nearest first. This node is one of them if it is near enough. */
   | { readonly type: 'placement.found'; readonly key: Key; readonly list: PreferenceList }

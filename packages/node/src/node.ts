@@ -69,7 +69,7 @@ export interface NodeInit {
   /** The stored record of when this node was running. Undefined for an empty disk. */
   readonly uptime?: UptimeRecord | undefined
   readonly options: NodeOptions
-  /** Absent: signed requests are refused. */
+  /** If absent, signed requests are refused. */
   readonly verifier?: Verifier
   /** What the disk has of ordered objects. Unlike all else it is read directly: a read is synchronous, and changes nothing. */
   readonly disk?: OrderDisk

@@ -1,5 +1,5 @@
-// Connects the core of ordered objects with the others. The objects core runs their events like any other; only its reads, writes and
-// answers go to the group's leader instead of to replication and the coordinator.
+// Connects the `order` core, which replicates ordered objects with Raft, to the other cores. The `objects` core runs an ordered object's
+// events like any others, but their reads, writes and answers go to the group's leader instead of to replication and the coordinator.
 import type { Membership } from '@halley/membership'
 import {
   type Caller,
@@ -37,14 +37,14 @@ export interface OrderedInit {
   readonly nextTurn: () => number
   /** Answers a request that began with `start`. */
   readonly answer: (id: number, response: ClientResponse) => void
-  /** An event that counts replies to earlier callers. */
+  /** Delivers a handler's late reply (`comet.reply`) to an earlier caller, once the event is committed. */
   readonly reply: (effect: ObjectsEffect & { type: 'reply' }) => void
   /** A watched key may have changed. */
   readonly onChange: (key: Key) => void
   readonly emit: (effect: Effect) => void
 }
 
-/** The disk of a node that has none for ordered objects, such as one in a test of other things. */
+/** An empty disk, for nodes that store no ordered objects, as in tests. */
 export const NO_DISK: OrderDisk = { read: () => undefined, scan: () => [] }
 
 const ABANDONED: ClientResponse = {
@@ -56,7 +56,7 @@ export class Ordered {
   readonly order: Order
   readonly #init: OrderedInit
   readonly #events = new TransitMap<number, OrderedEvent>()
-  /** For each request that waits, the function that gives it up. */
+  /** For each request that waits, the function that cancels it. */
   readonly #requests = new TransitMap<number, () => void>()
 
   constructor(init: OrderedInit) {
@@ -79,12 +79,12 @@ export class Ordered {
     })
   }
 
-  /** Requests that wait. */
+  /** The number of requests in flight. */
   get requests(): number {
     return this.#requests.size
   }
 
-  /** A request of a client or a watcher of this node. */
+  /** Starts a request from one of this node's clients or watchers. */
   start(id: number, request: ClientRequest, caller: Caller): void {
     const cancel = this.order.request(request, caller, (response) => {
       this.#requests.delete(id)
@@ -124,7 +124,7 @@ export class Ordered {
     }
   }
 
-  /** Carries out an effect of the objects core. Returns false if it is not one of an ordered event, or is for the sandbox. */
+  /** Executes an effect of the objects core. Returns false if the effect does not belong to an ordered event, or is for the sandbox. */
   serves(effect: ObjectsEffect): boolean {
     const { objects, now, reply } = this.#init
     const { turn } = effect
@@ -139,7 +139,7 @@ export class Ordered {
         return true
       }
       case 'permit':
-        // Receipts do what the client's permission does elsewhere.
+        // No permission is needed: the group's receipts already keep a write from happening twice.
         objects.permitted(turn, true)
         return true
       case 'commit': {

@@ -142,7 +142,7 @@ export class Watchers {
   /**
    * A client waits for the next state of an object.
    *
-   * @param seen the state that it has seen. Absent: none, so that it gets the present one
+   * @param seen the state that it has seen. Default: none, so that it gets the current one
    */
   watch(
     client: number,

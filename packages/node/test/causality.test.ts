@@ -35,7 +35,7 @@ describe('causality', () => {
       [{ op: 'delete', key: 'k' }, []]
     ] as const) {
       const { cluster, context } = ahead()
-      for (const peer of 'BC') cluster.mend('A', peer)
+      for (const peer of 'BC') cluster.heal('A', peer)
       cluster.restart('A')
       cluster.rest(60_000)
       assert.equal(told(cluster.request('B', { ...request, context })), 'ok')
@@ -47,7 +47,7 @@ describe('causality', () => {
     const cluster = new Cluster('ABC', { quorum: { n: 3, r: 1, w: 1 } })
     for (const peer of 'AB') cluster.cut('C', peer)
     cluster.put('A', 'k', 'old')
-    for (const peer of 'AB') cluster.mend('C', peer)
+    for (const peer of 'AB') cluster.heal('C', peer)
     const context = contextOf(cluster.get('A', 'k'))
     // C knows nothing and, once A is out of the way, coordinates; with R = 1 its own word would do.
     cluster.placementChanged('CBA')

@@ -56,7 +56,7 @@ describe('cluster: without failures', () => {
     )
   })
 
-  it('nothing stays under way', () => {
+  it('nothing stays in flight', () => {
     const cluster = new Cluster('ABCD')
     for (const at of cluster.list) {
       cluster.put(at, 'k', at)
@@ -88,7 +88,7 @@ describe('cluster: concurrent requests', () => {
     for (const a of 'AB') for (const b of 'CD') cluster.cut(a, b)
     assert.equal(told(cluster.put('A', 'k', 'left', { context })), 'ok')
     assert.equal(told(cluster.put('D', 'k', 'right', { context })), 'ok')
-    for (const a of 'AB') for (const b of 'CD') cluster.mend(a, b)
+    for (const a of 'AB') for (const b of 'CD') cluster.heal(a, b)
     cluster.rest(60_000)
     cluster.get('A', 'k')
     cluster.settle()

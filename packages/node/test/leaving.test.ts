@@ -1,4 +1,4 @@
-// A node that leaves the ring is gone only when nothing under way can still store a copy there. Its disk and its peer answer when the test
+// A node that leaves the ring is gone only when nothing in flight can still store a copy there. Its disk and its peer answer when the test
 // says so.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
@@ -92,7 +92,7 @@ it('a node that leaves coordinates no request, even if another node refused it',
   assert.equal(leaver.heard('storage.load').length, 0)
 })
 
-it('a node with nothing under way is gone at once', () => {
+it('a node with nothing in flight is gone at once', () => {
   const leaver = new Leaver()
   leaver.feed({ type: 'membership.leave', id: 1, member: 'A' })
   leaver.pass(1_000)

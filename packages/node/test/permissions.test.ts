@@ -42,7 +42,7 @@ describe('permission for a request like one that needed it', () => {
     assert.deepEqual(said, ['ask 2', '2 may not'])
   })
 
-  it('counts no more if this node has stood still since it asked', () => {
+  it('counts no more if this node was paused since it asked', () => {
     const { permissions, said } = begun()
     permissions.begun(2, GET)
     permissions.resumed()

@@ -24,7 +24,7 @@ export interface Call {
   readonly nodes?: readonly NodeId[]
   /** The argument of a get or a delete. */
   readonly payload?: EncodedValue
-  /** The value to put. Absent: the object itself, as it is after the event. */
+  /** The value to put. Default: the object itself, as it is after the event. */
   readonly value?: EncodedValue
 }
 
@@ -61,7 +61,7 @@ export interface Waiting {
   readonly privileged: boolean
   /** The total over all parts of the handler so far. */
   readonly usage: Usage
-  /** Measured microseconds of this part. Absent: not measured. */
+  /** Measured microseconds of this part. Absent if not measured. */
   readonly micros?: number
 }
 
@@ -86,7 +86,7 @@ export interface CallingHandler {
   readonly privileged: boolean
 }
 
-/** Why the call may not be made, if so. */
+/** The reason why the call may not be made, or undefined. */
 export function callRefusal(call: Call, handler: CallingHandler): Failure | undefined {
   const { key, alone, watching, privileged } = handler
   if (alone)

@@ -43,7 +43,7 @@ import { isBackground, spenderOf, type Turn } from './turn.ts'
 export interface ChainsOptions extends OperationsOptions {
   /** Milliseconds that a handler may wait in all, over all its calls. */
   readonly chainMs: number
-  /** Handlers that may wait at a time, over all objects; beyond it BUSY. */
+  /** The limit on suspended handlers, over all objects. Further ones fail with BUSY. */
   readonly chains: number
 }
 
@@ -85,7 +85,7 @@ export class Chains {
   /** The turn's handler waits. Returns a failure if it may not. */
   wait(turn: Turn, waiting: Waiting, now: Millis): Failed | undefined {
     const known = this.#chains.get(turn.id)
-    const failure = forbids(turn.request) ?? this.#refusal(known)
+    const failure = whyCallsAreForbidden(turn.request) ?? this.#refusal(known)
     if (failure !== undefined) {
       this.#init.emit({ type: 'sandbox.drop', turn: turn.id, key: turn.request.key, chain: waiting.chain })
       return { ok: false, failure, usage: waiting.usage }
@@ -128,7 +128,9 @@ export class Chains {
     this.#chains.delete(turn)
   }
 
-  /** Charges the object for asking the nodes that it has chosen to hold copies. False: too few operations are left, and none are taken. */
+  /**
+   * Charges the object one operation for each node that is asked to hold a copy. Returns false, and charges nothing, if too few are left.
+   */
   affords(key: Key, nodes: number, now: Millis): boolean {
     const affords = this.#selections.spend(key, nodes, now)
     if (!affords) this.#init.counts.add('callsOverspent')
@@ -242,8 +244,8 @@ export class Chains {
   }
 }
 
-/** Why handlers may call nobody in this event, if so. */
-function forbids(request: TurnRequest): Failure | undefined {
+/** The reason why handlers must not make calls in this event, or undefined if they may. */
+function whyCallsAreForbidden(request: TurnRequest): Failure | undefined {
   if (isOrdered(request.key)) return NO_CALLS
   if (!mayWait(request)) return DECLINED.failure
   const message = 'a handler calls other nodes, and a dry run makes no calls'

@@ -4,7 +4,7 @@ import type { Edit, Failure, Millis, ObjectRecord } from '@halley/model'
 import type { TurnRequest } from './step.ts'
 
 /**
- * Why this node must not coordinate the event, if so.
+ * A failure if this node's clock is too far off to coordinate the event.
  *
  * @param aheadMs by how much the clocks that most nodes agree on are ahead of this node's (see membership/src/peers/clocks.ts)
  */

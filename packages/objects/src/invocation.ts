@@ -33,7 +33,7 @@ export interface Invocation {
   readonly neighbors?: readonly NodeId[]
   /** For `timer`. */
   readonly timer?: Tick
-  /** The object's state; for `merge`, that of the latest version. Absent: the state is the data that the code itself declares. */
+  /** The object's state; for `merge`, that of the latest version. If absent, the state is the data that the code itself declares. */
   readonly state?: EncodedValue
   readonly local?: EncodedValue
   /** The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because only the coordinator's `local` is valid. */
@@ -86,9 +86,9 @@ export interface Succeeded {
   readonly reply?: EncodedValue
   /** The object asked to be deleted. */
   readonly deleteSelf: boolean
-  /** Replies to earlier callers, in order. Absent: none. */
+  /** Replies to earlier callers, in order. Absent if there are none. */
   readonly replies?: readonly LateReply[]
-  /** Timers that the handler set or cleared, in order. Absent: none. */
+  /** Timers that the handler set or cleared, in order. Absent if there are none. */
   readonly timers?: readonly TimerAction[]
   readonly handlers: readonly string[]
   /** The code is signed by an operator whom this node knows. */
@@ -98,7 +98,7 @@ export interface Succeeded {
   readonly usage: Usage
   /** Native steps that reading a large input took. */
   readonly loading?: number
-  /** Measured microseconds. Absent: not measured. */
+  /** Measured microseconds. Absent if not measured. */
   readonly micros?: number
 }
 
@@ -108,7 +108,7 @@ export interface Failed {
   readonly failure: Failure
   readonly usage: Usage
   readonly loading?: number
-  /** Measured microseconds. Absent: not measured. */
+  /** Measured microseconds. Absent if not measured. */
   readonly micros?: number
 }
 

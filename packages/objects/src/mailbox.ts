@@ -21,7 +21,7 @@ export class Mailboxes {
     this.#max = max
   }
 
-  /** A turn arrives. False: the mailbox is full. */
+  /** A turn arrives. False if the mailbox is full. */
   arrive(key: Key): boolean {
     const gate = this.#gates.get(key) ?? { queue: [], changes: 0, present: 0 }
     if (gate.present >= this.#max) return false

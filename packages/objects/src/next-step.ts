@@ -38,9 +38,9 @@ export function isAhead(request: TurnRequest, record: ObjectRecord): boolean {
 }
 
 /**
- * Whether the edits must not be made twice or late, so that the client's permission is needed.
+ * Whether the edits need the permission of the client's node, because they must not be applied twice or late.
  *
- * That is so if they supersede values that the client's context does not cover. It is also so if a handler has run or the request has
+ * They need it if they supersede values that the client's context does not cover. They also need it if a handler has run or the request has
  * conditions: a second coordinator would find what the first one wrote, and run the handler on that, or tell the client that a condition
  * failed. Events without a client may be repeated, because their edits supersede exactly what they were made from.
  */

@@ -78,12 +78,12 @@ export interface ObjectsInit {
   readonly options: ObjectsOptions
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis
-  /** By how much the clocks that most nodes agree on are ahead of this one's. Absent: they agree. */
+  /** By how much the clocks that most nodes agree on are ahead of this one's. Absent if they agree. */
   readonly clockAhead?: () => Millis
   readonly emit: (effect: ObjectsEffect) => void
-  /** Stores changed overdrafts of objects and owners, which are handed back at the next start. Absent: they are not stored. */
+  /** Stores changed overdrafts of objects and owners, which are handed back at the next start. If absent, they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
-  /** Storage that the objects of an owner use at this node. Absent: none. */
+  /** Storage that the objects of an owner use at this node. Default: none. */
   readonly room?: (owner: NodeId) => OwnerStorage
 }
 
@@ -191,7 +191,7 @@ export class Objects {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'deciding' || turn.ctx === undefined) return
     this.#now = now
-    this.spending.back(id)
+    this.spending.returned(id)
     const { invocation } = turn
     if (invocation === undefined) throw new Error(`turn ${id} decides without a handler`)
     const spender = spenderOf(turn.ctx, invocation)
@@ -205,7 +205,7 @@ export class Objects {
     this.#chains.ended(id)
     this.spending.charge(spender, priceOf(invocation, outcome, turn.measured), now)
     turn.measured = 0
-    const judged = judge(invocation, outcome, this.#init.options)
+    const judged = checkOutcome(invocation, outcome, this.#init.options)
     if (outcome.ok && !judged.ok) this.#emit(rejected(id, invocation, judged.failure))
     // `turn.ctx` holds the same array.
     turn.outcomes.push(judged)
@@ -289,7 +289,7 @@ export class Objects {
     return this.#turns.size
   }
 
-  /** Why the event is refused, if so. Otherwise it has been counted in its object's mailbox. */
+  /** The reason why the event is refused, or undefined. Otherwise it has been counted in its object's mailbox. */
   #refusal(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
@@ -430,7 +430,7 @@ export class Objects {
   }
 }
 
-/** Whether a put lacks what it is to store. */
+/** Whether a put has nothing to store. */
 function isEmpty({ code, value, restored, over }: PutRequest): boolean {
   if (over === undefined) return (code ?? value ?? restored) === undefined
   return (over === 'set' ? value : code) === undefined
@@ -440,7 +440,7 @@ function isEmpty({ code, value, restored, over }: PutRequest): boolean {
 const BACKLOG_MS = 5_000
 
 /** The outcome, or a failure if the handler did what its event does not allow. */
-function judge(invocation: Invocation, outcome: Outcome, options: TimersOptions): Outcome {
+function checkOutcome(invocation: Invocation, outcome: Outcome, options: TimersOptions): Outcome {
   return checkSelection(invocation, checkReplicaTick(invocation, checkTimers(outcome, options)))
 }
 

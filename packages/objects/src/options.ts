@@ -6,9 +6,9 @@ import type { TimersOptions } from './events/timers.ts'
 import type { ReplicationBounds } from './step.ts'
 
 export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOptions, ReplicationBounds {
-  /** Events that one object may have at a time, waiting and running; beyond it BUSY. */
+  /** The limit on one object's waiting and running events. Further ones fail with BUSY. */
   readonly mailboxEvents: number
-  /** Events that this node coordinates at a time, over all objects; beyond it BUSY. */
+  /** The limit on events that this node coordinates at a time, over all objects. Further ones fail with BUSY. */
   readonly turns: number
   readonly limits: ObjectLimits
 }

@@ -42,7 +42,7 @@ import {
   type VersionVector,
   withDot
 } from '@halley/model'
-import { arm, type TimerContext } from './events/timers.ts'
+import { applyTimerActions, type TimerContext } from './events/timers.ts'
 import type { Failed, Invocation, LateReply, Outcome, Succeeded } from './invocation.ts'
 
 /** Replication has found concurrent versions that onMerge can merge. */
@@ -58,7 +58,7 @@ export interface TickRequest {
   readonly on: Timer['on']
 }
 
-/** The object chooses who holds copies of it, from these nodes. */
+/** Runs selectReplicas, which chooses the holders of extra copies from these nodes. */
 export interface SelectRequest {
   readonly op: 'select'
   readonly key: Key
@@ -129,9 +129,9 @@ export type Step =
       /** Stored with `local`, if they have changed. */
       readonly ticks?: Ticks
       readonly quorum: Quorum
-      /** Afterwards the object chooses who holds copies besides its homes. */
+      /** Whether selectReplicas runs after the commit. */
       readonly selects?: true
-      /** The nodes that it has chosen. */
+      /** The nodes that selectReplicas has chosen. */
       readonly chosen?: readonly NodeId[]
       /** Why the handler's changes are not part of the commit. */
       readonly rejected?: Failure | undefined
@@ -203,7 +203,9 @@ export function invoke(
   return { do: 'invoke', invocation }
 }
 
-/** Why the code or the value of a put is refused, if so. Stored objects keep running even if the limits have been lowered. */
+/**
+ * The reason why the code or the value of a put is refused, or undefined. Stored objects keep running even if the limits have been lowered.
+ */
 function beyondLimits(
   { request, bounds: { limits } }: EventContext,
   source: string,
@@ -244,7 +246,7 @@ function localAfter({ local, outcomes }: EventContext): EncodedValue | null {
   return last?.ok === true ? last.local : local
 }
 
-/** `{ local }` where an invocation changed it. */
+/** `{ local }` if an invocation changed it, otherwise `{}`. */
 export function localChange(ctx: EventContext): { local?: EncodedValue } {
   const changed = ctx.outcomes.some((outcome) => outcome.ok && outcome.localChanged)
   const local = localAfter(ctx)
@@ -287,14 +289,14 @@ export function dotsOf(
   return made.get(sibling) ?? dotsOfEquals(record.siblings, sibling)
 }
 
-/** The edit with the handler's changes to its object, or with what a merge made. Undefined: nothing has changed. */
+/** The edit with the handler's changes to its object, or with what a merge made. Undefined if nothing has changed. */
 export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded): Edit | undefined {
   if (!outcome.deleteSelf && !outcome.stateChanged && outcome.timers === undefined)
     return mergeEdit(ctx, sibling)
   const supersedes = dotsOf(ctx, sibling)
   if (outcome.deleteSelf) return { supersedes, content: tombstone(ctx.now, sibling) }
   const { dot: _, timers, ...content } = sibling
-  const armed = arm(timers, outcome.timers, ctx.setting)
+  const armed = applyTimerActions(timers, outcome.timers, ctx.setting)
   return { supersedes, content: { ...content, ...armed, state: outcome.state, writtenAt: ctx.now } }
 }
 
@@ -336,12 +338,12 @@ export function failPut(
   return { do: 'fail', failure: { code, message: `${message} (${place})`, details: { ...details, whose } } }
 }
 
-/** The id of the life (incarnation) of an object that this event creates. */
+/** The incarnation id for an object that this event creates. It tells the object from earlier ones with the same key. */
 export function newIncarnation({ seed }: EventContext): string {
   return seed().slice(0, BORN_DIGITS)
 }
 
-/** `local` as it is stored: with the name of the object's present life, or of the one that begins with this commit. */
+/** `local` as it is stored: tagged with the object's current incarnation, or with the one that this commit creates. */
 export function packedLocal(
   { live, ticks: before }: EventContext,
   edits: readonly Edit[],
@@ -356,7 +358,7 @@ export function packedLocal(
 const BORN_DIGITS = 16
 
 /**
- * Why the edits may not be made, if the object would have too many concurrent versions, or too large ones. Edits that make them fewer or
+ * A failure if the edits would leave too many concurrent versions, or too large ones. Edits that make them fewer or
  * smaller are always allowed.
  */
 export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Failure | undefined {

@@ -134,7 +134,7 @@ export function spenderOf(ctx: EventContext, invocation: Invocation): Spender {
   return ownedBy({ siblings: bringsCode(invocation) ? [] : live }, { caller, request })
 }
 
-/** The object of a request, and the caller that put the code of its latest version. Without code the present caller pays. */
+/** The object of a request, and the caller that put the code of its latest version. Without code the current caller pays. */
 export function ownedBy(
   { siblings }: Pick<ObjectRecord, 'siblings'>,
   { caller, request }: Pick<Turn, 'caller' | 'request'>
@@ -193,13 +193,13 @@ export function isBackground({ op }: TurnRequest): boolean {
   return op === 'merge' || op === 'tick' || op === 'select'
 }
 
-/** Whether this replica answers for its own copy alone. */
+/** Whether the request uses only this replica's copy, without a quorum. */
 export function isSingleReplica(request: TurnRequest): boolean {
   if (request.op === 'tick') return request.on === 'replica'
   return request.op === 'select' || (request.op === 'get' && request.alone === true)
 }
 
-/** The quorum of a replica that answers for its own copy alone. */
+/** The quorum of a request that uses only this replica's copy. */
 export const SINGLE_REPLICA = { n: 1, r: 1, w: 1 }
 
 /** How many replicas the request has to read. */

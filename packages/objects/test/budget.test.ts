@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { createPrng } from '@halley/model'
-import { Budget, EASE_MS, HIGHEST_PENALTY } from '../src/budgets/budget.ts'
+import { Budget, MAX_PENALTY, PENALTY_DECAY_MS } from '../src/budgets/budget.ts'
 import { Ledger, SlidingSum } from '../src/budgets/ledger.ts'
 
 /** 600 in a minute: one in 100 ms. */
@@ -50,11 +50,11 @@ describe('a budget', () => {
   for (const [what, times, at, penalty] of [
     ['once', [0], 1, 1],
     ['twice within ten minutes', [0, 2 * MINUTE], 2 * MINUTE, 2],
-    ['twice, ten minutes apart', [0, EASE_MS], EASE_MS, 1],
-    ['twice, just less than that apart', [0, EASE_MS - 1], EASE_MS, 2],
+    ['twice, ten minutes apart', [0, PENALTY_DECAY_MS], PENALTY_DECAY_MS, 1],
+    ['twice, just less than that apart', [0, PENALTY_DECAY_MS - 1], PENALTY_DECAY_MS, 2],
     ['three times', [0, 2 * MINUTE, 6 * MINUTE], 6 * MINUTE, 4],
-    ['again and again', [0, 2, 6, 12, 21, 30, 39].map((at) => at * MINUTE), 39 * MINUTE, HIGHEST_PENALTY],
-    ['twice, and ten minutes later', [0, 2 * MINUTE], 2 * MINUTE + EASE_MS, 1],
+    ['again and again', [0, 2, 6, 12, 21, 30, 39].map((at) => at * MINUTE), 39 * MINUTE, MAX_PENALTY],
+    ['twice, and ten minutes later', [0, 2 * MINUTE], 2 * MINUTE + PENALTY_DECAY_MS, 1],
     [
       'three times, and just less than ten minutes later',
       [0, 2, 6].map((at) => at * MINUTE),
@@ -76,8 +76,8 @@ describe('a budget', () => {
     owing.spend(1_000, 0)
     owing.spend(600 + 3_000 + 100, 2 * MINUTE)
     // Ten minutes at half the gain, and the rest at all of it.
-    assert.equal(owing.waitMs(2 * MINUTE + EASE_MS), 100 / TERMS.perMs + 1)
-    assert.equal(owing.waitMs(2 * MINUTE + EASE_MS + 10_001), 0)
+    assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS), 100 / TERMS.perMs + 1)
+    assert.equal(owing.waitMs(2 * MINUTE + PENALTY_DECAY_MS + 10_001), 0)
   })
 
   it('that is asked all the time takes a step of the penalty a minute, not one for each drop', () => {
@@ -97,7 +97,7 @@ describe('a budget', () => {
     budget.spend(1_000, day + 2 * MINUTE)
     const waits = budget.waitMs(day + 2 * MINUTE)
     assert.equal(budget.waitMs(0), waits)
-    assert.deepEqual([budget.penalty(EASE_MS - 1), budget.penalty(EASE_MS)], [2, 1])
+    assert.deepEqual([budget.penalty(PENALTY_DECAY_MS - 1), budget.penalty(PENALTY_DECAY_MS)], [2, 1])
   })
 
   it('lets no more be spent in any time than a full bucket, the gain, and the last one', () => {

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 
 describe('a handler that waits', () => {
-  it('keeps the gate closed, and goes on when everything is answered', () => {
+  it('keeps the gate closed, and continues when everything is answered', () => {
     scenario(`
       > arrive 1 get
         read 1
@@ -252,7 +252,7 @@ describe('whom a handler may talk to', () => {
     `)
   })
 
-  it('no other key; where all calls are refused, it goes on at once', () => {
+  it('no other key; where all calls are refused, it continues at once', () => {
     scenario(`
       > arrive 1 get
         read 1

@@ -97,7 +97,7 @@ class Node {
 }
 
 describe('what is owed', () => {
-  it('is written down a moment after, and owed still when the node starts anew', () => {
+  it('is written down a moment after, and owed still when the node starts afresh', () => {
     const node = new Node({ objectCpuMs: 5 })
     assert.equal(node.event(GET), 'ok')
     node.pass(1_000)
@@ -163,7 +163,7 @@ describe('the owner of an object whose budget is used up', () => {
     assert.equal(node.count.mended, 1)
   })
 
-  it('may put it anew, also when its own budget is used up, once every few seconds', () => {
+  it('may put it again, also when its own budget is used up, once every few seconds', () => {
     const node = new Node({ ownerCpuMs: 5 })
     node.event(GET)
     const put = { op: 'put', key: 'k', code: 'export default {}' } as const

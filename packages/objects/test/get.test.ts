@@ -109,7 +109,7 @@ describe('get: onGet answers', () => {
   ])
 })
 
-describe('get: siblings answer one after the other', () => {
+describe('get: siblings answer one at a time', () => {
   rows([
     {
       it: 'each for itself; the second sees the local state that the first left',

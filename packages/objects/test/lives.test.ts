@@ -21,38 +21,38 @@ describe('a life', () => {
   rows([
     { it: 'begins where nothing was', does: 'put x', meets: '{}', ends: 'commit 1 [x#new] as 3.2.2' },
     {
-      it: 'begins anew after a deletion',
+      it: 'starts afresh after a deletion',
       does: 'put x',
       meets: '{a1} a1=†#7',
       ends: 'commit 1 [x#new over a1] as 3.2.2 local=none'
     },
     {
-      it: 'begins anew after an expiry',
+      it: 'starts afresh after an expiry',
       does: 'put x over a1',
       meets: '{a1} a1=old@99#7',
       ends: 'commit 1 [x#new over a1] as 3.2.2 local=none'
     },
     {
-      it: 'goes on in what replaces the object',
+      it: 'continues in what replaces the object',
       does: 'put y over a1',
       meets: '{a1} a1=x#7',
       ends: 'commit 1 [y#7 over a1] as 3.2.2'
     },
     {
-      it: 'goes on in what is put beside it',
+      it: 'continues in what is put beside it',
       does: 'put y',
       meets: '{a1} a1=x#7',
       ends: 'commit 1 [y#7] as 3.2.2'
     },
     {
-      it: 'goes on in what the object accepts, and in its new code',
+      it: 'continues in what the object accepts, and in its new code',
       does: 'put y!get',
       meets: '{a1} a1=x!update#7',
       asks: ['load y → accept y', 'update x, incoming y, local {} → accept y'],
       ends: 'permit → commit 1 [y!get#7 over a1] as 3.2.2'
     },
     {
-      it: 'goes on in what the object makes of itself',
+      it: 'continues in what the object makes of itself',
       does: 'get',
       meets: '{a1} a1=x!get#7',
       asks: ['get x → keep xx'],

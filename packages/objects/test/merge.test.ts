@@ -1,4 +1,4 @@
-// onMerge, by what meets: versions of one code become one before the get or the update that met them goes on.
+// onMerge, by what meets: versions of one code become one before the get or the update that met them continues.
 import { describe, it } from 'node:test'
 import { rows } from './rows.ts'
 import { scenario } from './scenario.ts'
@@ -13,7 +13,7 @@ describe('merge: a get', () => {
       ends: 'permit → commit 1 [z!merge over a1 b1] as 3.2.2'
     },
     {
-      it: 'goes on with onGet on what the merge made',
+      it: 'continues with onGet on what the merge made',
       does: 'get',
       meets: '{a1 b1} a1=x!merge.get b1=y!merge.get',
       asks: ['merge a1=x b1=y → accept z', 'get z → keep reply=hello'],

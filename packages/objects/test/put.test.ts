@@ -309,8 +309,8 @@ describe('put: what it may not leave out', () => {
   })
 })
 
-describe('a put at a node that stood still', () => {
-  it('needs permission if it was under way or had piled up', () => {
+describe('a put at a node that was paused', () => {
+  it('needs permission if it was in flight or had piled up', () => {
     scenario(`
       > arrive 1 put y over a1
       read 1

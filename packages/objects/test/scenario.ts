@@ -13,7 +13,7 @@
 //
 // A handler that waits: `finished 1 calls lookup get@B,C get:l put:l=x signed` asks for these operations, in this order (calls #1,
 // #2, …; of the key k unless one is named), and `signed` is the code that may address others. `called 1 #2 x` and `called 1 #2
-// fails CODE` are their answers, `at 2100` and `tick` let time pass, `resumed` says that the process stood still.
+// fails CODE` are their answers, `at 2100` and `tick` let time pass, `resumed` says that the process was paused.
 //
 // A life's name follows a #: `x#7` is of the life 7, `x` of the life 0, `x#new` of one that this scenario begins. So does
 // that of the life under which a replica's own state is kept: `local=1#7`, `local=1`.

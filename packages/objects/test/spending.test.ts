@@ -64,7 +64,7 @@ describe('the price of an invocation', () => {
   }
 })
 
-/** Its handler goes on running. */
+/** Its handler keeps running. */
 const UNFINISHED: Partial<Usage> = {}
 
 /** A core whose turns are driven to their handlers, and on. */

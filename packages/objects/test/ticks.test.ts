@@ -132,7 +132,7 @@ describe('a tick of the object', () => {
     assert.equal(dues(made(ran)), 'beat 1300')
   })
 
-  it('says how many were missed, and goes on in step', () => {
+  it('says how many were missed, and continues in step', () => {
     const ran = round(PRIMARY, timed('{a1} a1=x!timer', [timer('beat', 150, 300)]))
     assert.equal(ran.invocations[0]?.timer?.missed, 2)
     assert.equal(dues(made(ran)), 'beat 1050')
@@ -299,7 +299,7 @@ describe('timers that handlers set', () => {
     assert.deepEqual(edit.content?.timers, [{ name: 'mine', due: 3_000, every: 500, on: 'replica' }])
   })
 
-  it('begin anew with new code', () => {
+  it('start afresh with new code', () => {
     const there = timed('{a1} a1=x!update', [timer('old', 5_000, 300)])
     const edit = made(round(put, there, ({ event }) => (event === 'update' ? { decision: 'accept' } : {})))
     assert.match(dues(edit), /^tick \d+$/)

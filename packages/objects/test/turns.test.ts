@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { scenario } from './scenario.ts'
 
 describe('turns of one object', () => {
-  it('read at once and decide one after the other; the second sees what the first changed', () => {
+  it('read at once and decide one at a time; the second sees what the first changed', () => {
     scenario(`
       > arrive 1 get
         read 1

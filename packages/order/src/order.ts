@@ -1,5 +1,5 @@
-// The core of ordered objects, as a switchboard (docs/ordered.md). A key's hash chooses one of a fixed number of groups. Each group is a Raft
-// log, whose leader runs the handlers and logs their outcomes.
+// The core of ordered objects, as a switchboard (docs/ordered.md). A key's hash chooses one of a fixed number of groups. Each group is a
+// Raft log, whose leader runs the handlers and logs their outcomes.
 //
 //   a client's request ──► origin/router ──notes──► groups/seats ──► objects/service ──► the objects core
 //                          origin/watches                │                 │
@@ -165,8 +165,8 @@ export class Order {
   }
 
   /**
-   * Founds the groups here if no node knows of any. Otherwise each group without a majority continues from its longest log that can be found.
-   * `done` gets the groups as they stood before.
+   * Founds the groups here if no node knows of any. Otherwise each group without a majority continues from its longest log that can be
+   * found. `done` gets the groups as they stood before.
    */
   recover(done: (groups: readonly GroupView[]) => void): void {
     this.#survey.begin((groups) => {

@@ -26,7 +26,7 @@ export interface ReplicationOptions
     VectorOptions {
   /** (N, R, W) of objects that do not choose their own. */
   readonly quorum: Quorum
-  /** Milliseconds a replica has to answer; then a fallback is asked instead. A late coordinator has as long to say that it is there. */
+  /** Milliseconds a replica has to answer; then a fallback is asked instead. A late coordinator has the same time to answer a ping. */
   readonly replicaTimeoutMs: number
   /** Milliseconds one coordinator has to answer; then the request goes to the next. */
   readonly coordinatorTimeoutMs: number
@@ -54,9 +54,9 @@ export const REPLICATION_DEFAULTS: ReplicationOptions = {
   handoffsAtOnce: 16,
   handoffRetryMs: 10_000,
   hintsAtMost: 100_000,
-  // A quarter of the room: four homes have to be permanently gone before a fifth finds none.
+  // A quarter of the total, so hints for a fifth home are refused only if four homes are permanently gone.
   hintsOfOneHomeAtMost: 25_000,
-  // Three of Comet's intervals, so that one missed round costs nothing.
+  // Three of Comet's intervals, so that a lease survives one missed round.
   leaseMs: 1_800_000,
   leasesAtMost: 10_000,
   leaseBytes: 256 * 1024 * 1024,

@@ -40,7 +40,7 @@ export class Fallbacks {
 }
 
 export interface PreferencesOptions {
-  /** Preference lists in the cache at most. Each says which nodes are responsible for a key. */
+  /** The capacity of the cache of preference lists. Each says which nodes are responsible for a key. */
   readonly preferenceLists: number
   /** Milliseconds after which a cached preference list is looked up again. */
   readonly preferenceAgeMs: number

@@ -76,7 +76,7 @@ const BACKGROUND_TIMEOUT_FACTOR = 5
 
 export class Replication {
   readonly counts = new Counts(REPLICATION_COUNTS)
-  /** What the request path (packages/node/src/request) shares with this core. */
+  /** The parts of this core that the request path (packages/node/src/request) also uses. */
   readonly shared: {
     readonly rpcs: Rpcs
     readonly replica: Pick<Replica, 'read'>
@@ -361,7 +361,7 @@ export class Replication {
     return this.#background
   }
 
-  /** Keys that clients of this node watch. The effect `onChange` tells of changes. */
+  /** Keys that clients of this node watch. The effect `news` reports their changes. */
   watchedKeys(now: Millis): WatchedKeys {
     this.#now = now
     return this.#watchedKeys

@@ -60,7 +60,7 @@ it('count: a copy that is out of date counts as missing', () => {
   assert.deepEqual(countAt(homes).short, [1])
 })
 
-it('count: what was not missing a moment ago is a write under way', () => {
+it('count: what was not missing a moment ago is a write in flight', () => {
   const all = countAt(homesWith(100, 100, 100))
   assert.deepEqual(countAt(homesWith(100, 100, 30), all).short, [])
   const some = countAt(homesWith(100, 100, 90))

@@ -83,7 +83,7 @@ describe('when a home is back', () => {
 })
 
 describe('a peer whose exchanges come to nothing', () => {
-  const end = { isBroken: true, hasDiffered: true, differing: 9, hasMore: false }
+  const end = { hasFailed: true, hasDiffered: true, differing: 9, hasMore: false }
   const isNext = (queue: ExchangeQueue, now: number): boolean => {
     queue.startRound([plan('B')])
     return queue.next(now, nobody) !== undefined

@@ -63,7 +63,7 @@ export class Homes {
   readonly #counted: boolean
   readonly #homes = new Map<NodeId, Home>()
   #queue: (() => void)[] = []
-  /** What is under way, in order. */
+  /** What is in flight, in order. */
   #wire: { readonly at: number; readonly deliver: () => void }[] = []
   #boots = 0
 
@@ -112,7 +112,7 @@ export class Homes {
     this.settle()
   }
 
-  /** It starts anew on its disk. */
+  /** It starts afresh on its disk. */
   restart(name: NodeId): void {
     const home = this.#homes.get(name) as Home
     home.isUp = true

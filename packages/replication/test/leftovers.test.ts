@@ -114,7 +114,7 @@ describe('leftovers', () => {
     assert.equal(homes.keys('C').length, 300)
   })
 
-  it('a node that leaves the ring takes in no copies, and goes on answering reads', () => {
+  it('a node that leaves the ring takes in no copies, and keeps answering reads', () => {
     const homes = new Homes('ABCD', OPTIONS)
     homes.hold('A', 'k', record('{a1} a1=x'))
     homes.start(placed('BCD'))
@@ -302,7 +302,7 @@ describe('a node that was away for longer than the grace time', () => {
     assert.deepEqual([said, homes.keys('A')], [['{}'], []])
   })
 
-  it('drops the object if the others know the key anew, and none of its versions', () => {
+  it('drops the object if the others know a new object under the key, and none of its versions', () => {
     const homes = returned('{a1} a1=x', { since: 1, seenAt: GRACE }, '{b7} b7=y')
     homes.pass(30 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{b7} b7=y', home)
@@ -334,7 +334,7 @@ describe('a node that was away for longer than the grace time', () => {
     for (const home of 'BCD') assert.deepEqual(homes.keys(home), [], home)
   })
 
-  it('does not send an old leftover to homes that know the key anew', () => {
+  it('does not send an old leftover to homes that know a new object under the key', () => {
     const homes = old(['{b7} b7=y', '{b7} b7=y', '{b7} b7=y'], -1)
     homes.pass(30 * MINUTE)
     for (const home of 'BCD') assert.equal(show(homes.held(home, 'k')), '{b7} b7=y', home)
@@ -359,7 +359,7 @@ describe('a node that was away for longer than the grace time', () => {
     for (const home of 'BCD') assert.equal(homes.held(home, 'k').siblings.length, 1, home)
   })
 
-  it('takes in no old copy that had reached it while it stood still, and does so later', () => {
+  it('takes in no old copy that had reached it while it was paused, and does so later', () => {
     const homes = new Homes('BCD', OPTIONS)
     homes.now = GRACE
     homes.start()
@@ -374,7 +374,7 @@ describe('a node that was away for longer than the grace time', () => {
     assert.deepEqual(homes.keys('D'), ['k'])
   })
 
-  it('ignores answers to questions from before it stood still', () => {
+  it('ignores answers to questions from before it was paused', () => {
     const homes = new Homes('BCD', OPTIONS)
     homes.start()
     const asked: Message[] = []

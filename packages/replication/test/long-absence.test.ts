@@ -1,4 +1,4 @@
-// How a node notices that it stood still. Both clocks count, and being idle does not.
+// How a node notices that it was paused. Both clocks count, and being idle does not.
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { Absence } from '../src/repair/long-absence.ts'

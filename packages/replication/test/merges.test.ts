@@ -150,7 +150,7 @@ describe('versions that met', () => {
     assert.deepEqual(merges, [])
   })
 
-  it('are not merged for ever, even if all homes merge them at once', () => {
+  it('are not merged forever, even if all homes merge them at once', () => {
     const { homes, merges } = merging('ABC')
     // Each believes that it is the first.
     for (const name of 'ABC') homes.hold(name, 'k', record('{a1 b1} a1=x!merge b1=y!merge'))

@@ -19,7 +19,7 @@ interface Setting {
   readonly narrow?: string
 }
 
-/** A read of `list` (one letter a node); its steps are told as `B says {b1} b1=x`, `B is silent` and `time passes`. */
+/** A read of `list` (one letter a node); its steps are reported as `B says {b1} b1=x`, `B is silent` and `time passes`. */
 function reading({
   self = 'Z',
   list = 'ABCDE',

@@ -1,4 +1,4 @@
-// Copies that are forgotten, and begun anew. No dot is issued twice, and nothing that other nodes still hold is lost.
+// Copies that are forgotten, and begun again. No dot is issued twice, and nothing that other nodes still hold is lost.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { actorOf, EMPTY_RECORD, merge, type ObjectRecord } from '@halley/model'
@@ -9,7 +9,7 @@ import type { VectorOptions } from '../src/replica/revision.ts'
 import { createReplica } from './replica-set-up.ts'
 import { BROKEN, Log, put } from './words.ts'
 
-/** A replica on a disk that does at once what it is told, and can be started anew. */
+/** A replica on a disk that does at once what it is told, and can be started again. */
 class Bench {
   copy: Copy = { record: EMPTY_RECORD, local: null }
   epoch = 0
@@ -273,7 +273,7 @@ describe('replica: a version vector that has pruned its own entry', () => {
 describe('replica: a copy that must not be used', () => {
   const mark = { n: 3, digest: { high: 1, low: 2 }, epoch: 4, goneAt: 0, held: [] }
 
-  it('refuses its readers, is forgotten in a later epoch, and begins anew', () => {
+  it('refuses its readers, is forgotten in a later epoch, and starts afresh', () => {
     const log = new Log()
     const stores: Store[] = []
     const replica = createReplica((effect) => {

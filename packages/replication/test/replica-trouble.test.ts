@@ -84,7 +84,7 @@ describe('replica: calls from within its answers', () => {
     ])
   })
 
-  it('a write from an answer that needed no store begins anew from the disk', () => {
+  it('a write from an answer that needed no store starts afresh from the disk', () => {
     const { log, replica } = setUp()
     const nested = (): void => replica.write('k', { edits: [put('y')] }, log.writer('w2'))
     replica.write('k', {}, log.writer('w1', nested))

@@ -20,7 +20,7 @@ function reads() {
   return { told, shared }
 }
 
-it('gets that come while a read is under way, or just after it, have its answer', () => {
+it('gets that come while a read is in flight, or just after it, have its answer', () => {
   const { told, shared } = reads()
   assert.equal(shared.joins(1, 'k', 0), false)
   assert.equal(shared.joins(2, 'k', 1), true)

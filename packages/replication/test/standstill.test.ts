@@ -1,4 +1,4 @@
-// A node that stands still for weeks while it writes. Its new version is then as old as objects whose deletion may be forgotten.
+// A node that is paused for weeks while it writes. Its new version is then as old as objects whose deletion may be forgotten.
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { EMPTY_RECORD } from '@halley/model'
@@ -11,7 +11,7 @@ import { put } from './words.ts'
 const NOW = 1_900_000_000_000
 const WEEKS = 14 * 24 * 3_600_000
 
-describe('a write during which the node stood still for weeks', () => {
+describe('a write during which the node was paused for weeks', () => {
   const begin = () => {
     const clock = { wall: NOW }
     const effects: ReplicationEffect[] = []

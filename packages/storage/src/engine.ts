@@ -38,10 +38,10 @@ export interface Engine {
 
   /**
    * Makes the files smaller, while reads and commits continue. Absent if there is nothing to gain.
-   * @param alone runs a task while no commit is in progress
+   * @param exclusively runs a task while no commit is in progress
    * @param isClosing whether to give up, because the storage is being closed
    */
-  compact?(alone: RunExclusive, isClosing: () => boolean): Promise<void>
+  compact?(exclusively: RunExclusive, isClosing: () => boolean): Promise<void>
 
   /** The first entries within the span, in the order of their keys: at most `entries`, and fewer if they exceed `bytes`. */
   chunk(space: Space, span: Span, entries: number, bytes: number): Entry[]

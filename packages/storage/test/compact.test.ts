@@ -84,7 +84,7 @@ describe('compaction at the start', () => {
 })
 
 describe('compaction of a storage in use', { skip: process.platform === 'win32' }, () => {
-  it('gives space back while writes go on, and whenever the process is killed, all that was acknowledged is there', () =>
+  it('gives space back while writes continue, and whenever the process is killed, all that was acknowledged is there', () =>
     withFolder(async (temporary) => {
       const folder = join(temporary, 'running')
       const first = await openLmdbStorage({ folder })

@@ -70,7 +70,7 @@ export function testConformance(implementation: Implementation): void {
       }
     })
 
-    /** Its copy, while other writes go on. */
+    /** Its copy, while other writes continue. */
     async function* meanwhile(storage: Storage): AsyncGenerator<Uint8Array> {
       let count = 0
       for (const part of storage.copy()) {
@@ -183,7 +183,7 @@ export function testConformance(implementation: Implementation): void {
       assert.equal([...storage.scan('record', { limit: 1_500 })].length, 1_500)
     })
 
-    check('stays valid while writes go on: what exists throughout is seen once', async ({ storage }) => {
+    check('stays valid while writes continue: what exists throughout is seen once', async ({ storage }) => {
       const keys = Array.from({ length: 2_500 }, (_, i) => String(i).padStart(5, '0'))
       await storage.write(keys.map((key) => put(key, 'v')))
       const seen: string[] = []

@@ -85,7 +85,7 @@ describe('the folder', () => {
   )
 })
 
-/** Asked to, the storage begins anew, as another actor, and keeps the damaged file. */
+/** Asked to, the storage starts afresh, as another actor, and keeps the damaged file. */
 async function replaced(folder: string, file: string): Promise<void> {
   const damaged = readFileSync(file)
   const storage = await openLmdbStorage({ folder, owner: 'me', replaceDamaged: true })

@@ -14,7 +14,7 @@ const MAP = 1024 * 1024
 testConformance(onDisk('lmdb', (folder) => openLmdbEngine(join(folder, 'test.mdb'), MAP)))
 
 describe('lmdb: the database file', () => {
-  it('a copy under way ends when the storage is closed', () =>
+  it('a copy in flight ends when the storage is closed', () =>
     withFolder(async (folder) => {
       const storage = await openLmdbStorage({ folder })
       await storage.write([put('a', 'x')])

@@ -64,7 +64,7 @@ describe('the log', () => {
       assert.equal(existsSync(logOf(folder)), false)
     }))
 
-  it('is replayed after a kill, also if the replay is killed, and goes on', () =>
+  it('is replayed after a kill, also if the replay is killed, and continues', () =>
     inFolder(async (folder) => {
       const left = await killed(folder)
       const first = await openLmdbStorage({ folder: left })

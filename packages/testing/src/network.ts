@@ -114,7 +114,10 @@ export interface TestNetwork extends AsyncDisposable {
   close(): Promise<void>
 }
 
-/** @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, or `strict` without a ring */
+/**
+ * @throws ModelError QUORUM_INVALID; HalleyError OPERATOR_KEY_INVALID; RangeError for invalid limits, an unknown name, or `strict` without
+ * a ring
+ */
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options

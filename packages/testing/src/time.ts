@@ -1,4 +1,4 @@
-// Advances simulated time while a test awaits something: an answer, or the end of a duration. The time is paused while handlers run in
+// Advances simulated time while a test awaits something: an answer, or the end of a duration. Time stops while handlers run in
 // the real sandbox, so that the speed of the machine changes nothing.
 //
 //   the test sends requests ──► handlers run ──► time passes until an answer, another handler, or the end of a wait
@@ -53,7 +53,7 @@ export class Time {
     return promise
   }
 
-  /** Ends all waits, since a watch may wait for ever. */
+  /** Ends all waits, since a watch may wait forever. */
   end(): void {
     for (const { resolve } of this.#waiting.splice(0)) resolve()
   }

@@ -122,7 +122,7 @@ describe('a deploy', () => {
     await maker.deploy(KEY, { code: open })
     await other.deploy(KEY, { code: 'export default { n: 2 }' })
     assert.deepEqual((await maker.get(KEY)).value, { secret: 5, n: 1 }, 'the former code only agrees')
-    // The other node has put the present code.
+    // The other node has put the current code.
     await other.deploy(KEY, { code: 'export default { n: 3, onUpdate() { return null } }' })
     assert.equal((await failure(maker.deploy(KEY, { code: open }))).details.owner, other.id)
   })

@@ -186,7 +186,7 @@ describe('test network: trouble', () => {
       assert.equal((await node!.get('k')).value, 2)
     }))
 
-  it('a paused node answers when it goes on', () =>
+  it('a paused node answers when it continues', () =>
     within({ nodes: 4 }, async ({ nodes: [node, other], advance }) => {
       await node!.put('k', { value: 1 })
       node!.pause(30_000)

@@ -94,7 +94,7 @@ describe('test network: timers of the object', () => {
       await assert.rejects(put(`{}`), { code: 'TIMER_INVALID' })
     }))
 
-  it('go on after a failed tick, of which nothing is stored', () =>
+  it('continue after a failed tick, of which nothing is stored', () =>
     within(3, async (network) => {
       const node = network.nodes[0]!
       const code = `export default {
@@ -110,7 +110,7 @@ describe('test network: timers of the object', () => {
 })
 
 describe('test network: timers of replicas', () => {
-  it('tick at each home with its local state, and go on after a crash', () =>
+  it('tick at each home with its local state, and continue after a crash', () =>
     within(5, async (network) => {
       const { nodes } = network
       await nodes[0]!.put('pulse', { code: PULSE })

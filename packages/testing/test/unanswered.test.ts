@@ -39,7 +39,7 @@ it('a request that is never answered ends, and says what failed', async () => {
   assert.ok(simulation.now >= 600_000 && simulation.now < 601_000)
 })
 
-it('of a node that stands still it is waited for longer', async () => {
+it('of a node that is paused it is waited for longer', async () => {
   const simulation = silent()
   const node = nodeOf(simulation)
   node.pause(3_600_000)

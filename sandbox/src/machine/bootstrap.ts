@@ -19,7 +19,7 @@ export const BOOTSTRAP = {
   /** (thrown) → [[name, message, stack, code]], all strings */
   describe: 5,
   /** () → [[stack]] of the code that was running */
-  whereabouts: 6,
+  stackAtTrap: 6,
   /** () → the host calls that the handler made since the previous `requested()` */
   requested: 7,
   /** ([{ id, ok, value } or { id, ok, code, message }…]) → nothing; settles the promises of host calls */

@@ -230,12 +230,12 @@ export class Images {
         markWritten(memory, start, end - start)
       }
     }
-    this.#lay(image)
+    this.#applyDiff(image)
     this.#image = image
   }
 
-  #lay({ parent, places, pieces }: HeapImage): void {
-    if (parent !== undefined) this.#lay(parent)
+  #applyDiff({ parent, places, pieces }: HeapImage): void {
+    if (parent !== undefined) this.#applyDiff(parent)
     for (let index = 0, at = 0; index < places.length; index += 2) {
       const start = places[index]!
       const length = places[index + 1]! - start

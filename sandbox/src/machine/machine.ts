@@ -23,7 +23,7 @@ import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
 import { requests, results } from './results.ts'
-import { isCausedByProgram, located, settle, threw } from './running.ts'
+import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
 
 /** The result of running a handler until it finishes or is suspended. */
@@ -138,7 +138,7 @@ export class Machine {
     const { inHandler } = meter
     if (stopped instanceof InvocationFailure && stopped.used !== undefined) meter.loaded(stopped.used)
     const error = meter.explain(stopped, handler)
-    const placed = inHandler ? located(this.#interpreter, meter, error) : error
+    const placed = inHandler ? withPosition(this.#interpreter, meter, error) : error
     return { ok: false, error: placed, usage: meter.usage(started) }
   }
 
@@ -195,7 +195,7 @@ export class Machine {
     const answered = call(interpreter, bootstrap.answer, undefinedValue, [answers])
     const thrown = thrownBy(interpreter, answered)
     if (thrown !== 0)
-      throw new InvocationFailure(threw(interpreter, meter, handlerName(running.request.type), thrown))
+      throw new InvocationFailure(thrownError(interpreter, meter, handlerName(running.request.type), thrown))
     release(interpreter, answered)
     release(interpreter, answers)
     const outstanding = running.outstanding.difference(new Set(ids))
@@ -210,7 +210,7 @@ export class Machine {
     const { type } = request
     const settled = settle(interpreter, running.result)
     if (settled.state === 'thrown') {
-      throw new InvocationFailure(threw(interpreter, meter, handlerName(type), settled.value))
+      throw new InvocationFailure(thrownError(interpreter, meter, handlerName(type), settled.value))
     }
     const { asked } = this.#instance.host
     if (running.outstanding.size > 0 || asked > running.asked) return this.#suspend(running, asked, meter)

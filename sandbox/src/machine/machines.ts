@@ -28,7 +28,9 @@ export class Machines {
 
   run(request: MachineRequest): MachineReply {
     const isChain = request.type === 'resume' || request.type === 'drop'
-    const isLarge = isChain ? this.#large?.holds(request.chain) === true : mayTake(request) > HEAPS.smallRoom
+    const isLarge = isChain
+      ? this.#large?.holds(request.chain) === true
+      : maxHeapBytes(request) > HEAPS.smallRoom
     if (!isLarge) return this.#small.run(request)
     const { stateImageBytes, builtBytes } = SANDBOX_LIMITS
     this.#large ??= new Machine(this.#module, this.#imageBytes, stateImageBytes, builtBytes, HEAPS.large)
@@ -39,7 +41,7 @@ export class Machines {
 }
 
 /** The most heap that an event can need: for its input, for the handler, and for writing the outcome. */
-function mayTake({ frame, limits }: MachineRequest): number {
+function maxHeapBytes({ frame, limits }: MachineRequest): number {
   const input = INPUT.heapPerByte * frame.length
   return (1 + INPUT.extraPerByte) * input + limits.memoryBytes + 8 * limits.stateBytes
 }

@@ -161,7 +161,7 @@ export class InvocationMeter {
   }
 
   endHandler(): void {
-    this.#note()
+    this.#recordUsage()
     this.#enter('outcome')
     const held = this.#instance.meters.memory.value
     const live = Math.max(0, held - this.#base)
@@ -174,7 +174,7 @@ export class InvocationMeter {
   /** The handler has finished or was stopped. Describing the failure has a small budget of its own. */
   beginDescription(): void {
     const { meters } = this.#instance
-    if (this.#phase === 'handler') this.#note()
+    if (this.#phase === 'handler') this.#recordUsage()
     this.#enter('described')
     meters.memoryRefused.value = 0
     const { instructions, steps, memoryBytes, stackBytes } = this.#overheads.description
@@ -189,7 +189,7 @@ export class InvocationMeter {
     this.#phase = phase
   }
 
-  /** Native steps of the present phase. */
+  /** Native steps of the current phase. */
   get #taken(): number {
     return this.#armed === 0 ? 0 : this.#armed - Math.max(0, this.#instance.meters.steps.value)
   }
@@ -203,7 +203,7 @@ export class InvocationMeter {
     meters.stackLimit.value = stackPointer.value - stackBytes
   }
 
-  #note(): void {
+  #recordUsage(): void {
     const { meters } = this.#instance
     const { instructions, steps } = this.#budget()
     this.#used = {
@@ -227,7 +227,7 @@ export class InvocationMeter {
   explain(stopped: unknown, handler: string): InvocationError {
     const error = explain(this.#instance, stopped, handler, this.#budget(), this.#floor)
     if (this.#phase === 'before') return error
-    if (this.#phase === 'input' && error.code === 'STEPS_EXCEEDED') return this.#tooIntricate(handler)
+    if (this.#phase === 'input' && error.code === 'STEPS_EXCEEDED') return this.#inputTooSlow(handler)
     if (this.#phase === 'outcome' && error.code !== 'SANDBOX_FAULT' && error.limit !== undefined) {
       if (error.code === 'STACK_EXCEEDED') return { ...tooDeep(handler), handler }
       return error.code === 'STATE_TOO_LARGE' ? { ...error, handler } : this.#tooLarge(handler)
@@ -237,7 +237,7 @@ export class InvocationMeter {
 
   /** @param started `steadyMs()` when the invocation began */
   usage(started: number): Usage {
-    if (this.#phase === 'handler') this.#note()
+    if (this.#phase === 'handler') this.#recordUsage()
     const { instructions, steps, memory } = this.#used
     const microseconds = Math.round((steadyMs() - started) * 1000)
     const extra = extraFor(this.#input)
@@ -253,7 +253,7 @@ export class InvocationMeter {
     return { code: 'STATE_TOO_LARGE', message, handler, limit: 'stateBytes', allowed: stateBytes }
   }
 
-  #tooIntricate(handler: string): InvocationError {
+  #inputTooSlow(handler: string): InvocationError {
     const message = `reading the input of ${handler} took more than ${formatNumber(this.#inputSteps)} native steps, more than any ordinary value of its size; its names collide`
     return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
   }

@@ -149,7 +149,7 @@ export interface MachineRequest {
    * reused, so copy anything that must outlive it.
    */
   readonly frame: Uint8Array
-  /** Encodes the coordinates when the handler asks for them. Undefined: they are in the frame. */
+  /** Encodes the coordinates when the handler asks for them. Undefined if they are in the frame. */
   readonly coordinates?: () => Uint8Array
   /** Milliseconds since the epoch. */
   readonly time: number

@@ -63,7 +63,7 @@ const UNREADABLE = 'something that could not be described'
  *
  * @param atProgramCounter whether it stopped between two instructions, in which case the meter has the position
  */
-function whereabouts(interpreter: Interpreter, atProgramCounter: boolean): string {
+function stackAtTrap(interpreter: Interpreter, atProgramCounter: boolean): string {
   const { instance, runtime, bootstrap } = interpreter
   const { view, meters } = instance
   const frame = view.getUint32(runtime + CURRENT_FRAME, true)
@@ -71,7 +71,7 @@ function whereabouts(interpreter: Interpreter, atProgramCounter: boolean): strin
     // The frame's program counter points past the current instruction, and the interpreter only updates it on a call.
     instance.setWord(frame + FRAME_PROGRAM_COUNTER, meters.programCounter.value + 1)
   }
-  const [stack = ''] = attempt(interpreter, bootstrap.whereabouts, [])
+  const [stack = ''] = attempt(interpreter, bootstrap.stackAtTrap, [])
   return ownLines(stack)
 }
 
@@ -136,7 +136,7 @@ export function position(stack: string): { line: number; column: number } | unde
 // Errors of failed handlers, with the source position where it is known.
 
 /** A handler threw something. */
-export function threw(
+export function thrownError(
   interpreter: Interpreter,
   meter: InvocationMeter,
   handler: string,
@@ -158,7 +158,7 @@ export function threw(
 }
 
 /** Adds the source position to the error of a handler that exhausted a budget. The meters must be unchanged since the trap. */
-export function located(
+export function withPosition(
   interpreter: Interpreter,
   meter: InvocationMeter,
   error: InvocationError
@@ -166,7 +166,7 @@ export function located(
   if (!LOCATED.has(error.code)) return error
   const exhausted = error.code === 'INSTRUCTIONS_EXCEEDED'
   meter.beginDescription()
-  const stack = whereabouts(interpreter, exhausted)
+  const stack = stackAtTrap(interpreter, exhausted)
   const place = position(stack)
   if (place === undefined) return error
   return {

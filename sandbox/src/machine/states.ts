@@ -24,7 +24,7 @@ export interface KeptState {
   readonly words: Int32Array | undefined
 }
 
-/** The most fingerprints of states seen once. Each takes about 50 bytes. */
+/** The maximum number of fingerprints of states seen once. Each takes about 50 bytes. */
 const FINGERPRINTS = 8192
 
 const NEW = { state: undefined, repeated: false }

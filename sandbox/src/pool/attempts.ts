@@ -1,7 +1,7 @@
 // Runs short invocations in the caller's own thread. Dispatching one to a worker costs several times what a short handler takes.
 //
 // Nobody knows in advance whether an invocation is short. So it is attempted within small limits (ATTEMPT, in limits.ts). If it does not
-// end within them, nothing of it remains, and a worker runs it from the start.
+// finish within them, the attempt is discarded, and a worker runs it from the start.
 //
 //   attempt ──► reply
 //      └──────► took too much, or waits for its host ──► undefined: a worker runs it. Its code is not attempted for 1 s, then 2 s, … 64 s
@@ -64,11 +64,11 @@ export class Attempts {
     if (request.frame.length > ATTEMPT.frameBytes) return undefined
     const { reply, steps } = this.#machine.attempt(request)
     this.#stepsLeft -= Math.max(0, steps - ATTEMPT.freeSteps)
-    if (reply === undefined) this.#rest(request.hash)
+    if (reply === undefined) this.#backOff(request.hash)
     return reply
   }
 
-  #rest(hash: string): void {
+  #backOff(hash: string): void {
     const now = this.#now()
     const before = this.#resting.get(hash)
     const isAgain = before !== undefined && now < before.until + before.ms

@@ -15,7 +15,7 @@ export class Pool implements Executor {
   readonly #queue = new FairQueue<Job>(SANDBOX_LIMITS.queued, SANDBOX_LIMITS.queuedPerKey)
   readonly #createSlots: () => readonly Slot[]
   #slots: readonly Slot[] = []
-  /** Why the first workers could not be started, if so. */
+  /** The reason why the first workers could not be started, or undefined. */
   #failure = ''
   #closed = false
 
@@ -25,7 +25,7 @@ export class Pool implements Executor {
    * @param module the interpreter; it must not reject
    */
   constructor(module: Promise<WebAssembly.Module>, workers: number) {
-    const owner = { again: (jobs: readonly Job[]) => this.#again(jobs) }
+    const owner = { again: (jobs: readonly Job[]) => this.#requeue(jobs) }
     this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, owner))
   }
 
@@ -69,7 +69,7 @@ export class Pool implements Executor {
       })
   }
 
-  #again(jobs: readonly Job[]): void {
+  #requeue(jobs: readonly Job[]): void {
     for (const job of jobs.toReversed()) {
       if (this.#closed) job.answer(failed('CLOSED', 'the sandbox was closed before the invocation ended'))
       else this.#queue.unshift(job.fairness, job)
@@ -83,7 +83,7 @@ export class Pool implements Executor {
       if (idlest === undefined) break
       const job = this.#queue.shift()!
       if (job.workerId === undefined) this.#slotFor(job, idlest).give(job)
-      else if (!this.#giveTo(job.workerId, job)) break
+      else if (!this.#dispatchPinned(job.workerId, job)) break
     }
     if (this.#queue.size > 0 && this.#slots.every((slot) => slot.dead))
       for (const job of this.#queue.drain())
@@ -91,7 +91,7 @@ export class Pool implements Executor {
   }
 
   // Dispatches a pinned job. If its worker has no room, the whole queue waits, which is always brief.
-  #giveTo(workerId: WorkerId, job: Job): boolean {
+  #dispatchPinned(workerId: WorkerId, job: Job): boolean {
     const slot = this.#slots.find((candidate) => candidate.workerId === workerId)
     if (slot === undefined || slot.dead)
       job.answer(failed('CHAIN_LOST', 'the worker that held the chain was lost'))

@@ -1,4 +1,5 @@
-// A worker thread: its machines, and a loop that runs the jobs in the ring. Between jobs the thread sleeps without returning to its event loop.
+// A worker thread: its machines, and a loop that runs the jobs in the ring. Between jobs the thread sleeps without returning to its event
+// loop.
 import { parentPort, workerData } from 'node:worker_threads'
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'

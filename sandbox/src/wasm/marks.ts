@@ -44,7 +44,7 @@ export interface MarkSites {
   readonly alone: ReadonlySet<number>
 }
 
-/** An address: that in a local, plus an offset. */
+/** An address: the value of a local, plus an offset. */
 interface Marked {
   readonly local: number
   readonly offset: number

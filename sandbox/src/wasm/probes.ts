@@ -3,10 +3,10 @@ import { s32, u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
 import { EMPTY, OP } from './instructions.ts'
 
-/** Where things are in the rewritten binary. */
+/** The indices of globals and functions in the rewritten binary. */
 export interface Places {
   readonly meter: (meter: Meter) => number
-  /** The function that notes a new lowest stack pointer and traps below the limit. */
+  /** The function that records a new lowest stack pointer and traps below the limit. */
   readonly deepen: number
 }
 
@@ -59,7 +59,7 @@ export function countBulk(places: Places, scratch: number): number[] {
   ]
 }
 
-/** A write to the stack pointer that notes new depths. */
+/** A write to the stack pointer that also records a new maximum depth. */
 export function setStackPointer(places: Places, scratch: number, stackPointer: number): number[] {
   const value = u32(scratch)
   return [

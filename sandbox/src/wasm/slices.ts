@@ -11,7 +11,7 @@ export type Sliced<T> = Generator<void, T, void>
 const SLICE_MS = 4
 
 /** Does the work without a break. */
-export function atOnce<T>(work: Sliced<T>): T {
+export function runUnsliced<T>(work: Sliced<T>): T {
   for (;;) {
     const step = work.next()
     if (step.done === true) return step.value

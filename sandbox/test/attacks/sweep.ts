@@ -50,7 +50,7 @@ const SWEEPER = module`
   const cycle = () => { const it = { length: 2 }; it[0] = it[1] = it.self = it; return it }
   const odd = (give) => new Proxy(function () {}, { get: give, has: () => true, ownKeys: () => ['a', 'prototype'] })
 
-  // Made anew for each call: what a call does to them is its own affair.
+  // Made again for each call: what a call does to them is its own affair.
   const THINGS = {
     undefined: () => undefined,
     null: () => null,

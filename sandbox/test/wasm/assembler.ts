@@ -3,7 +3,7 @@
 //
 //     loop   br_if 0   end   call 7   i32.const 64   global.set 0
 //
-// An instruction is a word and its whole numbers. Comments are not needed at this size.
+// An instruction is a mnemonic and its integer operands. Comments are not needed at this size.
 import { name, s32, u32 } from '../../src/wasm/bytes.ts'
 import { LAYOUT, type Layout } from '../../src/wasm/layout.ts'
 

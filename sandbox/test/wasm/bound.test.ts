@@ -6,7 +6,7 @@ import { meterExport } from '../../src/wasm/globals.ts'
 import { LAYOUT } from '../../src/wasm/layout.ts'
 import { MARKS } from '../../src/wasm/marks.ts'
 import { rewrite } from '../../src/wasm/rewrite.ts'
-import { atOnce } from '../../src/wasm/slices.ts'
+import { runUnsliced } from '../../src/wasm/slices.ts'
 import { assemble, FIRST, TEST_LAYOUT } from './assembler.ts'
 import { longestProbeFree } from './probe-free.ts'
 
@@ -23,7 +23,7 @@ interface Ran {
 
 /** Runs the first function of a rewritten module with BUDGET steps. */
 function run(...functions: string[]): Ran {
-  const { binary, module } = atOnce(
+  const { binary, module } = runUnsliced(
     rewrite(assemble(functions.map((code) => ({ code, locals: 2 }))), TEST_LAYOUT)
   )
   assert.ok(longestProbeFree(binary).instructions <= 1700)

@@ -5,7 +5,7 @@ import { meterExport } from '../../src/wasm/globals.ts'
 import { LAYOUT } from '../../src/wasm/layout.ts'
 import { MARKS } from '../../src/wasm/marks.ts'
 import { rewrite } from '../../src/wasm/rewrite.ts'
-import { atOnce } from '../../src/wasm/slices.ts'
+import { runUnsliced } from '../../src/wasm/slices.ts'
 import { assemble, FIRST, TEST_LAYOUT } from './assembler.ts'
 
 /** Where the stack of these modules rests. */
@@ -16,7 +16,7 @@ const PAGES = (MARKS.table + MARKS.tableBytes) / 65_536
 
 /** Runs a function. @returns the memory, and the lowest stack pointer */
 function run(code: string): { readonly memory: Uint8Array; readonly low: number } {
-  const { module } = atOnce(rewrite(assemble([{ code, locals: 3 }]), TEST_LAYOUT))
+  const { module } = runUnsliced(rewrite(assemble([{ code, locals: 3 }]), TEST_LAYOUT))
   const memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES })
   const { exports } = new WebAssembly.Instance(module, {
     [LAYOUT.importModule]: { f: () => undefined, [LAYOUT.memory]: memory }

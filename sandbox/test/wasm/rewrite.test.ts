@@ -13,15 +13,15 @@ import { rewritePinned } from '../../src/wasm/interpreter-binary.ts'
 import { LAYOUT } from '../../src/wasm/layout.ts'
 import { rewrite } from '../../src/wasm/rewrite.ts'
 import { readModule } from '../../src/wasm/sections.ts'
-import { atOnce } from '../../src/wasm/slices.ts'
+import { runUnsliced } from '../../src/wasm/slices.ts'
 import { longestProbeFree } from './probe-free.ts'
 
 const original = new Uint8Array(await readInterpreter())
-const rewritten = atOnce(rewrite(original, LAYOUT))
+const rewritten = runUnsliced(rewrite(original, LAYOUT))
 
 function refuses(binary: Uint8Array, code: RewriteErrorCode, layout = LAYOUT, by = rewrite): void {
   assert.throws(
-    () => atOnce(by(binary, layout)),
+    () => runUnsliced(by(binary, layout)),
     (error) => error instanceof RewriteError && error.code === code,
     code
   )
@@ -40,12 +40,12 @@ test('integers are written as LEB128', () => {
 })
 
 test('the pinned binary is accepted', () => {
-  const { dispatch } = atOnce(rewritePinned(original, LAYOUT))
+  const { dispatch } = runUnsliced(rewritePinned(original, LAYOUT))
   assert.deepEqual(dispatch, { function: 221, instruction: 27956, at: 62233, programCounter: 6 })
 })
 
 test('the real binary has so many probes', () => {
-  const code = atOnce(decode(readModule(original)))
+  const code = runUnsliced(decode(readModule(original)))
   const count = (is: (at: number) => boolean) => code.start.keys().filter(is).toArray().length
   assert.equal(code.functions.length, 1321)
   assert.equal(
@@ -119,6 +119,6 @@ test('a changed dispatch site is refused by its shape', () => {
 
 test('an unknown instruction is refused', () => {
   const tampered = original.slice()
-  tampered[atOnce(decode(readModule(original))).start[0]!] = 0xfd
+  tampered[runUnsliced(decode(readModule(original))).start[0]!] = 0xfd
   refuses(tampered, 'MALFORMED')
 })

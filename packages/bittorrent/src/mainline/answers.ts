@@ -30,7 +30,7 @@ export interface AnswersOptions {
   readonly tokens: Tokens
   readonly nearest: Nearest
   /** Whether a peer at this private address is accepted (private-peers.ts). */
-  takesLocal(ip: string): boolean
+  acceptsLocal(ip: string): boolean
   /** Accepted announcements per second. Default: see limits.ts. */
   readonly rates?: RateOptions
   readonly now: number
@@ -41,7 +41,7 @@ export class Answers {
   readonly #announcements: RateLimit
   readonly #filters: Filters
   readonly #underway = new Shares(ANNOUNCEMENTS_IN_FLIGHT)
-  /** The present sample of info-hashes (BEP 51), and when it ends. */
+  /** The current sample of info-hashes (BEP 51), and when it expires. */
   #sample = sampleOf([])
   #sampledUntil = Number.NEGATIVE_INFINITY
 
@@ -108,7 +108,7 @@ export class Answers {
   }
 
   #announcePeer({ args }: Query, from: Requester, now: number): Answer | Promise<Answer> {
-    const { swarms, tokens, takesLocal, nearest } = this.#options
+    const { swarms, tokens, acceptsLocal, nearest } = this.#options
     const infoHash = bytesOf(args, 'info_hash', ID_BYTES)
     if (infoHash === undefined) return NO_HASH
     const implied = args.get('implied_port')
@@ -121,7 +121,7 @@ export class Answers {
     if (reached === 'address') return { error: 'generic', text: 'too many announcements' }
     if (reached === 'all') return BUSY
     if (!hasToken) return BAD_TOKEN
-    if (!isUnicast(from.ip) || (isLocal(from.ip) && !takesLocal(from.ip)))
+    if (!isUnicast(from.ip) || (isLocal(from.ip) && !acceptsLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
     const seed = args.get('seed')
     const release = this.#underway.tryTake([holderOf(from.ip)])

@@ -28,7 +28,7 @@ export const SEARCH_CONCURRENCY = 3
 
 // ── proofs of addresses (proofs.ts, tokens.ts) ──
 
-/** Lifetime of the secret for tokens (BEP 5). Tokens of the secret before are accepted, too. */
+/** Lifetime of the secret for tokens (BEP 5). Tokens of the previous secret are accepted, too. */
 export const TOKEN_SECRET_MS = 5 * 60_000
 /** How long an answer larger than its query waits for the client to prove its address: a round trip between continents. */
 export const PROOF_MS = 300

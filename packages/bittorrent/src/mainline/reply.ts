@@ -51,7 +51,7 @@ export const NODE_BYTES = { 4: 26, 6: 38 } as const
 
 /** @param ip compact address of the client (BEP 42); absent if there is no room for it */
 function encodeReply(transaction: Uint8Array, reply: Reply, ip?: Uint8Array): Buffer {
-  const writer = new Writer(roomFor(reply))
+  const writer = new Writer(maxSizeOf(reply))
   writer.ascii('d')
   if (ip !== undefined) writer.entry('2:ip', ip)
   writer.ascii('1:rd')
@@ -62,8 +62,8 @@ function encodeReply(transaction: Uint8Array, reply: Reply, ip?: Uint8Array): Bu
   writer.entry('2:id', reply.id)
   if (reply.sample !== undefined) writer.integer('8:interval', reply.sample.interval)
   if (reply.item?.k !== undefined) writer.entry('1:k', reply.item.k)
-  if (isWorth(reply.nodes, reply)) writer.entry('5:nodes', reply.nodes)
-  if (isWorth(reply.nodes6, reply)) writer.entry('6:nodes6', reply.nodes6)
+  if (shouldWrite(reply.nodes, reply)) writer.entry('5:nodes', reply.nodes)
+  if (shouldWrite(reply.nodes6, reply)) writer.entry('6:nodes6', reply.nodes6)
   if (reply.sample !== undefined) {
     writer.integer('3:num', reply.sample.num)
     writer.entry('7:samples', reply.sample.hashes)
@@ -83,7 +83,7 @@ function encodeReply(transaction: Uint8Array, reply: Reply, ip?: Uint8Array): Bu
 }
 
 /** Whether to write the list. An empty one takes nine bytes, which are saved if there are peers. */
-function isWorth(nodes: Uint8Array | undefined, { values = [] }: Reply): nodes is Uint8Array {
+function shouldWrite(nodes: Uint8Array | undefined, { values = [] }: Reply): nodes is Uint8Array {
   return nodes !== undefined && (nodes.length > 0 || values.length === 0)
 }
 
@@ -168,7 +168,7 @@ function valueBytes(family: Family): number {
 }
 
 // Without lists and items, an answer has less than 400 bytes.
-function roomFor({ values, filters, nodes, nodes6, item, sample }: Reply): number {
+function maxSizeOf({ values, filters, nodes, nodes6, item, sample }: Reply): number {
   const lists = (values?.length ?? 0) * 21 + (filters === undefined ? 0 : 530)
   const more = (nodes?.length ?? 0) + (nodes6?.length ?? 0) + (item?.v.length ?? 0)
   return Math.min(lists + more + (sample?.hashes.length ?? 0), 4 * PACKET_BYTES) + 400

@@ -1,7 +1,7 @@
 // Starts the Mainline node: it connects the other modules of this folder with sockets, the clock and timers.
 //
-// The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table (BEP 32, BEP 45), and both answer for the same
-// swarms. The node contacts nobody on its own, only the bootstrap nodes of the operator, and nodes that have sent it queries.
+// The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table (BEP 32, BEP 45), and both answer for the
+// same swarms. The node contacts nobody on its own, only the bootstrap nodes of the operator, and nodes that have sent it queries.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
@@ -76,8 +76,8 @@ export async function startMainline({
   const tokens = new Tokens(now, () => randomBytes(16))
   const nearest = new Nearest(tables)
   const itemAnswers = new ItemAnswers({ items, tokens, nearest, now })
-  const takesLocal = privatePeers(places, steadyMs)
-  const answers = new Answers({ swarms, items: itemAnswers, tokens, nearest, takesLocal, rates, now })
+  const acceptsLocal = privatePeers(places, steadyMs)
+  const answers = new Answers({ swarms, items: itemAnswers, tokens, nearest, acceptsLocal, rates, now })
   const gateways: Gateway[] = []
   try {
     for (const place of places)

@@ -1,5 +1,5 @@
-// The store of swarms for the Mainline DHT and the trackers (swarms.ts). The peers are in objects of Halley (swarm.aso.js), so every gateway
-// can answer for every swarm. This module is a cache in front of these objects:
+// The store of swarms for the Mainline DHT and the trackers (swarms.ts). The peers are in objects of Halley (swarm.aso.js), so every
+// gateway can answer for every swarm. This module is a cache in front of these objects:
 //
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it

@@ -34,7 +34,7 @@ const FIXED_BYTES = 12
 const UNIT_MS = 4_000
 /** Flags in the kind of a record. */
 const SEED = 1
-const PLACED = 2
+const HAS_COORDINATES = 2
 const MARKS = { completed: 4, unsaid: 8 } as const
 /** Offset of the kind, counted from the end of the record. */
 const KIND = 8
@@ -66,7 +66,7 @@ export function recordOf(
   const record = Buffer.alloc(at - 2 + FIXED_BYTES)
   record.set(compact)
   record.writeUInt16BE((Math.floor(now / UNIT_MS) + 65_535) % 65_536, at)
-  record[at + 2] = (seed ? SEED : 0) | (place === undefined ? 0 : PLACED)
+  record[at + 2] = (seed ? SEED : 0) | (place === undefined ? 0 : HAS_COORDINATES)
   if (place === undefined) return record
   record[at + 3] = Math.max(0, Math.min(255, Math.round((rttMs ?? 0) - place.height)))
   for (const [axis, ms] of place.vector.entries())
@@ -80,12 +80,13 @@ export function recordOf(
  *   completed   it has completed its download; the object counts that once
  *   unsaid      it did not say whether it is a seed; the object keeps what it knew before
  *
- * Objects of earlier versions read any mark as PLACED. So a record without coordinates gets the distance that they assume for such peers.
+ * Objects of earlier versions read any mark as HAS_COORDINATES. So a record without coordinates gets the distance that they assume for such
+ * peers.
  */
 export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
   const kind = record.length - KIND
-  if (!(record[kind]! & PLACED)) record[kind + 1] = FAR_MS
-  record[kind]! |= PLACED | MARKS[as]
+  if (!(record[kind]! & HAS_COORDINATES)) record[kind + 1] = FAR_MS
+  record[kind]! |= HAS_COORDINATES | MARKS[as]
 }
 
 /** Reads the answer of an object. Undefined if it has another form, since other objects than ours may answer anything. */

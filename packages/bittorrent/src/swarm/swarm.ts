@@ -1,4 +1,4 @@
-// The cache of one swarm at this gateway: the peers that its objects last answered, and the peers that were announced here since. The
+// The cache of one swarm at this gateway: the peers that its objects last returned, and the peers that were announced here since. The
 // gateway answers clients from it. There is one for IPv4 and one for IPv6.
 //
 // Splitting. A swarm begins as one object. An object that is full keeps its peers, and names a number of branches: objects that take the
@@ -49,7 +49,7 @@ export class Swarm {
   counts: SwarmCounts = NOTHING.counts
   #seeds: readonly KnownPeer[] = []
   #leechers: readonly KnownPeer[] = []
-  /** Peers that came or went through this gateway since the objects were read, by name. */
+  /** Peers that joined or left through this gateway since the objects were read, by name. */
   readonly #recent = new Map<
     string,
     { readonly peer: KnownPeer; readonly gone: boolean; readonly at: number }
@@ -75,7 +75,7 @@ export class Swarm {
     return levels
   }
 
-  /** The objects that may hold the peer, from the root down. The last one takes its announcements at present. */
+  /** The objects that may hold the peer, from the root down. The last one takes its announcements now. */
   objectsOf({ name }: Pick<KnownPeer, 'name'>): SwarmObject[] {
     const path = [this.root]
     for (let object = this.root; object.branches.length > 0; ) {
@@ -102,12 +102,12 @@ export class Swarm {
       )
     for (const [name, { at }] of this.#recent) if (at < askedAt) this.#recent.delete(name)
     const views = [...this.objects()].map((each) => each.view)
-    this.#seeds = inTurn(views.map(({ seeds }) => seeds))
-    this.#leechers = inTurn(views.map(({ leechers }) => leechers))
+    this.#seeds = interleave(views.map(({ seeds }) => seeds))
+    this.#leechers = interleave(views.map(({ leechers }) => leechers))
     this.counts = sumCounts(views.map(({ counts }) => counts))
   }
 
-  /** Records that a peer came or went, once that is durable. */
+  /** Records that a peer joined or left, once that is durable. */
   announced(peer: KnownPeer, gone: boolean, at: number): void {
     if (this.#recent.size < OFFERED_PEERS || this.#recent.has(peer.name))
       this.#recent.set(peer.name, { peer, gone, at })
@@ -170,7 +170,7 @@ function takeRandom(
 }
 
 /** Merges lists that are ordered by distance: the first of each list, then the second of each, and so on, which is nearly in order, too. */
-function inTurn(lists: readonly (readonly KnownPeer[])[]): readonly KnownPeer[] {
+function interleave(lists: readonly (readonly KnownPeer[])[]): readonly KnownPeer[] {
   if (lists.length === 1) return lists[0] as readonly KnownPeer[]
   const all = new Map<string, KnownPeer>()
   const longest = Math.max(...lists.map(({ length }) => length))

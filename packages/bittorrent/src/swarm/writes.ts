@@ -39,7 +39,7 @@ export class Outbox {
   lastPutAt = Number.NEGATIVE_INFINITY
   readonly gatherMs: number
 
-  /** @param gatherMs time between the beginnings of two puts, unless a batch is full */
+  /** @param gatherMs time between the starts of two puts, unless a batch is full */
   constructor(gatherMs: number) {
     this.gatherMs = gatherMs
   }
@@ -55,7 +55,9 @@ export class Writes<To extends { readonly outbox: Outbox }> {
   #pending = 0
   #settled: PromiseWithResolvers<void> | undefined
 
-  /** @param put writes a batch, and ends it or makes it fail. It may also add the announcements to other batches before it resolves. */
+  /**
+   * @param put writes a batch, and then calls its `end` or `fail`. It may also add the announcements to other batches before it resolves.
+   */
   constructor(put: (to: To, batch: Batch) => Promise<void>, now: () => number) {
     this.#put = put
     this.#now = now

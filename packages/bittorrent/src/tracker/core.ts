@@ -1,5 +1,5 @@
 // The part that the HTTP and the UDP tracker have in common. It checks the limits, passes announcements and scrapes to the store of swarms,
-// and says what to answer. The trackers themselves only parse requests and format answers.
+// and decides what to answer. The trackers themselves only parse requests and format answers.
 import { LruMap } from '@halley/model'
 import { Shares } from '@halley/network'
 import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
@@ -45,19 +45,19 @@ export class TrackerCore {
   readonly #inFlight = new Shares(MAX_IN_FLIGHT)
 
   /**
-   * @param takesLocal whether a peer at this private address is accepted (private-peers.ts)
+   * @param acceptsLocal whether a peer at this private address is accepted (private-peers.ts)
    * @param now milliseconds of the monotonic clock
    * @param rates accepted requests per second, if other than in limits.ts
    */
   constructor(
     swarms: CountedSwarms,
-    takesLocal: (ip: string) => boolean,
+    acceptsLocal: (ip: string) => boolean,
     now: () => number,
     counts = new BittorrentCounts(),
     rates: RateOptions = {}
   ) {
     this.#swarms = swarms
-    this.#takesLocal = takesLocal
+    this.#takesLocal = acceptsLocal
     this.#asks = new RateLimit({ ...REQUEST_RATES, ...rates }, now())
     this.#now = now
     this.counts = counts

@@ -7,11 +7,11 @@ import { canonicalIp, type Family, familyOf } from '../addresses.ts'
 import { BittorrentError } from '../errors.ts'
 
 export class Proxies {
-  readonly #named = new BlockList()
+  readonly #trusted = new BlockList()
 
-  /** @param named addresses, and ranges such as 10.0.0.0/8 @throws BittorrentError ADDRESS_INVALID */
-  constructor(named: readonly string[]) {
-    for (const text of named) {
+  /** @param trusted addresses, and ranges such as 10.0.0.0/8 @throws BittorrentError ADDRESS_INVALID */
+  constructor(trusted: readonly string[]) {
+    for (const text of trusted) {
       const [, address = '', bits] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? []
       const family = isIP(address)
       const max = family === 4 ? 32 : 128
@@ -20,7 +20,7 @@ export class Proxies {
         throw new BittorrentError('ADDRESS_INVALID', `"${text}" is neither an address nor a range`, {
           address: text
         })
-      this.#named.addSubnet(address, prefix, typeOf(family as Family))
+      this.#trusted.addSubnet(address, prefix, typeOf(family as Family))
     }
   }
 
@@ -32,7 +32,7 @@ export class Proxies {
    */
   clientOf(ip: string, forwarded: string): string {
     const hops = forwarded.split(',').filter((hop) => hop.trim() !== '')
-    while (hops.length > 0 && this.#named.check(ip, typeOf(familyOf(ip))))
+    while (hops.length > 0 && this.#trusted.check(ip, typeOf(familyOf(ip))))
       ip = addressIn(hops.pop() as string)
     return ip
   }

@@ -47,7 +47,7 @@ export class Wired {
       family: 4,
       table: this.table,
       counts: this.counts,
-      answers: new Answers({ swarms, items, tokens, nearest, takesLocal: () => localPeers, now }),
+      answers: new Answers({ swarms, items, tokens, nearest, acceptsLocal: () => localPeers, now }),
       send: (packet, to) => {
         this.sent.push({ to, bytes: packet.length, message: plain(decode(Buffer.from(packet))) })
       },

@@ -104,7 +104,7 @@ class Prompt {
   readonly #words: readonly string[]
   /** Whether the session is interactive. Otherwise a script sends the lines. */
   readonly #isInteractive: boolean
-  /** Present while somebody types a line. */
+  /** Set while the user is typing a line. */
   #typing: Interface | undefined
 
   constructor(terminal: Terminal, words: readonly string[]) {

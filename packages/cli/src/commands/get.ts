@@ -36,7 +36,7 @@ export function addGet(program: Command, terminal: Terminal): void {
       })
       if (options.json) terminal.out(JSON.stringify({ ...reply.body, context: reply.context }))
       else if ('siblings' in reply.body)
-        terminal.out(showSiblings(reply, await uniting(options, key, reply.context)))
+        terminal.out(showSiblings(reply, await mergeAdvice(options, key, reply.context)))
       else terminal.out(showOne(reply))
     })
   example(
@@ -77,7 +77,7 @@ function showSiblings({ body }: Reply, advice: readonly string[]): string {
 }
 
 /** Advice on how to merge siblings. Putting a value over them would remove their code, if they have any. */
-async function uniting(options: ObjectOptions, key: string, context = ''): Promise<string[]> {
+async function mergeAdvice(options: ObjectOptions, key: string, context = ''): Promise<string[]> {
   const { body } = await askObject(options, key, { method: 'GET', path: '/inspect' })
   const versions = (body.versions as { kind: string; codeHash?: string }[]).filter(
     ({ kind }) => kind === 'value'

@@ -5,7 +5,7 @@ import { keysArgument } from '../arguments.ts'
 import { readExport } from '../exports/read.ts'
 import { example } from '../options.ts'
 import { printable } from '../print.ts'
-import { type Selection, type StoreOptions, storeObjects, withStoring } from '../store-objects.ts'
+import { type Selection, type StoreOptions, storeObjects, withStoreOptions } from '../store-objects.ts'
 import { isStream } from '../streams.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -22,7 +22,7 @@ export function addImport(program: Command, terminal: Terminal): void {
       await storeObjects(readExport(file, selection, warn), options, terminal)
     })
   example(
-    withStoring(command),
+    withStoreOptions(command),
     'halley import monday.jsonl',
     'halley import monday.jsonl greeting colour --if-absent',
     'gunzip < monday.jsonl.gz | halley import -'

@@ -46,16 +46,16 @@ function folderArgument(path: string): string {
 
 function show({ folder, files }: Scaffold): string {
   const name = basename(folder)
-  return `made ${near(folder)}\n${columns(files.map((file) => [file, ABOUT[file.replace(name, '')] ?? '']))}`
+  return `made ${shortPath(folder)}\n${columns(files.map((file) => [file, ABOUT[file.replace(name, '')] ?? '']))}`
 }
 
 function nextSteps({ folder }: Scaffold): string {
   const name = basename(folder)
-  return `try it:\n  cd ${near(folder)}\n  npx halley try ${name}.aso.ts --watch\n  npm test`
+  return `try it:\n  cd ${shortPath(folder)}\n  npx halley try ${name}.aso.ts --watch\n  npm test`
 }
 
 /** The path relative to the working directory, if it is below that. */
-function near(path: string): string {
+function shortPath(path: string): string {
   const way = relative('', path)
   return way.startsWith('..') ? path : way
 }

@@ -17,7 +17,7 @@ export interface Inspected {
   }[]
   readonly quorum: Quorum
   readonly spent: BudgetUsage
-  /** Of an ordered object. */
+  /** Only for an ordered object. */
   readonly revision?: number
   readonly coordinator: string
   /** `valueBytes` is absent at nodes of earlier versions. */

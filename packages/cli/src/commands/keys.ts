@@ -13,9 +13,9 @@ interface KeysCommand extends ObjectOptions {
 }
 
 /** Keys that are listed without --all. */
-const FIRST = 100
+const DEFAULT_COUNT = 100
 
-/** Most keys that a node lists in one answer. */
+/** The maximum number of keys that a node lists in one answer. */
 const PAGE = 1_000
 
 export function addKeys(program: Command, terminal: Terminal): void {
@@ -24,7 +24,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
     .description('List the objects that a node has copies of. Other nodes may have more.')
     .argument('[prefix]', 'list only keys that begin with this text')
     .option('--after <key>', 'list only keys after this one, in byte order', keyArgument)
-    .option('--all', `list all keys, not only the first ${FIRST}`)
+    .option('--all', `list all keys, not only the first ${DEFAULT_COUNT}`)
     .action(
       async (
         prefix = '',
@@ -33,8 +33,8 @@ export function addKeys(program: Command, terminal: Terminal): void {
         const unread: string[] = []
         let [listed, isComplete] = [0, true]
         const retries = new Retries({ ...target, json }, terminal)
-        for await (const page of resuming(
-          keyPages(retries, prefix, after, all ? undefined : FIRST, ordered)
+        for await (const page of withResumeHint(
+          keyPages(retries, prefix, after, all ? undefined : DEFAULT_COUNT, ordered)
         )) {
           if (listed === 0 && page.keys.length > 0 && !json) terminal.out(row('bytes', 'code', 'key'))
           for (const key of page.keys) terminal.out(json ? JSON.stringify(key) : show(key))
@@ -58,7 +58,7 @@ export function addKeys(program: Command, terminal: Terminal): void {
 }
 
 /** Adds to an error where the listing can be resumed. */
-async function* resuming(pages: AsyncIterable<KeysPage>): AsyncGenerator<KeysPage> {
+async function* withResumeHint(pages: AsyncIterable<KeysPage>): AsyncGenerator<KeysPage> {
   let after: string | undefined
   try {
     for await (const page of pages) {

@@ -75,7 +75,7 @@ export function addLabWatch(lab: Command, terminal: Terminal): void {
   )
 }
 
-/** What the object at the key has collected. Undefined: there is none. @throws CliError OBJECT_FOREIGN */
+/** What the object at the key has collected. Undefined if there is none. @throws CliError OBJECT_FOREIGN */
 async function periodsAt(
   retries: Retries,
   key: string

@@ -30,7 +30,7 @@ export function addRepair(program: Command, terminal: Terminal): void {
       const body = key === undefined ? { all: true } : { key }
       const reply = await ask(target, { method: 'POST', path: '/v1/repair', body })
       if (json) terminal.out(JSON.stringify(reply.body))
-      else terminal.out(key === undefined ? aboutAll(reply.body) : aboutKey(key, reply.body))
+      else terminal.out(key === undefined ? describeAll(reply.body) : describeKey(key, reply.body))
       if (wait) await untilRepaired(target, json === true, terminal)
     })
   example(withNode(command), 'halley repair greeting', 'halley repair --all --wait')
@@ -47,11 +47,11 @@ async function untilRepaired(target: Target, json: boolean, terminal: Terminal):
   }
 }
 
-function aboutAll({ exchanges }: Readonly<Record<string, unknown>>): string {
+function describeAll({ exchanges }: Readonly<Record<string, unknown>>): string {
   return `${plural(Number(exchanges), 'exchange is', 'exchanges are')} due now; halley status shows the progress`
 }
 
-function aboutKey(key: string, { homes, repaired, failed }: Readonly<Record<string, unknown>>): string {
+function describeKey(key: string, { homes, repaired, failed }: Readonly<Record<string, unknown>>): string {
   const failures = Number(failed) > 0 ? `; ${String(failed)} did not answer, or did not store the copy` : ''
   const lacked = Number(repaired) === 0 ? 'none lacked anything' : `${String(repaired)} lacked something`
   return `${key}: of ${String(homes)} homes ${lacked}${failures}`

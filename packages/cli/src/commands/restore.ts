@@ -11,7 +11,7 @@ import {
   type Selection,
   type StoreOptions,
   storeObjects,
-  withStoring
+  withStoreOptions
 } from '../store-objects.ts'
 import type { Terminal } from '../terminal.ts'
 import { hasDatabase, isUnfinished, markerOf } from './backup.ts'
@@ -26,7 +26,7 @@ export function addRestore(program: Command, terminal: Terminal): void {
       const folders = await copiesIn(folder)
       await storeObjects(readObjects(folders, { keys, ordered: options.ordered }), options, terminal)
     })
-  example(withStoring(command), 'halley restore monday', 'halley restore monday greeting colour')
+  example(withStoreOptions(command), 'halley restore monday', 'halley restore monday greeting colour')
 }
 
 /** The data folders in a backup. */

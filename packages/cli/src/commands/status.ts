@@ -11,12 +11,12 @@ interface Status {
   readonly id: string
   readonly addresses: readonly string[]
   readonly placement: string
-  /** Absent: the node runs the first release. */
+  /** Absent if the node runs the first release. */
   readonly cluster?: Cluster
-  /** Absent: the node runs an earlier version. */
+  /** Absent if the node runs an earlier version. */
   readonly reach?: Reach
   readonly quorum: { readonly n: number; readonly r: number; readonly w: number }
-  /** Absent: the node runs the first release. */
+  /** Absent if the node runs the first release. */
   readonly programs?: ProgramsView
   readonly peers: number
   readonly coordinates?: {
@@ -24,14 +24,14 @@ interface Status {
     readonly height: number
     readonly error: number
   }
-  /** Absent: the node runs an earlier version. */
+  /** Absent if the node runs an earlier version. */
   readonly warnings?: readonly string[]
   readonly records: number
   readonly uptimeMs: number
   readonly load: Readonly<Record<string, number>>
   readonly budgets: BudgetsView
   readonly counters: Readonly<Record<string, number>>
-  /** Absent: the node runs an earlier version. */
+  /** Absent if the node runs an earlier version. */
   readonly http?: { readonly allowed: number; readonly refused: number; readonly open: boolean }
 }
 
@@ -90,7 +90,7 @@ function show(
       `used ${percent((counters.shareMicros ?? 0) / 1_000 / Math.max(1, uptimeMs))} of a core since the start`
     ],
     ...showBudgets(budgets),
-    ...list('under way', 'nothing', load),
+    ...list('in flight', 'nothing', load),
     ...list('trouble', 'none', counters, (name) => TROUBLE.has(name)),
     ...list('counted', 'nothing yet', counters, (name) => !TROUBLE.has(name)),
     ['', `since the start; ${url}/metrics explains each name`]

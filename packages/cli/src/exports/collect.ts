@@ -24,9 +24,9 @@ export interface ExportTotals {
 export interface Checkpoint extends Omit<ExportTotals, 'objects'> {
   /** When the export began, by the node's clock. */
   readonly at: number
-  /** The next page. Absent: only the check is left. */
+  /** The next page. If absent, only the check is left. */
   readonly next?: string | undefined
-  /** The only kind of object that is exported. Absent: both. */
+  /** The only kind of object that is exported. Default: both. */
   readonly ordered?: boolean | undefined
 }
 
@@ -116,7 +116,7 @@ export class Collector {
     let skipped = 0
     for await (const { keys } of checkpoint.ordered ? [] : keyPages(this.#retries))
       for (const { key, writtenAt } of keys) {
-        // Without the limit, the check would chase busy clients for ever.
+        // Without the limit, the check would chase busy clients forever.
         const wasMissing = writtenAt <= at + CHECKED_BEYOND_MS && (await fetch(key))
         if (wasMissing && writtenAt < at - MAX_CLOCK_SKEW_MS) skipped++
       }

@@ -99,7 +99,7 @@ const RIGHTS = ['none', 'monitor', 'read', 'write', 'operate']
 
 /** What the node lets this page do. */
 export interface Access {
-  /** Undefined: the node wants a token, or does not know this one. */
+  /** Undefined if the node wants a token, or does not know this one. */
   readonly right: string | undefined
   /** This address serves only objects. The one of `--http-admin` serves the rest. */
   readonly isPublic: boolean

@@ -61,7 +61,7 @@ interface Draft {
 }
 
 /** The trial object after the events so far. Undefined means the initial data in its code. */
-interface Tried {
+interface TrialObject {
   readonly state?: string
   readonly local?: string
 }
@@ -71,7 +71,7 @@ export function Code({ access, chosen }: { readonly access: Access; readonly cho
   const [error, setError] = useState<ApiError>()
   const [checked, setChecked] = useState<TrialAnswer>()
   /** The initial trial object. It is replaced when other code is loaded. */
-  const [begin, setBegin] = useState<Tried>({})
+  const [begin, setBegin] = useState<TrialObject>({})
   const change = (next: Partial<Draft>) => setDraft((before) => ({ ...before, ...next }))
   useEffect(() => {
     sandbox.start()
@@ -173,7 +173,7 @@ function readDraft(): Draft {
 }
 
 /** The code of an object, and its state, if the token permits it. @throws ApiError */
-async function readObject(key: string, access: Access): Promise<{ readonly code: string } & Tried> {
+async function readObject(key: string, access: Access): Promise<{ readonly code: string } & TrialObject> {
   if (!may(access, 'operate'))
     return { code: (await ask('GET', objectPath(key, '/source'))).body.sources.at(-1).source }
   const object = await exportOf(key)
@@ -194,7 +194,7 @@ function Trials(props: {
   readonly ordered: boolean
   /** The result of loading the code. */
   readonly loaded: Json
-  readonly begin: Tried
+  readonly begin: TrialObject
   readonly onFailed: (error: TrialAnswer['error']) => void
 }) {
   const { code, ordered, loaded, begin, onFailed } = props

@@ -9,7 +9,7 @@ type Columns = Readonly<Record<string, readonly (number | null)[]>>
 
 const REFRESH_MS = 10_000
 
-interface Drawn {
+interface ChartSpec {
   readonly title: string
   readonly show: (figure: number) => string
   /** The legend label of each metric. */
@@ -21,7 +21,7 @@ const rate = (figure: number) => `${short(figure)} a second`
 const percent = (figure: number) => `${short(100 * figure)} %`
 const millis = (figure: number) => `${short(figure)} ms`
 
-const CHARTS: readonly Drawn[] = [
+const CHARTS: readonly ChartSpec[] = [
   { title: 'Requests for objects', show: rate, lines: { requests: 'all', failed: 'not served' } },
   { title: 'Time to the answer', show: millis, lines: { medianMs: 'half of them', slowMs: '99 %' } },
   { title: 'Runs of handlers', show: rate, lines: { runs: 'runs' } },
@@ -61,7 +61,7 @@ export function Figures() {
   )
 }
 
-function Chart({ drawn, columns }: { readonly drawn: Drawn; readonly columns: Columns }) {
+function Chart({ drawn, columns }: { readonly drawn: ChartSpec; readonly columns: Columns }) {
   const { title, show, lines } = drawn
   const place = useRef<HTMLDivElement>(null)
   const update = useRef<(columns: Columns) => void>(undefined)

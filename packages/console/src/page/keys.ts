@@ -1,4 +1,5 @@
-// The keys of both key spaces. Inside the page, as inside a node, an ordered key has a mark in front that no real key can have.
+// Tells the keys of ordered objects from those of always-writable ones. As inside a node, an ordered key has a prefix that no real key can
+// have.
 const MARK = '\u0001'
 
 export function keyIn(isOrderedSpace: boolean, key: string): string {

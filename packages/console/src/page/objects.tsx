@@ -1,4 +1,5 @@
-// The console's Objects section: the keys that the node has copies of, those of all ordered objects, and beside them the selected object (object.tsx).
+// The console's Objects section: the keys that the node has copies of, those of all ordered objects, and beside them the selected object
+// (object.tsx).
 import { useState } from 'preact/hooks'
 import { type Access, ask, may, NODE } from './api.ts'
 import { linkTo, useLoaded } from './hooks.ts'
@@ -124,7 +125,7 @@ function KeyList({ access, chosen }: { readonly access: Access; readonly chosen:
     [prefix, pages],
     REFRESH_MS
   )
-  // Loaded by itself, so that a group without a majority does not hold up the other keys.
+  // Loaded separately, so that a group without a majority does not hold up the other keys.
   const { former: ordered, error: orderedError } = useLoaded(
     () => listKeys(true, prefix, pages * PAGE),
     [prefix, pages],

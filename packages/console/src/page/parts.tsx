@@ -79,7 +79,7 @@ export function NodeName({ id, self }: { readonly id: string; readonly self?: st
 }
 
 /** Longer values are shown without colours, because so many elements would make the page slow. */
-const COLOURED = 60_000
+const MAX_HIGHLIGHTED_LENGTH = 60_000
 const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|\b(?:true|false|null)\b|-?\d[\d.eE+-]*/g
 
 /** A value as JSON. It is always rendered as text, never as markup. */
@@ -88,7 +88,7 @@ export function Value({ value }: { readonly value: unknown }) {
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: so that the keyboard can scroll it
     <pre class="value" tabIndex={0}>
-      {text.length > COLOURED ? text : coloured(text)}
+      {text.length > MAX_HIGHLIGHTED_LENGTH ? text : coloured(text)}
     </pre>
   )
 }

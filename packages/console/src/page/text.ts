@@ -1,7 +1,7 @@
 // Formats untrusted text from users and peers for display. Invisible characters and bidirectional overrides are escaped.
 import { wallMs } from '@halley/clock'
 
-/** Control characters, marks and overrides of the writing direction, and invisible characters that look like nothing. */
+/** Control characters, bidirectional marks and overrides, and zero-width characters. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what it looks for
 const HIDDEN = /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g
 
@@ -13,7 +13,7 @@ function escapeOne(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
-/** JSON, indented. It can be put again as it is. */
+/** Indented JSON that can be pasted into a put unchanged. */
 export function jsonText(value: unknown): string {
   return JSON.stringify(value, null, 2).replace(HIDDEN, (one) => (one === '\n' ? one : escapeOne(one)))
 }
@@ -66,7 +66,7 @@ export function relative(at: number): string {
   return ms > 0 ? `${duration(ms)} ago` : `in ${duration(-ms)}`
 }
 
-/** The lines that differ, without those at the beginning and end that both have. */
+/** A simple diff: the lines of each text that remain after the common prefix and suffix are removed. */
 export function changedLines(
   before: string,
   after: string

@@ -192,7 +192,7 @@ function changingGet(module: Module): Finding[] {
   const isWord = (node: Node, word: string) =>
     node.firstChild === null && syntax.text(node).replace(/['"]/g, '') === word
   if ([...descendants(syntax.root)].some((node) => isWord(node, 'watching'))) return []
-  // A deletion that gives the caller nothing does no harm if it is discarded.
+  // A deletion that gives the caller nothing is harmless if it is discarded.
   const deletes = (node: Node) =>
     node.name === 'CallExpression' &&
     syntax.text(node.firstChild) === 'comet.deleteSelf' &&

@@ -121,7 +121,7 @@ export class Session {
       if (id !== undefined && this.#inFlight.has(id))
         throw new ModelError(
           'REQUEST_INVALID',
-          `the request ${id} is still under way; give each one its own id`
+          `the request ${id} is still in flight; give each one its own id`
         )
       if (token !== undefined) this.#useToken(token)
       if (cancel !== undefined) this.#inFlight.get(cancel)?.cancel()
@@ -181,7 +181,7 @@ export class Session {
     if (!endpoint.isStopping()) {
       const allowed = GATEWAY_LIMITS.socketRequests
       if (this.#inFlight.size > allowed)
-        throw new HalleyError('BUSY', `${allowed} requests are under way on this connection`, { allowed })
+        throw new HalleyError('BUSY', `${allowed} requests are in flight on this connection`, { allowed })
       endpoint.connections.checkMemory(this.#connection)
       if (route === undefined) throw endpoint.routes.missing(method, path)
       const { right } = route.about

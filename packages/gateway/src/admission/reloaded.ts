@@ -86,13 +86,13 @@ async function createReader(code: Code, file: string): Promise<() => Promise<str
 }
 
 async function readText(code: Code, file: string): Promise<string> {
-  let why = 'it is not text'
+  let reasonOf = 'it is not text'
   try {
     const text = decodeText(await readFile(file))
     if (text !== undefined) return text
   } catch (error) {
     // `ENOENT: no such file or directory, open 'tokens'`
-    why = (error as Error).message.replace(/^\w+: (.*?), \w+(?: '.*')?$/s, '$1')
+    reasonOf = (error as Error).message.replace(/^\w+: (.*?), \w+(?: '.*')?$/s, '$1')
   }
-  throw new GatewayError(code, `cannot read ${file}: ${why}`, { file })
+  throw new GatewayError(code, `cannot read ${file}: ${reasonOf}`, { file })
 }

@@ -30,7 +30,7 @@ export class AddressBook {
     return this.#nodes
   }
 
-  /** The ports that this node last listened on. Undefined: none yet. */
+  /** The ports that this node last listened on. Undefined if there is none yet. */
   get ports(): number[] | undefined {
     const ports = this.#read(PORTS_KEY).filter((port) => typeof port === 'number')
     return ports.length === 0 ? undefined : ports

@@ -99,7 +99,7 @@ export function store(storage: Storage, id: number, change: Store): Promise<Inpu
   )
 }
 
-/** The copy on the disk after the change. Undefined: unknown. */
+/** The copy on the disk after the change. Undefined if unknown. */
 function copyAfter(before: Copy | undefined, { record, local, index, forgotten }: Store): Copy | undefined {
   const localAfter = local === undefined ? before?.local : local
   if (forgotten || localAfter === undefined) return undefined

@@ -43,19 +43,19 @@ export interface NodeFacts {
   readonly address: string
   /** Its network coordinate, if it is known. */
   readonly coordinates?: Coordinate | undefined
-  /** Whose code may address other keys. Absent: nobody's. */
+  /** The operators whose signed code may address other keys. Default: none. */
   readonly operators?: Operators | undefined
-  /** The addresses of other nodes. Absent: unknown. */
+  /** The addresses of other nodes. Absent if unknown. */
   readonly whereabouts?: (() => NodeAddresses) | undefined
-  /** Stores what handlers log. Absent: nothing is stored. */
+  /** Stores what handlers log. If absent, nothing is stored. */
   readonly logs?: Logs | undefined
-  /** The cache of gets. Absent: every handler runs. */
+  /** The cache of gets. If absent, every handler runs. */
   readonly recollections?: GetCache | undefined
 }
 
 /** The parts of a node that run handlers. */
 export interface Running {
-  /** Whose code may address other keys. Absent: nobody's. */
+  /** The operators whose signed code may address other keys. Default: none. */
   readonly operators?: Operators
   readonly sandbox: Sandbox
   readonly node: Node
@@ -174,7 +174,7 @@ function translateOutcome(
   }
   const translated = outcomeOf(outcome, invocation)
   if (willBeRerun(invocation, translated)) return translated
-  // Only an ordered object gets here with `local` withheld. The log is all that the author of a timer sees of this.
+  // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
   node.logs?.heard(key, event, outcome)

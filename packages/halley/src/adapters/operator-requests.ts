@@ -1,5 +1,5 @@
-// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node executes them, and its effects
-// resolve their promises here.
+// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node executes them, and its
+// effects resolve their promises here.
 import type { Failure } from '@halley/model'
 import type { Collected, Collection, CopyCount, Effect, GroupView, Input, Listing, Page } from '@halley/node'
 import { errorOf, HalleyError } from '../errors.ts'
@@ -18,7 +18,7 @@ interface Waiting<T> {
   reject(error: HalleyError): void
 }
 
-/** Requests by their numbers, each with the promise that waits for its answer. */
+/** Pending requests by id, each with the promise for its answer. */
 class Pending<T> {
   readonly #waiting = new Map<number, Waiting<T>>()
   #next = 1
@@ -80,7 +80,7 @@ export class OperatorRequests {
     return this.#exports.ask((id) => feed({ type: 'operator.collect', id, wanted }))
   }
 
-  /** How the groups of ordered objects stand; for `order.recover`, how they stood before. */
+  /** The state of the groups of ordered objects; for `order.recover`, their state before the recovery. */
   survey(
     type: 'order.survey' | 'order.recover',
     feed: (input: Input) => void

@@ -75,7 +75,7 @@ export async function waitForRingPeer({ membership }: Node): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, POLL_MS))
 }
 
-/** The ring as this node sees it, for objects with `n` copies. Undefined: the node has no ring. */
+/** The ring as this node sees it, for objects with `n` copies. Undefined if the node has no ring. */
 export function ringView(node: Node, self: string, n: number): RingView | undefined {
   const { membership } = node
   if (membership === undefined) return undefined

@@ -21,7 +21,7 @@ export class Copies {
   #counting: Promise<CopiesView> | undefined
   /** Recent counts of missing copies. */
   #seen: { readonly at: Millis; readonly missing: number }[] = []
-  /** The result of the last count. Undefined: there has been none yet. */
+  /** The result of the last count. Undefined if there has been none yet. */
   last: CopiesView | undefined
 
   constructor(requests: Pick<OperatorRequests, 'count'>, refusals: Refusals, feed: (input: Input) => void) {

@@ -39,13 +39,13 @@ export class DiskHealth {
   /** How often copies of objects were written or removed. */
   copiesWritten = 0
 
-  /** @param folder the database's folder. Undefined: it is in memory */
+  /** @param folder the database's folder. Undefined if it is in memory */
   constructor(folder: string | undefined, timings: Timings) {
     this.#folder = folder
     this.#timings = timings
   }
 
-  /** The size of the database, and the free space on its disk. Undefined: it is in memory. */
+  /** The size of the database, and the free space on its disk. Undefined if it is in memory. */
   get space(): DiskView | undefined {
     const folder = this.#folder
     if (folder === undefined) return undefined

@@ -18,7 +18,7 @@ export interface LogEvent {
   readonly message: string
   /** Why it happened, if that is known. */
   readonly cause?: string
-  /** What the operator can do. Absent: nothing. */
+  /** What the operator can do. Default: nothing. */
   readonly remedy?: string
   /** The names and numbers in the message, for programs. */
   readonly details?: Readonly<Record<string, unknown>>
@@ -49,7 +49,7 @@ export interface Snapshot {
 
 export interface SeenPeer {
   readonly id: string
-  /** Undefined: there is no connection, and nobody has needed one so far. */
+  /** Undefined if there is no connection, and nobody has needed one so far. */
   readonly up: boolean | undefined
   readonly connected: boolean
 }
@@ -64,9 +64,9 @@ const CALM_MS = 5_000
 /** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
 const REPAIR_THRESHOLD = 10
 
-/** Most ids in a message. */
+/** The maximum number of ids in a message. */
 const MAX_NAMED = 3
-/** Most peers that are remembered. */
+/** The maximum number of peers that are remembered. */
 const PEERS = 4_096
 
 const FAILED_REQUESTS = [
@@ -92,7 +92,7 @@ export class EventMonitor {
   readonly #log: (event: UntimedEvent) => void
   readonly #peers = new Map<string, DebouncedCondition>()
   readonly #conditions = new Map<string, DebouncedCondition>()
-  /** The warnings that hold at present, by the names of their conditions. */
+  /** The warnings that hold now, by the names of their conditions. */
   readonly #warnings = new Map<string, string>()
   /** The counters at the last check, and their values when each condition began. */
   #counters: Snapshot['counters'] | undefined
@@ -374,7 +374,7 @@ export function quorumShortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quor
   return `reads and writes need ${need} nodes, and ${up} ${up === 1 ? 'is' : 'are'} up`
 }
 
-/** Why no quorum could be reached any more with one node less, if so. */
+/** The reason why no quorum could be reached any more with one node less, or undefined. */
 export function quorumShortageWithoutOne({
   peers,
   quorum

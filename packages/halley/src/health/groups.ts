@@ -6,11 +6,11 @@ export interface GroupsVerdict {
   readonly summary: string
   /** What is wrong now, if anything. */
   readonly warning: string | undefined
-  /** Why no further node may be stopped, if so. */
+  /** The reason why no further node may be stopped, or undefined. */
   readonly beforeStop: string | undefined
 }
 
-/** Most nodes in a sentence. */
+/** The maximum number of nodes in a sentence. */
 const MAX_NAMED = 3
 
 /** @param isDown this node may have noticed a stop sooner than a group's leader */

@@ -1,4 +1,5 @@
-// Health checks of a running node. They run every two seconds for the log (event-monitor.ts), and whenever a load balancer or an operator asks.
+// Health checks of a running node. They run every two seconds for the log (event-monitor.ts), and whenever a load balancer or an operator
+// asks.
 import { setTimeout } from 'node:timers/promises'
 import { every, wallMs } from '@halley/clock'
 import type { Millis, Quorum } from '@halley/model'
@@ -23,11 +24,14 @@ import { Refusals } from './refusals.ts'
 
 const CHECK_MS = 2_000
 
-/** A load balancer that has asked in the last minute will ask again, and needs a few answers to believe that the node is about to stop. */
+/**
+ * A load balancer that has asked in the last minute will ask again, and needs several failed checks before it takes the node out of
+ * rotation.
+ */
 const ASKED_MS = 60_000
 const DRAIN_MS = 10_000
 
-/** Most keys in a warning. */
+/** The maximum number of keys in a warning. */
 const MAX_NAMED = 3
 
 interface MonitoredNode {
@@ -36,7 +40,7 @@ interface MonitoredNode {
   readonly counters: Counters
   readonly quorum: Quorum
   readonly copies: Copies
-  /** Asks how the groups of ordered objects stand. */
+  /** Fetches the state of the Raft groups of ordered objects. */
   readonly groups: () => Promise<readonly GroupView[]>
 }
 

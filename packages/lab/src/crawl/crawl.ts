@@ -32,9 +32,9 @@ export interface Walker extends AsyncDisposable {
 }
 
 export interface CrawlOptions {
-  /** The most nodes visited per second. */
+  /** The maximum number of nodes visited per second. */
   readonly rate: number
-  /** The most nodes visited in total. */
+  /** The maximum number of nodes visited in total. */
   readonly limit: number
   /** Ends the crawl early. What was found until then is reported. */
   readonly stopEarly: AbortSignal

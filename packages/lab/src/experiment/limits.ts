@@ -11,15 +11,15 @@ export interface Unsupported {
   readonly text: string
 }
 
-interface Program {
+interface RunnerSupport {
   /** Why it supports no other fields. */
   readonly why: string
   /** The supported fields, or groups of fields, with their possible values. An empty list allows any value. */
-  readonly follows: Readonly<Record<string, readonly string[]>>
+  readonly supports: Readonly<Record<string, readonly string[]>>
 }
 
 /** Hints for some fields that whole nodes do not support. */
-const INSTEAD: Readonly<Record<string, string>> = {
+const ALTERNATIVES: Readonly<Record<string, string>> = {
   bandwidth: 'connections on this machine have no limit',
   'overlay.replicas': 'quorum.n says how many copies an object has',
   'observe.': 'an object whose program looks around can observe (examples/lifetimes)',
@@ -46,9 +46,9 @@ const WORK = Object.fromEntries(
   ['every', 'rate', 'lookups', 'timeout', 'failed'].map((name) => [`workload.${name}`, []])
 )
 
-const HALLEY: Program = {
+const HALLEY: RunnerSupport = {
   why: 'whole nodes run Halley, which decides this itself',
-  follows: {
+  supports: {
     ...ALWAYS,
     ...WORK,
     ...{ bandwidth: [], program: [], quorum: [] },
@@ -60,16 +60,16 @@ const HALLEY: Program = {
   }
 }
 
-const REAL_HALLEY: Program = {
+const REAL_HALLEY: RunnerSupport = {
   why: 'real nodes run Halley, which decides this itself',
-  follows: Object.fromEntries(
-    Object.entries(HALLEY.follows).filter(([path]) => !/^(?:bandwidth|overlay\.[kat])/.test(path))
+  supports: Object.fromEntries(
+    Object.entries(HALLEY.supports).filter(([path]) => !/^(?:bandwidth|overlay\.[kat])/.test(path))
   )
 }
 
-const REAL_KAD_DHT: Program = {
+const REAL_KAD_DHT: RunnerSupport = {
   why: 'the real nodes run the kad-dht of js-libp2p',
-  follows: {
+  supports: {
     ...ALWAYS,
     ...WORK,
     ...{ nat: [], 'workload.targets': [], 'workload.success': [] },
@@ -95,21 +95,21 @@ const REAL_KAD_DHT: Program = {
 /** @param written the fields that the file sets */
 export function findUnsupported(settings: Settings, on: Place, written: ReadonlySet<string>): Unsupported[] {
   const { depth, nodes, overlay, quorum, phases, program } = settings
-  const isWithout = phases.some(({ workload }) => workload.objects === 0)
-  const idle = ['workload.popularity', 'cache.at'].filter((path) => isWithout && written.has(path))
+  const hasNoObjects = phases.some(({ workload }) => workload.objects === 0)
+  const idle = ['workload.popularity', 'cache.at'].filter((path) => hasNoObjects && written.has(path))
   if (depth === 'overlay' && on === 'sim')
     return idle.map((path) => ({ path, text: `${path} is about objects: write workload.objects as well` }))
-  const { why, follows } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
+  const { why, supports } = on === 'sim' ? HALLEY : depth === 'nodes' ? REAL_HALLEY : REAL_KAD_DHT
   const where = on === 'sim' ? `depth: ${depth}` : `--on ${on}`
   const found = [...written].flatMap((path): Unsupported[] => {
-    const group = Object.keys(follows).find((one) => path === one || path.startsWith(`${one}.`))
+    const group = Object.keys(supports).find((one) => path === one || path.startsWith(`${one}.`))
     const value = valueAt(settings, path)
-    const possible = group === undefined ? undefined : follows[group]
+    const possible = group === undefined ? undefined : supports[group]
     if (possible?.length === 0 || possible?.includes(String(value))) return []
     const instead = possible === undefined ? '' : `; possible: ${possible.join(', ')}`
     const what = possible === undefined ? path : `${path}: ${value}`
     const reason =
-      Object.entries(depth === 'nodes' ? INSTEAD : {}).find(([one]) => path.startsWith(one))?.[1] ?? why
+      Object.entries(depth === 'nodes' ? ALTERNATIVES : {}).find(([one]) => path.startsWith(one))?.[1] ?? why
     return [{ path, text: `${what} is not possible with ${where}: ${reason}${instead}` }]
   })
   const refuse = (path: string, text: string): unknown => found.push({ path, text })
@@ -125,7 +125,7 @@ export function findUnsupported(settings: Settings, on: Place, written: Readonly
     )
   if (program !== undefined && phases.some(({ workload }) => workload.size > MAX_STATE_BYTES))
     refuse('workload.size', 'workload.size: an object with a program has at most 100 kB')
-  if (depth === 'nodes' && isWithout)
+  if (depth === 'nodes' && hasNoObjects)
     refuse(
       written.has('workload.objects') ? 'workload.objects' : 'depth',
       'whole nodes are asked for objects: write how many there are, such as workload.objects: 100'

@@ -109,7 +109,7 @@ function exact(value: number): number {
   return Number(value.toPrecision(15))
 }
 
-/** `1 h`, in the largest unit that gives a whole number. */
+/** `1 h`, in the largest unit that gives an integer. */
 export function showTime(ms: number): string {
   const unit = ['h', 'min', 's'].find((one) => ms !== 0 && ms % (TIMES[one] as number) === 0) ?? 'ms'
   return ms === 0 ? '0' : `${ms / (TIMES[unit] as number)} ${unit}`

@@ -17,7 +17,7 @@ import { joined } from './words.ts'
 export interface Field<T> {
   /** One sentence for the manual. */
   readonly text: string
-  /** The allowed values, for error messages: `a whole number from 1 to 1000`. */
+  /** The allowed values, for error messages: `an integer from 1 to 1000`. */
   readonly allowed: string
   read(written: string): Outcome<T>
   /** A value as it is written in a file. */
@@ -92,7 +92,7 @@ function count<T extends number | undefined>(
   return quantity(readCount, 'a whole number')(value, [low, high, `from ${low} to ${high}`], text, more)
 }
 
-/** Several whole numbers. */
+/** Several integers. */
 function counts(text: string, more?: More<readonly number[]>): Field<readonly number[]> {
   const read = (written: string): Outcome<readonly number[]> => {
     const value = written.split('/').map(Number)

@@ -15,7 +15,7 @@ export interface Distances {
   delayMs(from: string, to: string): number
   /** The node's incarnation, which changes each time it rejoins. Undefined while it is offline. */
   incarnationOf(node: string): number | undefined
-  /** The node that listens on a port. Undefined: it is not known yet. */
+  /** The node that listens on a port. Undefined if it is not known yet. */
   at(port: number): string | undefined
   /** Whether others can dial the node. */
   isOpen(node: string): boolean

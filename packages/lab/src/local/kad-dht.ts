@@ -19,7 +19,7 @@ const CONNECTIONS = 10_000
 /** The ping interval of idle connections. libp2p's default of 10 s would use most of the machine's CPU. */
 const TEST_EVERY_MS = 60_000
 /** kad-dht holds back queries until its first self-query has run. Queries with this option start at once. */
-const AT_ONCE = { isSelfQuery: true }
+const START_IMMEDIATELY = { isSelfQuery: true }
 /** The longest delay that a timer supports. */
 const NEVER_MS = 2 ** 31 - 1
 const JOIN_TIMEOUT_MS = 60_000
@@ -98,7 +98,7 @@ export async function startKadDht(
   const lookUp = (key: Uint8Array, until: readonly string[], signal: AbortSignal): Promise<Outcome> => {
     const isEnough = (event: QueryEvent): boolean =>
       event.name === 'PEER_RESPONSE' && until.includes(event.from.toString())
-    return follow(dht, key, dht.getClosestPeers(key, { ...AT_ONCE, signal }), isEnough, signal)
+    return follow(dht, key, dht.getClosestPeers(key, { ...START_IMMEDIATELY, signal }), isEnough, signal)
   }
   const refreshTable = async (): Promise<void> => {
     await lookUp(libp2p.peerId.toMultihash().bytes, [], AbortSignal.timeout(JOIN_TIMEOUT_MS))
@@ -124,7 +124,13 @@ export async function startKadDht(
       const key = Buffer.from(request.key)
       if (request.kind === 'put') return store(dht, key, new Uint8Array(request.bytes), signal)
       const isEnough = ({ name }: QueryEvent): boolean => request.isForOne === true && name === 'VALUE'
-      return follow(dht, key, contentFetching.getMany(key, { ...AT_ONCE, signal }), isEnough, signal)
+      return follow(
+        dht,
+        key,
+        contentFetching.getMany(key, { ...START_IMMEDIATELY, signal }),
+        isEnough,
+        signal
+      )
     },
     refreshTable,
     contacts: () => [...routingTable.kb.toIterable()].map(({ peerId }) => peerId.toString()),
@@ -136,7 +142,7 @@ export async function startKadDht(
 async function store(dht: KadDHT, key: Uint8Array, value: Uint8Array, signal: AbortSignal): Promise<Outcome> {
   const began = steadyMs()
   const holders: string[] = []
-  for await (const event of dht.put(key, value, { ...AT_ONCE, signal }))
+  for await (const event of dht.put(key, value, { ...START_IMMEDIATELY, signal }))
     if (event.name === 'PEER_RESPONSE' && event.messageName === 'PUT_VALUE')
       holders.push(event.from.toString())
   return { ms: steadyMs() - began, holders }

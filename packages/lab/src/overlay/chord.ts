@@ -9,7 +9,7 @@ import type { RoundTripTo, Tables } from './tables.ts'
 
 const NONE: readonly number[] = []
 /** With proximity routing, a finger is the lowest-latency node among this many after its start. */
-const CHOICE = 16
+const PROXIMITY_CANDIDATES = 16
 
 export class ChordTables implements Tables {
   readonly #own: number[] = []
@@ -70,7 +70,7 @@ export class ChordTables implements Tables {
     return BITS - 1 - Math.floor(Math.log2(Math.max(1, before(position, this.#own[node] as number))))
   }
 
-  meet(): number {
+  noteContact(): number {
     return -1
   }
 
@@ -93,7 +93,7 @@ export class ChordTables implements Tables {
     this.#fingers[node] = this.#spans.map((span, finger) => {
       const first = firstFrom(all.list, all.size, (own + span) % SPACE)
       const some = Array.from(
-        { length: Math.min(CHOICE, all.size) },
+        { length: Math.min(PROXIMITY_CANDIDATES, all.size) },
         (_, at) => all.list[(first + at) % all.size] as number
       )
       return this.#choose(node, finger, some)
@@ -117,7 +117,9 @@ export class ChordTables implements Tables {
     if (predecessor >= 0 && !isThere(predecessor)) this.#predecessors[node] = -1
   }
 
-  /** Chord's stabilize: the node adopts its successor's list. @param isNotified whether the successor may adopt the node as its predecessor */
+  /**
+   * Chord's stabilize: the node adopts its successor's list. @param isNotified whether the successor may adopt the node as its predecessor
+   */
   stabilize(node: number, successor: number, isNotified: boolean): void {
     const own = this.#own[node] as number
     const position = this.#own[successor] as number
@@ -152,7 +154,11 @@ export class ChordTables implements Tables {
   setFinger(node: number, finger: number, predecessor: number): void {
     const fingers = this.#fingers[node] as number[]
     while (fingers.length <= finger) fingers.push(-1)
-    fingers[finger] = this.#choose(node, finger, (this.#successors[predecessor] as number[]).slice(0, CHOICE))
+    fingers[finger] = this.#choose(
+      node,
+      finger,
+      (this.#successors[predecessor] as number[]).slice(0, PROXIMITY_CANDIDATES)
+    )
     this.#list(node)
   }
 
@@ -214,7 +220,7 @@ export class RingTables implements Tables {
     return 0
   }
 
-  meet(): number {
+  noteContact(): number {
     return -1
   }
 }

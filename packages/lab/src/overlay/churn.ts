@@ -25,7 +25,7 @@ export function createSessions({ rate, sessions }: Settings['churn'], nodes: num
   })
 }
 
-/** Undefined: the distribution is `none`. */
+/** Undefined if the distribution is `none`. */
 export function createDraw({ distribution, mean, median, scale, shape = 1 }: Distribution): Draw | undefined {
   /** The scale that gives the requested mean or median. The arguments are the mean and median at scale 1. */
   const scaled = (meanOfOne: number, medianOfOne: number): number =>

@@ -895,10 +895,10 @@ export class Simulation {
       if (this.#isOnline[lookup.from]) this.#takeAnswer(lookup, request, size)
       else this.#end(lookup)
     }
-    if (nat.listed || !this.#isHidden[from]) this.#meet(to, this.#positions[from] as number)
+    if (nat.listed || !this.#isHidden[from]) this.#noteContact(to, this.#positions[from] as number)
     if (this.#isOnline[from]) {
       this.#estimates?.learn(from, to, request.trip)
-      this.#meet(from, position)
+      this.#noteContact(from, position)
     }
     if (path === NEWS) this.#takeNews(from, to)
     if (path === REPAIR) this.#takeContacts(from, to, request.newcomer, ALTERNATIVES)
@@ -947,7 +947,7 @@ export class Simulation {
       if (away < best) nearer++
     }
     this.#recordStep(lookup, to, now - sentAt, size, nearer)
-    if (overlay.learn === 'heard') for (const named of found.slice(0, size)) this.#meet(from, named)
+    if (overlay.learn === 'heard') for (const named of found.slice(0, size)) this.#noteContact(from, named)
     if (this.#isAdverse[to] && this.#settings.adversaries.answer === 'forged') this.#endPath(lookup, path)
     else if (lookup.hops >= 0 && this.#endsWhenReached(lookup)) this.#end(lookup)
     else if (now - lookup.startedAt > this.#phase.workload.timeout) this.#end(lookup)
@@ -966,7 +966,7 @@ export class Simulation {
     if (!this.#isFrozen) {
       const isGone = this.#tables.failed(from, position)
       if (isGone && this.#metric === 'number') this.#repair(from, position)
-      if (where === PING) this.#tables.meet(from, newcomer, this.#queue.now)
+      if (where === PING) this.#tables.noteContact(from, newcomer, this.#queue.now)
     }
     if (where === NEWS) this.#askNeighbour(from)
     if (lookup === undefined || !lookup.isRunning || lookup.generation !== generation) return
@@ -999,9 +999,9 @@ export class Simulation {
     })
   }
 
-  #meet(node: number, position: number): void {
+  #noteContact(node: number, position: number): void {
     if (this.#isFrozen) return
-    const silent = this.#tables.meet(node, position, this.#queue.now)
+    const silent = this.#tables.noteContact(node, position, this.#queue.now)
     if (silent >= 0) this.#ask(undefined, PING, 0, node, silent, position)
   }
 
@@ -1261,7 +1261,8 @@ export class Simulation {
     const near = this.#found.slice(0, this.#tables.nearest(other, position, count, this.#found))
     this.#received[node] = (this.#received[node] as number) + near.length * messages.contact
     this.#sent[other] = (this.#sent[other] as number) + near.length * messages.contact
-    for (const contact of near) if (this.#isOnline[this.#directory.find(contact)]) this.#meet(node, contact)
+    for (const contact of near)
+      if (this.#isOnline[this.#directory.find(contact)]) this.#noteContact(node, contact)
   }
 
   #takeNews(node: number, neighbour: number): void {

@@ -16,7 +16,7 @@ export interface Tables {
   /** The contacts through which a node routes towards a key, unordered. */
   nearest(node: number, key: number, count: number, found: Int32Array): number
   /** Records a message from another node. Returns the position of a contact to ping, or -1. */
-  meet(node: number, position: number, now: number): number
+  noteContact(node: number, position: number, now: number): number
   /** Records a timeout. Returns whether the contact was evicted. */
   failed(node: number, position: number): boolean
   /** Whether a node is a contact of another one. */
@@ -31,7 +31,7 @@ export interface Tables {
 /** A contact that has been silent this long is pinged, and may then be replaced. This is kad-dht's threshold. */
 const SILENT_MS = 600_000
 /** With proximity selection, a bucket chooses from at least this many candidates. */
-const CHOICE = 32
+const PROXIMITY_CANDIDATES = 32
 const NOBODY = new Int32Array(0)
 
 export type RoundTripTo = (node: number, position: number) => number
@@ -104,7 +104,7 @@ export class XorTables implements Tables {
     return Math.floor(sharedBits(this.#own[node] as number, position) / this.#b)
   }
 
-  meet(node: number, position: number, now: number): number {
+  noteContact(node: number, position: number, now: number): number {
     const own = this.#own[node] as number
     if (position === own) return -1
     const list = this.#lists[node] as Int32Array
@@ -119,10 +119,10 @@ export class XorTables implements Tables {
     const length = this.#prefixOf(own, position)
     const shift = BITS - length
     const first = firstFrom(list, size, (position >>> shift) << shift)
-    const last = first + this.#roomOf(length) - 1
+    const last = first + this.#capacityOf(length) - 1
     const isFull = last < size && (list[last] as number) >>> shift === position >>> shift
     if (isFull && !this.#isSibling(list, size, own, position)) {
-      const loser = this.#loser(node, list, first, last, position)
+      const loser = this.#evictable(node, list, first, last, position)
       if (loser < 0) return -1
       if (this.#replacement === 'ping' && this.#roundTrip === undefined)
         return now / 1_000 - ((heard as Int32Array)[loser] as number) > SILENT_MS / 1_000
@@ -155,7 +155,7 @@ export class XorTables implements Tables {
     const chosen: number[] = []
     const take = (prefix: number, bits: number): void => {
       const shift = BITS - bits
-      const room = this.#roomOf(bits)
+      const room = this.#capacityOf(bits)
       const from = firstFrom(all.list, all.size, prefix << shift)
       const to = firstFrom(all.list, all.size, (prefix + 1) * 2 ** shift)
       if (kind === 'hypercube') {
@@ -217,7 +217,7 @@ export class XorTables implements Tables {
     chosen: number[]
   ): void {
     const some: number[] = []
-    choose(list, from, to, Math.max(CHOICE, 5 * room), prng, some)
+    choose(list, from, to, Math.max(PROXIMITY_CANDIDATES, 5 * room), prng, some)
     const near = some.map((position) => ({ position, ms: this.#roundTrip?.(node, position) ?? 0 }))
     // The sort is stable, so ties keep the order in which they were drawn.
     near.sort((a, b) => (a.ms < b.ms ? -1 : a.ms > b.ms ? 1 : 0))
@@ -225,7 +225,7 @@ export class XorTables implements Tables {
   }
 
   /** How many contacts a bucket holds. @param length of the prefix that they share */
-  #roomOf(length: number): number {
+  #capacityOf(length: number): number {
     return this.#first[Math.ceil(length / this.#b) - 1] ?? this.#k
   }
 
@@ -266,7 +266,7 @@ export class XorTables implements Tables {
   }
 
   /** The contact in the full bucket [first, last] that a new one may replace, or -1. */
-  #loser(node: number, list: Int32Array, first: number, last: number, position: number): number {
+  #evictable(node: number, list: Int32Array, first: number, last: number, position: number): number {
     if (this.#roundTrip !== undefined) {
       let [farthest, max] = [-1, this.#roundTrip(node, position)]
       for (let at = first; at <= last; at++) {

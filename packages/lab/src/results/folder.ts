@@ -162,7 +162,7 @@ function filesOf(settings: Settings): string[] {
   return found
 }
 
-/** A marker file in `runs`. A folder without it may not be ours, so nothing in it is replaced. */
+/** A marker file in `runs`. A folder without it might not be ours, so nothing in it is replaced. */
 const MARK = 'README.txt'
 const MARK_TEXT = `The runs of an experiment. With them, "halley lab run" resumes after an interruption, and extends the results.\n`
 

@@ -11,7 +11,7 @@ import { deviation, mean, quantile } from './statistics.ts'
 interface Quantity<Row, More = never> {
   readonly unit: 'ms' | 'bytes' | 'bytes/s' | '/s' | '%' | ''
   readonly text: string
-  /** Undefined: the row does not count. */
+  /** Undefined if the row does not count. */
   of(row: Row): number | More | undefined
 }
 
@@ -224,9 +224,9 @@ export interface Curves {
   readonly load: readonly number[]
   /** The share of lookups with 0 hops, 1 hop, and so on. */
   readonly hops: readonly number[]
-  /** The share of stale entries by bucket. Null: no node has entries in that bucket. */
+  /** The share of stale entries by bucket. Null if no node has entries in that bucket. */
   readonly stale: readonly (number | null)[]
-  /** The share of successful lookups in each of 30 equal parts of the run. Null: there were none. */
+  /** The share of successful lookups in each of 30 equal parts of the run. Null if there were none. */
   readonly success: readonly (number | null)[]
   readonly lastedMs: number
 }

@@ -54,7 +54,7 @@ export class Progress {
   }
 }
 
-/** About how many lookups a run simulates, those that refresh routing tables included, and a share for each node that is set up. */
+/** A run's estimated work: its lookups, including routing table refreshes, plus a setup cost for each node. */
 export function sizeOf({ nodes, phases, overlay, churn }: Settings): number {
   const isMoving =
     churn.sessions.distribution !== 'none' || churn.rate !== undefined || churn.trace !== undefined

@@ -21,7 +21,7 @@ export interface Scene {
 }
 
 /** The lookups shown are chosen from this many at the start of a run. */
-const HEARD = 200
+const SAMPLED_LOOKUPS = 200
 const MAX_STEPS = 100
 const MAX_NODES = 250
 
@@ -33,7 +33,7 @@ export class LookupSampler {
 
   /** Whether later lookups are of no interest. */
   get isOver(): boolean {
-    return this.#rows.length >= HEARD
+    return this.#rows.length >= SAMPLED_LOOKUPS
   }
 
   step(step: StepRow): void {

@@ -101,7 +101,7 @@ function results(variants: readonly Variant[], columns: readonly string[]): stri
   )
 }
 
-/** Each variant against the first one, with the same seeds. */
+/** Compares each variant with the first one, pairing runs with the same seed. */
 function differences([first, ...others]: readonly Variant[], columns: readonly string[]): string {
   if (first === undefined || others.length === 0 || first.results.length < 2) return ''
   const cells = others.map((variant) =>

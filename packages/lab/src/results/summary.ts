@@ -48,7 +48,7 @@ export function metricsOf(results: readonly Pick<Result, 'metrics'>[]): string[]
   return [...new Set(results.flatMap(({ metrics }) => Object.keys(metrics)))]
 }
 
-/** The mean over the seeds that have the metric. Undefined: none has it. */
+/** The mean over the seeds that have the metric. Undefined if none has it. */
 export function estimateOf(
   { results }: { readonly results: readonly Pick<Result, 'metrics'>[] },
   metric: string

@@ -38,7 +38,7 @@ export interface RoundTripsInit {
   readonly send: (to: NodeId, message: Message) => void
 }
 
-/** Most peers that are measured. Others that connect are not. */
+/** The maximum number of peers that are measured. Others that connect are not. */
 const PEERS = 128
 
 /** Half of the pings go to the nearest quarter of these peers, but to no more than this many. */

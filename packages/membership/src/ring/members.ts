@@ -23,7 +23,7 @@ export class Members {
   readonly #groups: Map<NodeId, Member>[] = Array.from({ length: GOSSIP_GROUPS }, () => new Map())
   readonly #digest = new Uint8Array(GOSSIP_DIGEST_BYTES)
 
-  /** Merges a record. Returns false if it says nothing new, or if there is no room for another member. */
+  /** Merges a record. Returns false if it is not newer than the known one, or if the member limit is reached. */
   merge(member: Member): boolean {
     const known = this.#members.get(member.id)
     if (known === undefined && this.#members.size >= MEMBERS) return false

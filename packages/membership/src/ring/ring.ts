@@ -48,7 +48,7 @@ export class Ring implements Ranges {
   #bidders: readonly Bidder[] = []
   #zones: readonly (string | undefined)[] = []
   /** The members that the ring was made of, as text. */
-  #made = '[]'
+  #fingerprint = '[]'
   #lists = new Map<number, readonly NodeId[]>()
   #ranges = new Map<number, readonly Range[]>()
   #shares = new Map<number, ReadonlyMap<NodeId, Share>>()
@@ -63,9 +63,9 @@ export class Ring implements Ranges {
   /** Builds the ring from these members. Returns whether it has changed. */
   make(members: readonly RingMember[]): boolean {
     const sorted = [...members].sort((a, b) => (a.id < b.id ? -1 : 1))
-    const made = JSON.stringify(sorted.map(({ id, weight, zone }) => [id, weight, zone ?? null]))
-    if (made === this.#made) return false
-    this.#made = made
+    const fingerprint = JSON.stringify(sorted.map(({ id, weight, zone }) => [id, weight, zone ?? null]))
+    if (fingerprint === this.#fingerprint) return false
+    this.#fingerprint = fingerprint
     const zones = [...new Set(sorted.map(({ zone }) => zone))]
     this.#zones = zones
     this.#bidders = sorted.map(({ id, weight, zone }) => ({

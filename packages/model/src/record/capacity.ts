@@ -18,7 +18,7 @@ export function mergeToFit(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   return isOld || recordOverflow(both) === undefined ? both : a
 }
 
-/** The most bytes that a sibling can take when it is encoded. */
+/** The maximum number of bytes that a sibling can take when it is encoded. */
 export function siblingBytes({ code, state, timers = [], owner = '' }: Content): number {
   const names = code?.handlers.reduce((sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD, 0) ?? 0
   const source =

@@ -1,7 +1,7 @@
 // A timer of an object: when its handler onTimer runs next. Timers belong to a version, like its state, and are replicated and superseded
 // with it. Each run of onTimer is called a tick.
 //
-// Spreading (jitter). The first tick of a repeating timer is delayed, by up to a tenth of its interval and at most SPREAD_MS. The key of
+// Jitter. The first tick of a repeating timer is delayed, by up to a tenth of its interval and at most SPREAD_MS. The key of
 // the object and the name of the timer decide how much. So objects that were put at the same time do not tick at the same time. A timer
 // that runs at every replica is delayed once more, depending on the node, so that the replicas do not tick at the same time either.
 //
@@ -39,7 +39,7 @@ export interface Tick {
   readonly on: TimerPlace
 }
 
-/** The longest delay by spreading, in milliseconds. */
+/** The maximum jitter, in milliseconds. */
 const SPREAD_MS = 30_000
 
 /** The deterministic jitter of `name`, for an interval of `everyMs`. */

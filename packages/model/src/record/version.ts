@@ -12,7 +12,7 @@
 // lacks the sibling, then the sibling was superseded.
 //
 // Counting. No dot may be used twice. So an actor must know all its earlier events on a key before it writes again. A disk that crashes or
-// refuses a write may lose events of which other nodes have heard, so the database continues under a new name after either.
+// refuses a write may lose events that other nodes have already received, so the database continues under a new name after either.
 //
 // Epochs. An actor forgets its events if its copy of the key is dropped, or if its entry is pruned from the vector (pruning.ts). It must
 // not continue under the same name then. With a counter that was used before, a new version would be taken for an old one. With a higher

@@ -5,7 +5,7 @@ import { hashBits } from '../positions.ts'
 import { siblingBytes } from '../record/capacity.ts'
 import type { ObjectRecord } from '../record/record.ts'
 
-/** The mark of an owner: a whole number below 2^53. */
+/** The mark of an owner: an integer below 2^53. */
 export type OwnerMark = number
 
 export interface OwnerBytes {

@@ -1,4 +1,4 @@
-// A fast encoder and decoder for common values. Common values are bytes, and small values made of ASCII text, whole numbers, booleans,
+// A fast encoder and decoder for common values. Common values are bytes, and small values made of ASCII text, integers, booleans,
 // null, arrays and objects. Most states, payloads and replies are of this kind. An object with two properties takes 0.2 µs each way; the
 // general encoder needs 2.6 µs for it, and the general decoder 0.8 µs.
 //
@@ -11,7 +11,7 @@ const [FALSE, TRUE, NULL] = [0xf4, 0xf5, 0xf6]
 /** The longest encoded form of a small value, in bytes. */
 const MAX_BYTES = 1_024
 
-/** The most items of an array, properties of an object, and levels of nesting in a small value. */
+/** The maximum number of items of an array, properties of an object, and levels of nesting in a small value. */
 const MAX_ITEMS = 23
 const MAX_LEVELS = 8
 
@@ -93,7 +93,7 @@ function writeHead(major: number, argument: number): boolean {
   return true
 }
 
-/** Writes the last 32 bits of a whole number. */
+/** Writes the last 32 bits of an integer. */
 function writeWord(word: number): void {
   SCRATCH[at++] = word >>> 24
   SCRATCH[at++] = word >>> 16

@@ -1,4 +1,4 @@
-// Writes the primitives of the wire format: numbers, texts and bytes (docs/wire.md).
+// Writes the primitives of the wire format: numbers, strings and bytes (docs/wire.md).
 //
 // Messages are written back to back into a large buffer (a slab), and each message is a view of it. So most messages need neither a
 // copy nor an allocation. A view keeps its whole slab in memory, so `copied` must be used for bytes that are kept.
@@ -79,7 +79,7 @@ export class Writer {
 
   /** Hexadecimal digits in lower case, two in each byte. */
   hex(text: string, digits: number): void {
-    if (text.length !== digits) throw new TypeError(`"${text.slice(0, 80)}" has not ${digits} digits`)
+    if (text.length !== digits) throw new TypeError(`"${text.slice(0, 80)}" does not have ${digits} digits`)
     this.#reserve(digits / 2)
     for (let at = 0; at < digits; at += 2) {
       const high = DIGITS[text.charCodeAt(at)] as number
@@ -132,7 +132,7 @@ export class Writer {
 /** The writer of the codec. One is enough, because a message is always written as a whole before the next one. */
 export const writer = new Writer()
 
-/** The longest whole number, in bytes. */
+/** The longest varint, in bytes. */
 const MAX_VARINT_BYTES = 8
 
 /** Up to this length text is written character by character. Its length fits into one byte. */

@@ -1,4 +1,4 @@
-// Sends and receives the messages of a meeting, the cluster handshake (gate.ts): one JSON text per frame. Every message goes through a
+// Sends and receives the messages of the cluster handshake (gate.ts): one JSON text per frame. Every message goes through a
 // parser. An invalid one aborts the stream as a protocol fault (faults.ts).
 import type { Stream } from '@libp2p/interface'
 import { messageOf } from '../errors.ts'
@@ -38,7 +38,7 @@ export class Exchange {
     return text
   }
 
-  /** @throws Error if the peer ends the meeting instead, or if `parse` throws */
+  /** @throws Error if the peer ends the handshake instead, or if `parse` throws */
   async receive<Message>(parse: (text: string) => Message): Promise<Message> {
     while (this.#received.length === this.#read) {
       if (this.#isOver) throw new Error('the peer has ended the meeting')

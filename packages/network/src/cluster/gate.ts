@@ -1,5 +1,5 @@
-// Admission control: decides which peers may talk to this node. Two nodes that connect first run a handshake, called a meeting. The dialler
-// opens a stream, and each side sends a greeting that describes its cluster.
+// Admission control: decides which peers may talk to this node. Two nodes that connect first run a handshake. The dialler opens a stream,
+// and each side sends a greeting that describes its cluster.
 //
 //   A ── greeting ─────────────────► B        greeting.ts decides whether the two are in the same cluster
 //   A ◄───────────────── greeting ── B
@@ -81,7 +81,7 @@ const GUARDED = [
 const MAX_FORMER = 8
 /** A cluster mismatch is reported again if it recurs after this long. */
 const REPORT_AGAIN_MS = 600_000
-/** The most mismatches that are remembered. Further ones are not reported. */
+/** The maximum number of mismatches that are remembered. Further ones are not reported. */
 const MAX_MISMATCHES = 100
 /** The time for a refused peer to read the reason, before the connection is closed. */
 const CLOSE_DELAY_MS = 1_000
@@ -89,7 +89,7 @@ const CLOSE_DELAY_MS = 1_000
 const EXPECT_ID_MS = 1_000
 const POLL_MS = 100
 
-/** What is known of the peer of a connection. */
+/** The state of the handshake on one connection. */
 interface PeerState {
   /** Resolves when there is a verdict, or the connection is closed. */
   readonly decided: Promise<void>
@@ -118,7 +118,7 @@ export class Gate {
   readonly #events: GateEvents
   readonly #keys: readonly Uint8Array[]
   readonly #peerStates = new WeakMap<Connection, PeerState>()
-  /** When each clash occurred last. */
+  /** When each mismatch last occurred. */
   readonly #mismatchTimes = new Map<string, number>()
   /** The peers that were found at bootstrap addresses, by address. */
   readonly #bootstrapPeers = new Map<string, NodeId>()
@@ -127,7 +127,7 @@ export class Gate {
   /** While this node has no cluster id: the node that will generate it, and when a peer last reported that it is waiting too. */
   #founder: NodeId
   #lastWaiterAt = steadyMs()
-  /** Whether another node has taken part since the start. */
+  /** Whether any peer has been enrolled since this node started. */
   #hasParticipant = false
   /** Why the cluster that this node wants to join has refused it. */
   #refusal: ClusterClash | undefined
@@ -174,7 +174,7 @@ export class Gate {
   }
 
   /**
-   * Resolves to whether the peer is admitted, when that is decided. Rejects if the meeting was interrupted; the caller should then retry.
+   * Resolves to whether the peer is admitted, when that is decided. Rejects if the handshake was interrupted; the caller should then retry.
    * @param protocols those that the peer speaks
    */
   async admits(connection: Connection, protocols: readonly string[]): Promise<boolean> {
@@ -199,7 +199,7 @@ export class Gate {
     this.#checkExclusion()
   }
 
-  /** The admitted peer of this connection takes part in the cluster. */
+  /** Counts an admitted peer as a node of the cluster, once it has answered the probe. */
   enrol(connection: Connection): void {
     const peerState = this.#stateOf(connection)
     peerState.isParticipant = true
@@ -262,10 +262,10 @@ export class Gate {
     await this.#handshake(stream, connection, 0)
   }
 
-  /** @param side 0 if this node began the meeting */
+  /** @param side 0 if this node started the handshake */
   async #handshake(stream: Stream, connection: Connection, side: 0 | 1): Promise<void> {
     const late = setTimeout(
-      () => stream.abort(new Error('the meeting took too long')),
+      () => stream.abort(new Error('the handshake took too long')),
       this.#tuning.dialTimeoutMs
     )
     try {
@@ -411,7 +411,10 @@ export class Gate {
     }
   }
 
-  /** The maker may found the groups of ordered objects. A node that has forgotten being it may also have forgotten doing so. */
+  /**
+   * The maker (the node that generated the cluster id) may create the groups of ordered objects. A node never learns from a peer that it is
+   * the maker itself: if it has forgotten that, it may also have forgotten that it created the groups.
+   */
   #makerIn({ maker }: Greeting): Pick<StoredCluster, 'maker'> {
     return maker === undefined || maker === this.#self ? {} : { maker }
   }

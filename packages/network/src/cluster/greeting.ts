@@ -14,13 +14,13 @@ export const NO_ID = 'none'
 
 /** What a node remembers of its cluster from one start to the next. */
 export interface StoredCluster {
-  /** Undefined: the node has joined no cluster yet, and founded none. */
+  /** Undefined if the node has joined no cluster yet, and founded none. */
   readonly id?: string
   /** Earlier ids of this node's cluster. A node that still has one of them belongs to it. */
   readonly former: readonly string[]
   /** Whether another node has had the id, too. */
   readonly isShared: boolean
-  /** The node that made up the id. Undefined if that was a version which did not record it. */
+  /** The node that generated the id. Undefined if that was a version which did not record it. */
   readonly maker?: string
 }
 
@@ -31,7 +31,7 @@ export type QuorumSettings = readonly [n: number, r: number, w: number, strict?:
 export interface ProbeFrames {
   readonly request: Uint8Array
   readonly answer: Uint8Array
-  /** Whether a frame answers the question. Nodes of earlier versions answer in their own way. */
+  /** Whether a frame answers the request. Nodes of earlier versions answer in their own way. */
   readonly isAnswer: (frame: Uint8Array) => boolean
 }
 
@@ -71,7 +71,7 @@ export interface Greeting {
   readonly secret?: 'optional' | 'required'
   /** Without an id: the smallest peer id of all nodes that wait for one together, as far as the node knows. */
   readonly founder?: string
-  /** With an id: the node that made it up, if that is known. */
+  /** With an id: the node that generated it, if that is known. */
   readonly maker?: string
   /** A random nonce, so that a proof cannot be replayed in another handshake. */
   readonly nonce: string
@@ -198,7 +198,7 @@ export function showQuorum([n, r, w, ...strict]: QuorumSettings = [0, 0, 0]): st
   return [`N=${n} R=${r} W=${w}`, ...strict].join(' ')
 }
 
-/** Most characters of a name, which other nodes show in their logs. */
+/** The maximum number of characters of a name, which other nodes show in their logs. */
 export const NAME_CHARACTERS = 100
 const MAX_FORMER = 16
 

@@ -2,7 +2,7 @@
 // An outvoted node leaves requests to the others, because they would not see what it writes. So a vote can take a node out of service, and
 // three rules limit it:
 //
-//   1. Only nodes that take part vote: those that have answered the probe (peers/probe.ts).
+//   1. Only nodes that have answered the probe (peers/probe.ts) vote.
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
 //   3. A node that needs no other one (R = W = 1) yields only to a majority that includes a trusted node.
 import type { NodeId } from '../port.ts'

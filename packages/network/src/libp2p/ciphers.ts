@@ -76,7 +76,7 @@ function withoutBuffer({ buffer, byteOffset, byteLength }: Buffer): Uint8Array {
   return new Uint8Array(buffer, byteOffset, byteLength)
 }
 
-/** Room for the largest message of Noise, whose length has two bytes. */
+/** A buffer for the largest Noise message, whose length has two bytes. */
 const scratch = new Uint8Array(0xffff)
 
 /** The bytes in one piece. Several pieces are joined in `scratch`, so the result is valid only until the next call. */

@@ -12,7 +12,7 @@ import { type ConnectionEncrypter, type MessageStream, StreamStateError } from '
 import type { Uint8ArrayList } from 'uint8arraylist'
 import { FrameDecoder } from '../links/frames.ts'
 
-/** The header of a frame of yamux: version, type, two bytes of flags, stream, length. In bytes. */
+/** The header of a yamux frame: version, type, two bytes of flags, stream, length. In bytes. */
 const HEADER_BYTES = 12
 const WINDOW_UPDATE = 1
 /** A window update is held back until it announces this many bytes: an eighth of the window that a stream begins with. */
@@ -20,7 +20,7 @@ const HELD_BACK_BYTES = 32 * 1024
 /** Window updates are held back for this many streams of a connection. There is a limit because we do not notice when a stream ends. */
 const HELD_BACK_STREAMS = 16
 
-/** A message of Noise: its length has two bytes. */
+/** A Noise message has a two-byte length prefix. */
 const LENGTH_BYTES = 2
 const MESSAGE_BYTES = 0xffff
 

@@ -23,7 +23,7 @@ export class Lanes {
     this.#small = new Links(libp2p, tuning, events, onDialFailed, passed)
     this.#large = new Links(libp2p, tuning, events, onDialFailed, passed, {
       protocol: LARGE_PROTOCOL,
-      unspoken: (peer, frames) => {
+      onUnsupported: (peer, frames) => {
         this.#singleLinkPeers.add(peer)
         for (const frame of frames) this.#small.send(peer, frame)
       }

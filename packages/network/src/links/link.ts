@@ -27,7 +27,7 @@ export interface LinkOwner {
   readonly maxQueuedBytes: number
   readonly settleTimeoutMs: number
   /** Whether this owner's streams have low priority: other streams to the same peer are written first. */
-  readonly isPatient: boolean
+  readonly isLowPriority: boolean
   /** @throws NetworkError PROTOCOL_VIOLATED if the frame could not be handled */
   onFrame(from: NodeId, frame: Uint8Array): void
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
@@ -146,7 +146,7 @@ export class Link {
   /** Takes over a stream, which this node (`ours`) or the peer has opened. */
   adopt(stream: Stream, ours: boolean): void {
     stream.addEventListener('drain', () => this.#scheduleFlush())
-    if (this.#owner.isPatient) stream.addEventListener('message', () => this.#owner.onProgress(this.peer))
+    if (this.#owner.isLowPriority) stream.addEventListener('message', () => this.#owner.onProgress(this.peer))
     const newcomer = { stream, ours, unwritten: new Uint8ArrayList() }
     if (this.#retired !== undefined && this.#retired === this.#current)
       return this.#settle(newcomer, this.#retired, newcomer)
@@ -260,7 +260,7 @@ export class Link {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
     const flush = (): void => this.#flush()
-    setImmediate(this.#owner.isPatient ? () => setImmediate(flush) : flush)
+    setImmediate(this.#owner.isLowPriority ? () => setImmediate(flush) : flush)
   }
 
   #flush(): void {
@@ -287,7 +287,7 @@ export class Link {
           else unwritten.append(encoded)
         }
         stream.send(piece ?? cut(unwritten, PIECE_BYTES))
-        if (this.#owner.isPatient) this.#owner.onProgress(this.peer)
+        if (this.#owner.isLowPriority) this.#owner.onProgress(this.peer)
       } catch (error) {
         const reason = new NetworkError(
           'STREAM_LOST',
@@ -325,7 +325,7 @@ function endWriting(channel: Channel): void {
   channel.stream.close().catch(() => {})
 }
 
-/** Writes the rest of frames that have begun, so that the peer does not get a part of one. */
+/** Finishes writing partly written frames, so that the peer does not get a truncated one. */
 function writeRest({ stream, unwritten }: Channel): void {
   if (unwritten.byteLength > 0 && stream.writeStatus === 'writable')
     stream.send(cut(unwritten, unwritten.byteLength))

@@ -40,12 +40,12 @@ interface Backoff {
 export interface Lane {
   readonly protocol: string
   /** Gets the waiting frames if the peer does not speak the protocol. */
-  readonly unspoken: (peer: NodeId, frames: readonly Frame[]) => void
+  readonly onUnsupported: (peer: NodeId, frames: readonly Frame[]) => void
 }
 
 export class Links implements LinkOwner {
   readonly self: NodeId
-  readonly isPatient: boolean
+  readonly isLowPriority: boolean
   readonly maxFrameBytes: number
   readonly maxQueuedBytes: number
   readonly settleTimeoutMs: number
@@ -73,7 +73,7 @@ export class Links implements LinkOwner {
     passed: (connection: Connection) => Promise<void>,
     lane?: Lane
   ) {
-    this.isPatient = lane !== undefined
+    this.isLowPriority = lane !== undefined
     this.#lane = lane
     this.self = libp2p.peerId.toString()
     this.maxFrameBytes = tuning.maxFrameBytes
@@ -125,7 +125,7 @@ export class Links implements LinkOwner {
     this.#open(link)
       .catch((error: unknown) => {
         if (this.#lane !== undefined && isUnsupportedProtocol(error))
-          return this.#lane.unspoken(link.peer, link.takeAll())
+          return this.#lane.onUnsupported(link.peer, link.takeAll())
         const reason = openingError(link.peer, error)
         this.#backOff(link.peer, reason)
         link.giveUp(reason)

@@ -24,14 +24,14 @@ import type { Roster } from './roster.ts'
 
 export interface PresenceOwner {
   readonly events: NetworkEvents
-  /** A connection to the peer was opened, whatever it speaks. */
+  /** A connection to the peer was opened, whichever protocols the peer supports. */
   onConnection(peer: NodeId): void
   /** Resolves to whether a peer that speaks Halley answers the probe. */
   probe(peer: NodeId): Promise<boolean>
   /** A node entered the roster. */
   onNewNode(peer: NodeId): void
-  /** A peer of the same cluster is connected, whatever it speaks. */
-  onMet(connection: Connection, identified: IdentifyResult): void
+  /** A peer of the same cluster is connected, whichever protocols it supports. */
+  onAdmitted(connection: Connection, identified: IdentifyResult): void
   /** This node was alone and found another one, or it reached a bootstrap node: it should make itself known in the overlay. */
   onJoined(): void
 }
@@ -98,10 +98,10 @@ export class Presence {
   }
 
   /** Dials each of these addresses until a node answers there, and again whenever that node is lost. */
-  pursueBootstrap(addresses: readonly string[]): void {
+  keepDialingBootstrap(addresses: readonly string[]): void {
     for (const address of addresses) {
       this.#untried.add(address)
-      this.#redialer.pursue(address, true, 0)
+      this.#redialer.redial(address, true, 0)
     }
   }
 
@@ -110,19 +110,19 @@ export class Presence {
     return this.#untried.size === 0
   }
 
-  /** Dials peers like those whose connection was lost just now. */
-  pursue(peers: Iterable<NodeId>): void {
-    for (const peer of peers) this.#redialer.pursue(peer, false, 0)
+  /** Dials these peers with the same backoff as after a lost connection. */
+  redial(peers: Iterable<NodeId>): void {
+    for (const peer of peers) this.#redialer.redial(peer, false, 0)
   }
 
-  /** The connection to the peer is about to be given up, because this machine has moved. */
+  /** The connection to the peer is about to be closed, because this machine has moved. */
   expect(peer: NodeId): void {
     this.#expected.add(peer)
   }
 
   /** Redials at once after this machine has moved to another network, where unreachable peers may now answer. */
-  hurry(): void {
-    this.#redialer.hurry()
+  redialNow(): void {
+    this.#redialer.redialNow()
   }
 
   /** Resolves when the peer is connected and identified. Rejects when it cannot be dialled or `signal` aborts. */
@@ -148,8 +148,8 @@ export class Presence {
   }
 
   /**
-   * Asks a new peer for its protocols, and whether it belongs to the cluster, then adds it to the routing table of the overlay. libp2p tries
-   * each of them only once. A peer on a busy machine may miss that, and would stay unknown for as long as it is connected.
+   * Asks a new peer for its protocols, and whether it belongs to the cluster, then adds it to the routing table of the overlay. libp2p
+   * tries each of them only once. A peer on a busy machine may miss that, and would stay unknown for as long as it is connected.
    */
   async #greet(connection: Connection): Promise<void> {
     const { remotePeer } = connection
@@ -164,7 +164,7 @@ export class Presence {
       await this.#routingTable.remove(remotePeer)
       return
     }
-    this.#owner.onMet(connection, { ...identified, listenAddrs })
+    this.#owner.onAdmitted(connection, { ...identified, listenAddrs })
     const agent = agentVersion.slice(0, AGENT_CHARACTERS)
     const isNode =
       protocols.includes(HALLEY_PROTOCOL) &&
@@ -236,7 +236,7 @@ export class Presence {
     return isNew
   }
 
-  /** A relayed peer counts as expected until it is refused. It would be refused again, and so both would dial each other for ever. */
+  /** A relayed peer counts as expected until it is refused. It would be refused again, and so both would dial each other forever. */
   async #expectAdmitted(relayed: Connection): Promise<void> {
     const id = relayed.remotePeer.toString()
     this.#expected.add(id)
@@ -249,7 +249,7 @@ export class Presence {
     const peer = peerIdFromString(id)
     const source = this.#roster.get(id)?.source ?? NO_SOURCE
     const isGone = (): boolean => this.#libp2p.getConnections(peer).length === 0
-    this.#redialer.pursue(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
+    this.#redialer.redial(id, false, this.#roster.self < id ? 0 : this.#tuning.redialFirstMs, source)
     await pause(REROUTE_MS, undefined, { ref: false })
     // On a busy machine that takes longer. This joins a dial that is in progress.
     const signal = AbortSignal.timeout(this.#tuning.dialTimeoutMs)
@@ -265,11 +265,11 @@ export class Presence {
     if (agent !== undefined) this.#owner.events.onDisconnected(id)
     const bootstrap = this.#bootstrapOf.get(id)
     const delayMs = this.#roster.self < id ? 0 : this.#tuning.redialFirstMs
-    if (bootstrap !== undefined) this.#redialer.pursue(bootstrap, true, delayMs)
+    if (bootstrap !== undefined) this.#redialer.redial(bootstrap, true, delayMs)
     // Near the limit libp2p closes connections on purpose. Redialling these peers would only make it close others.
     const isNearLimit = this.#identified.size > this.#tuning.maxConnections * 0.8
     const known = this.#roster.get(id)
-    if (known !== undefined && !isNearLimit) this.#redialer.pursue(id, false, delayMs, known.source)
+    if (known !== undefined && !isNearLimit) this.#redialer.redial(id, false, delayMs, known.source)
   }
 
   /** Dials a peer id or a bootstrap address. Rejects if that fails, and the redialer tries again later. */

@@ -1,4 +1,4 @@
-// Finds out whether a peer really stores objects. Any stranger can advertise Halley's protocol. If that were enough, it would be chosen as
+// Finds out whether a peer really stores objects. Anybody can advertise Halley's protocol. If that were enough, it would be chosen as
 // a replica, and get a vote on settings and clocks. So a new peer is first sent a read (the probe), and counts as a node once it has
 // answered.
 //

@@ -1,6 +1,6 @@
 // Redials bootstrap addresses and lost peers until they answer.
 //
-// Bootstrap addresses are dialled for ever. A lost peer is dialled for `abandonAfterMs`, and longer while no peer is connected, because any
+// Bootstrap addresses are dialled forever. A lost peer is dialled for `abandonAfterMs`, and longer while no peer is connected, because any
 // of them may be the way back into the network. Redialling continues after the roster has forgotten the peer. So two halves of
 // a network that were separated for an hour find each other again, even without a bootstrap node.
 //
@@ -49,10 +49,10 @@ export class Redialer {
   }
 
   /**
-   * Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled for ever.
+   * Dials a target after `delayMs`, and again until it answers. Permanent targets are dialled forever.
    * @param source the address that the peer was connected from; the peers of one address get only their share of the redials
    */
-  pursue(target: string, permanent: boolean, delayMs: number, source: Holder = NO_SOURCE): void {
+  redial(target: string, permanent: boolean, delayMs: number, source: Holder = NO_SOURCE): void {
     if (this.#stopped || this.#targets.has(target)) return
     const release = permanent ? () => {} : this.#shares.tryTake([source])
     if (release === undefined) return
@@ -76,7 +76,7 @@ export class Redialer {
   }
 
   /** The network has changed: all targets are dialled at once, with short pauses again. */
-  hurry(): void {
+  redialNow(): void {
     const now = steadyMs()
     for (const target of this.#targets.values()) {
       target.dueMs = now

@@ -37,7 +37,7 @@ export class DirectUpgrades {
   }
 
   /** A peer of the same cluster is connected. */
-  met(connection: Connection, { listenAddrs }: IdentifyInfo): void {
+  onAdmitted(connection: Connection, { listenAddrs }: IdentifyInfo): void {
     const open = this.#host.getConnections(connection.remotePeer).filter(({ status }) => status === 'open')
     const relayed = open.filter(({ direct }) => !direct)
     if (relayed.length === 0) return

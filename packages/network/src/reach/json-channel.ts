@@ -7,7 +7,7 @@ import { violation } from '../faults.ts'
 import type { Fields, Parser } from './messages.ts'
 
 const MESSAGE_BYTES = 4_096
-/** Most bytes that a peer may send ahead of what is read. */
+/** The maximum number of bytes that a peer may send ahead of what is read. */
 const BUFFER_BYTES = 4 * MESSAGE_BYTES
 
 export class JsonChannel {

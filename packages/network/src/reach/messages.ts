@@ -28,7 +28,7 @@ export interface PunchOffer {
   readonly at: readonly Endpoint[]
 }
 
-/** The most addresses of a peer that a punch sends to. It is small because the peer could name a victim's addresses. */
+/** The maximum number of addresses of a peer that a punch sends to. It is small because the peer could name a victim's addresses. */
 export const PUNCH_ADDRESSES = 4
 
 /** A message without content. */

@@ -38,18 +38,18 @@ export class Moves {
 
   /**
    * @param onMove called when the addresses of this machine have changed
-   * @param onGivenUp called before a connection is closed after a move; the route is gone, not the peer
+   * @param onRouteLost called before a connection is closed after a move; the route is gone, not the peer
    * @param vital the connections on which others depend, and which are therefore checked all the time
    */
   constructor(
     libp2p: Libp2p,
     onMove: () => void,
-    onGivenUp: (peer: NodeId) => void,
+    onRouteLost: (peer: NodeId) => void,
     vital: () => readonly Connection[]
   ) {
     this.#libp2p = libp2p
     this.#onMove = onMove
-    this.#onGivenUp = onGivenUp
+    this.#onGivenUp = onRouteLost
     this.#stopTimers = [
       every(POLL_MS, () => this.check(new OwnNetworks())),
       every(VITAL_MS, () => {
@@ -73,7 +73,7 @@ export class Moves {
   }
 
   /** A peer is connected. */
-  met(connection: Connection): void {
+  onAdmitted(connection: Connection): void {
     if (!this.#toNotify.delete(connection.remotePeer.toString())) return
     // A peer of an earlier version finds out by itself.
     connection
@@ -82,7 +82,7 @@ export class Moves {
       .catch(() => {})
   }
 
-  /** A peer has closed its older connections, and says so on its new one. */
+  /** Handles a peer's notice, sent on its new connection, that it has closed its older ones. */
   async accept(stream: Stream, { id, remotePeer }: Connection): Promise<void> {
     for (const other of this.#libp2p.getConnections(remotePeer))
       if (other.id !== id) hangUp(other, 'the peer has given up this connection')

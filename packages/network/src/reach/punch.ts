@@ -40,7 +40,7 @@ export class Punch {
     this.#observers = observers
   }
 
-  /** Opens the UDP port with the number of the TCP port. */
+  /** Opens a UDP socket on the same port number as the TCP listener. */
   async start(listen: Endpoint): Promise<void> {
     this.#socket = await UdpSocket.open(listen)
     if (this.#socket === undefined) return
@@ -76,22 +76,22 @@ export class Punch {
     const channel = new JsonChannel(stream, PUNCH_TIMEOUT_MS)
     const id = randomInt(1, 2 ** 32)
     const token = randomBytes(8).toString('hex')
-    let itsToken = ''
+    let peerToken = ''
     let direct: UdxStream | undefined
     let isConnected = false
     try {
       await channel.send({ token, id, at: await this.#addresses(socket) })
       const other = await channel.receive(readPunchOffer)
-      itsToken = other.token
+      peerToken = other.token
       await this.#synchronise(channel, isInitiator)
-      const way = await socket.knock(other.at, { token, itsToken }, PROBE_TIMEOUT_MS)
-      // The stream has to be there before the peer sends something.
-      direct = way && socket.connect(id, other.id, way)
+      const endpoint = await socket.probe(other.at, { token, peerToken }, PROBE_TIMEOUT_MS)
+      // The stream must exist before the peer sends data.
+      direct = endpoint && socket.connect(id, other.id, endpoint)
       await channel.send({ isFound: direct !== undefined })
       const isFound = await channel.receive(readPunchResult)
-      if (way === undefined || direct === undefined || !isFound) return false
+      if (endpoint === undefined || direct === undefined || !isFound) return false
       const address = multiaddr(
-        `/ip${isIP(way.host)}/${way.host}/udp/${way.port}/p2p/${remotePeer.toString()}`
+        `/ip${isIP(endpoint.host)}/${endpoint.host}/udp/${endpoint.port}/p2p/${remotePeer.toString()}`
       )
       const log = this.#host.logger.forComponent('halley:punch')
       const connection = new UdxConnection(direct, address, isInitiator ? 'outbound' : 'inbound', log)
@@ -103,7 +103,7 @@ export class Punch {
       return true
     } finally {
       if (!isConnected) direct?.destroy()
-      socket.forget(itsToken)
+      socket.forget(peerToken)
       stream.close().catch((error: Error) => stream.abort(error))
     }
   }

@@ -47,18 +47,18 @@ export interface IdentifyInfo {
 
 /**
  * Whether others can dial a node; undefined if that is not known. A dial may also fail because the peer is busy, so it is enough that half
- * of the witnesses succeeded.
+ * of the dial-backs succeeded.
  */
-export function verdictOf(witnesses: readonly DialBackResult[]): boolean | undefined {
-  if (witnesses.length === 0) return undefined
-  return witnesses.filter(({ isOpen }) => isOpen).length * 2 >= witnesses.length
+export function verdictOf(results: readonly DialBackResult[]): boolean | undefined {
+  if (results.length === 0) return undefined
+  return results.filter(({ isOpen }) => isOpen).length * 2 >= results.length
 }
 
 export class Reachability {
   readonly #host: Host
   readonly #dialBack: DialBack
   readonly #announced: readonly Multiaddr[]
-  readonly #witnesses = new Map<NodeId, DialBackResult>()
+  readonly #results = new Map<NodeId, DialBackResult>()
   /** The relays that this node uses, each with the circuit address through which it can be dialled there. */
   readonly #relays = new Map<NodeId, Multiaddr>()
   /** Relays that have refused this node, and when. */
@@ -83,9 +83,12 @@ export class Reachability {
     this.#stopChecks = every(CHECK_MS, () => this.#check())
   }
 
-  /** Whether others can dial this node. An operator who announces an address is believed, because the address may be that of another machine. */
+  /**
+   * Whether others can dial this node. An operator who announces an address is believed, because the address may be that of another
+   * machine.
+   */
   get isOpen(): boolean | undefined {
-    const verdict = this.#port() === undefined ? false : verdictOf(this.#eligibleWitnesses())
+    const verdict = this.#port() === undefined ? false : verdictOf(this.#eligibleResults())
     return verdict === false && this.#announced.length > 0 ? undefined : verdict
   }
 
@@ -110,7 +113,7 @@ export class Reachability {
 
   get view(): Omit<ReachView, 'relaying' | 'upnp'> {
     const { isOpen } = this
-    const at = this.#eligibleWitnesses().find((witness) => witness.at !== undefined)?.at
+    const at = this.#eligibleResults().find((result) => result.at !== undefined)?.at
     return {
       reachable: isOpen === undefined ? 'unknown' : isOpen ? 'yes' : 'no',
       ...(at === undefined ? {} : { at }),
@@ -120,7 +123,7 @@ export class Reachability {
 
   /** The addresses to advertise, besides those that this node listens on. */
   announce(addresses: readonly Multiaddr[]): Multiaddr[] {
-    const forwarded = [...this.#witnesses.values()].flatMap(({ isOpen, at }) =>
+    const forwarded = [...this.#results.values()].flatMap(({ isOpen, at }) =>
       isOpen && at !== undefined && !this.#networks.isOwn(ipOf(at) ?? '') ? [at] : []
     )
     const known = new Set(addresses.map((address) => address.decapsulateCode(CODE_P2P).toString()))
@@ -134,11 +137,11 @@ export class Reachability {
   }
 
   /** A peer of the same cluster is connected. */
-  met(connection: Connection, identified: IdentifyInfo): void {
+  onAdmitted(connection: Connection, identified: IdentifyInfo): void {
     if (!isTcp(connection)) return
     this.#peers.set(connection, identified)
     if (connection.direction === 'inbound')
-      this.#witnesses.set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
+      this.#results.set(connection.remotePeer.toString(), { isOpen: true, atMs: steadyMs() })
     connection.addEventListener('close', () => this.#lost(connection))
     const ip = identified.observedAddr && ipOf(identified.observedAddr)
     if (ip !== undefined && !this.#networks.isOwn(ip)) this.#isBehindNat = true
@@ -163,7 +166,7 @@ export class Reachability {
 
   #reset(): void {
     this.#epoch++
-    this.#witnesses.clear()
+    this.#results.clear()
     this.#check()
   }
 
@@ -196,8 +199,8 @@ export class Reachability {
     if (this.#isAsking || port === undefined) return
     this.#isAsking = true
     const now = steadyMs()
-    for (const [peer, { isOpen, atMs }] of this.#witnesses)
-      if (now - atMs > (isOpen ? OPEN_MS : CLOSED_MS)) this.#witnesses.delete(peer)
+    for (const [peer, { isOpen, atMs }] of this.#results)
+      if (now - atMs > (isOpen ? OPEN_MS : CLOSED_MS)) this.#results.delete(peer)
     const before = this.#announcement()
     const epoch = this.#epoch
     try {
@@ -206,7 +209,7 @@ export class Reachability {
           try {
             const answer = await this.#dialBack.ask(connection, port)
             if (epoch === this.#epoch)
-              this.#witnesses.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
+              this.#results.set(connection.remotePeer.toString(), { ...answer, atMs: steadyMs() })
           } catch {
             // The peer is busy or gone. Another one is asked at the next check.
           }
@@ -230,15 +233,15 @@ export class Reachability {
     return far.length > 0 ? far : able
   }
 
-  #eligibleWitnesses(): DialBackResult[] {
-    return this.#eligiblePeers().flatMap(({ remotePeer }) => this.#witnesses.get(remotePeer.toString()) ?? [])
+  #eligibleResults(): DialBackResult[] {
+    return this.#eligiblePeers().flatMap(({ remotePeer }) => this.#results.get(remotePeer.toString()) ?? [])
   }
 
   #toAsk(): Connection[] {
     const unasked = this.#eligiblePeers().filter(
-      ({ remotePeer }) => !this.#witnesses.has(remotePeer.toString())
+      ({ remotePeer }) => !this.#results.has(remotePeer.toString())
     )
-    return unasked.slice(0, Math.max(0, PEERS - this.#eligibleWitnesses().length))
+    return unasked.slice(0, Math.max(0, PEERS - this.#eligibleResults().length))
   }
 
   async #seekRelays(): Promise<void> {
@@ -277,7 +280,7 @@ export class Reachability {
     }
   }
 
-  /** Undefined: the peer has not answered. If it is merely busy, it is asked again at the next check. */
+  /** Undefined if the peer has not answered. If it is merely busy, it is asked again at the next check. */
   async #becomeClient(connection: Connection): Promise<boolean | undefined> {
     try {
       const stream = await connection.newStream(RELAY_PROTOCOL, {

@@ -22,7 +22,7 @@ import { JsonChannel } from './json-channel.ts'
 import { readRefusal, readRelayRequest } from './messages.ts'
 
 export interface RelayLimits {
-  /** Most connections that are relayed at a time; 0: the node does not relay. */
+  /** The maximum number of connections that are relayed at a time; 0: the node does not relay. */
   readonly connections: number
   readonly bytesPerSecond: number
 }
@@ -159,7 +159,7 @@ export class Relay {
     return new Promise((resolve) => {
       const closed = (error?: Error): void => {
         end(error)
-        // The other peer could otherwise hold the slot for ever, by never closing its side.
+        // The other peer could otherwise hold the slot forever, by never closing its side.
         setTimeout(() => to.abort(new Error('the other end is gone')), RELAY_ANSWER_MS).unref()
         resolve()
       }

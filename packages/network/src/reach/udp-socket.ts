@@ -50,7 +50,7 @@ export class UdpSocket {
     return this.#socket.address()?.port ?? 0
   }
 
-  /** The address at which another node sees this socket. Undefined: it gave no valid answer in time. */
+  /** The address at which another node sees this socket. Undefined if it gave no valid answer in time. */
   async seenBy(node: Endpoint, token: string, ms: number): Promise<Endpoint | undefined> {
     return this.#repeat(
       `seen ${token}`,
@@ -65,20 +65,20 @@ export class UdpSocket {
   }
 
   /**
-   * Sends to all these addresses until the peer answers at one of them. Undefined: it did not, because a router lets nothing through.
+   * Sends to all these addresses until the peer answers at one of them. Undefined if a router blocks all of them.
    *
    * Each node has a token of its own. The peer's private address may be that of this node as well, and it must not answer itself.
    */
-  async knock(
+  async probe(
     addresses: readonly Endpoint[],
-    { token, itsToken }: { readonly token: string; readonly itsToken: string },
+    { token, peerToken }: { readonly token: string; readonly peerToken: string },
     ms: number
   ): Promise<Endpoint | undefined> {
     const routes = new Map(addresses.map((address) => [`${address.host} ${address.port}`, address]))
     // The peer's NAT may use a different port towards this node than towards others.
-    this.#awaited.set(`knock ${itsToken}`, (from) => {
+    this.#awaited.set(`knock ${peerToken}`, (from) => {
       if (routes.size < MAX_ROUTES) routes.set(`${from.host} ${from.port}`, from)
-      this.#send(`heard ${itsToken}`, from)
+      this.#send(`heard ${peerToken}`, from)
     })
     const knockAtAll = (): void => {
       for (const route of routes.values()) this.#send(`knock ${token}`, route)
@@ -87,8 +87,8 @@ export class UdpSocket {
   }
 
   /** Stops answering a peer's probes. */
-  forget(itsToken: string): void {
-    this.#awaited.delete(`knock ${itsToken}`)
+  forget(peerToken: string): void {
+    this.#awaited.delete(`knock ${peerToken}`)
   }
 
   /** Begins a stream with a peer that does the same. */

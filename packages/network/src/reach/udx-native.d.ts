@@ -1,4 +1,4 @@
-// What Halley uses of udx-native, which comes without types.
+// Type declarations for the parts of udx-native that Halley uses. The package has none.
 declare module 'udx-native' {
   import type { EventEmitter } from 'node:events'
 

@@ -114,7 +114,7 @@ export class Admission {
     if (this.#times.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
   }
 
-  /** The limit: this many requests may be in flight at present. */
+  /** The limit: this many requests may be in flight now. */
   get allowed(): number {
     return this.#allowed
   }

@@ -25,7 +25,7 @@ export interface CheckedReadsInit {
 
 /** The two answers that a checked get waits for. */
 export interface Check {
-  /** The second home's copy. Null: it did not arrive in time. */
+  /** The second home's copy. Null if it did not arrive in time. */
   copy?: ObjectRecord | null
   /** What the coordinator answered from its own copy. */
   answer?: GetResponse

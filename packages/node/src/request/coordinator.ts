@@ -1,5 +1,5 @@
-// A request at the node that serves it: its coordinator, or its origin on the direct way. Each request gets a turn, which is one event of one
-// object in the objects core.
+// A request at the node that serves it: its coordinator, or its origin on the direct way. Each request gets a turn, which is one event of
+// one object in the objects core.
 //
 //   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
 //      └──► answered from memory, if it is a retry (repeats.ts)
@@ -40,7 +40,7 @@ export interface CoordinatorInit extends PermissionLink {
   readonly proofs: Proofs
   readonly wall: () => Millis
   readonly nextTurn: () => number
-  /** Why this node may not coordinate at present, if so. */
+  /** The reason why this node may not coordinate now, or undefined. */
   readonly declines: () => Failure | undefined
   /** The first node of the list that this node considers up. */
   readonly firstUp: (list: readonly NodeId[]) => NodeId | undefined

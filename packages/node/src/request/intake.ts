@@ -1,4 +1,4 @@
-// Where the requests of this node's clients enter, and where their answers leave.
+// The entry point for requests from this node's clients: verifies and admits each one, and answers it exactly once.
 //
 //   client ──► proof ──► queue of large writes ──► admission ──► origin.ts ──► wait for a later reply ──► client
 //                │                 │                    │
@@ -102,7 +102,7 @@ export class Intake {
     this.#init.answer(id, response)
   }
 
-  /** The client has gone. */
+  /** The client has disconnected. */
   abandon(id: number): void {
     this.#largeWrites.abandon(id)
     this.#init.origin.abandon(id)

@@ -1,5 +1,5 @@
-// Limits the memory that large values take. A write needs several times the size of its value until all copies have been sent. So only a few
-// run at a time, and the others queue. When the queue is full, further ones are refused, because they would wait too long.
+// Limits the memory that large values take. A write needs several times the size of its value until all copies have been sent. So only a
+// few run at a time, and the others queue. When the queue is full, further ones are refused, because they would wait too long.
 import { type ClientRequest, type Failure, VALUE_BYTES } from '@halley/model'
 
 const MIB = 1024 * 1024
@@ -37,7 +37,7 @@ export class LargeWrites {
     this.#beginNext()
   }
 
-  /** The client has gone. Its write is dropped if it is still queued. */
+  /** The client has disconnected. Its write is dropped if it is still queued. */
   abandon(id: number): void {
     const queued = this.#queue.get(id)
     if (queued === undefined) return

@@ -38,7 +38,7 @@ export interface OriginInit {
   readonly now: () => Millis
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
-  /** A request takes this way. */
+  /** Reports which way a request has taken. */
   readonly took: (way: Way) => void
   /** This node is to serve the request itself. Answered by `answered`. */
   readonly serve: (id: number, request: ClientRequest, caller: Caller, via: 'direct' | 'local') => void
@@ -51,7 +51,7 @@ interface Route extends Progress {
   /** When it fails with TIMEOUT. */
   readonly until: Millis
   state: 'locating' | 'direct' | 'asking' | 'permitted' | 'answered'
-  /** The only node whose answer counts at present. */
+  /** The only node whose answer counts now. */
   asked: NodeId | undefined
   /** Present while a checked get waits for its two answers. */
   check: Check | undefined
@@ -81,7 +81,7 @@ const NODE_FAILURES: ReadonlySet<string> = new Set([
   'STOPPING'
 ])
 
-/** Failures of the direct way that the coordinator may not meet. Nothing was written. A handler that throws would throw there too. */
+/** Failures of the direct way that might not recur at the coordinator. Nothing was written. A handler that throws would throw there too. */
 const DIRECT_FAILURES: ReadonlySet<string> = new Set([...NODE_FAILURES, HEDGE_DECLINED, 'READ_QUORUM_UNMET'])
 
 const ABANDONED: Failure = {
@@ -275,7 +275,7 @@ export class Origin {
 
   // ── permitted ──
 
-  /** A node asks for permission to write. It is granted once, and only to the node that is asked at present. */
+  /** A node asks for permission to write. It is granted once, and only to the node that is asked now. */
   permits(id: number, by: NodeId): boolean {
     const route = this.#routes.get(id)
     if (route === undefined || route.state === 'permitted' || route.asked !== by) return false
@@ -318,7 +318,7 @@ export class Origin {
     this.#fail(route, { code: 'TIMEOUT', message })
   }
 
-  /** The client has gone. From now on no coordinator gets permission to write. */
+  /** The client has disconnected. From now on no coordinator gets permission to write. */
   abandon(id: number): void {
     const route = this.#routes.get(id)
     if (route !== undefined && route.state !== 'permitted') this.#fail(route, ABANDONED)

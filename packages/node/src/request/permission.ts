@@ -1,8 +1,8 @@
 // Permission to write: the origin grants it once per request, and the coordinator asks for it before a write that must not happen twice.
 //
 // An origin that gets no answer asks the next coordinator, so two coordinators may work on the same request. For a plain put that is
-// harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would do harm if they
-// were made twice or late, so the objects core asks for permission (objects/src/next-step.ts) before:
+// harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would do harm if
+// they were made twice or late, so the objects core asks for permission (objects/src/next-step.ts) before:
 //
 //   - a write that supersedes versions which the client has not seen, such as a delete without a context
 //   - a write that a handler has decided: the next coordinator would run the handler again, on the result of the first run
@@ -87,7 +87,7 @@ export interface PermissionsInit {
 interface Open {
   readonly key: Key
   readonly hint: Hint
-  /** How often this node had been paused when it asked. Absent: it has not asked. */
+  /** How often this node had been paused when it asked. Absent if it has not asked. */
   askedAfter?: number
   granted?: boolean
   isNeeded: boolean

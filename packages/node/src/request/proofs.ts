@@ -1,12 +1,12 @@
-// Checks the proofs of signed requests. A user has an Ed25519 key and signs each request, so that no node on its way can forge it, change it,
-// or send it to another object. The origin checks the proof, and so does the coordinator.
+// Checks the proofs of signed requests. A user has an Ed25519 key and signs each request, so that no node on its way can forge it, change
+// it, or send it to another object. The origin checks the proof, and so does the coordinator.
 //
 //   proof       a JWT: header, claims and signature in base64url, with dots between them
 //   header      {"alg":"EdDSA"}, perhaps with "typ":"JWT"
 //   claims      sub      public key of the user, in base64url
 //               iat      when it was signed, in seconds since 1970
 //               jti      id of the request, the same for its retries (repeats.ts)
-//               aud      names of the cluster that it is for, as GET /v1/hello gives them (halley/src/audience.ts). Absent: any cluster
+//               aud      names of the cluster that it is for, as GET /v1/hello gives them (halley/src/audience.ts). Default: any cluster
 //               nbf, exp optional: they shorten the time for which the proof is valid
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
@@ -104,7 +104,7 @@ export class Proofs {
         ? claims
         : undefined
     } catch {
-      // Any node can send any text. What cannot be read proves nothing.
+      // Any node can send any text. A proof that cannot be parsed is invalid.
       return undefined
     }
   }
@@ -136,7 +136,7 @@ function isId(jti: unknown): boolean {
   return typeof jti === 'string' && jti.isWellFormed() && Buffer.byteLength(jti) <= IDEMPOTENCY_KEY_CHARACTERS
 }
 
-/** Why the proof is not valid at this time, if so. */
+/** A failure if the proof has expired or is not valid yet. */
 function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
   const now = nowMs / 1_000
   const seconds = Math.round(iat - now)

@@ -2,13 +2,14 @@
 // If the get's handler returns nothing, the client waits until the object replies in a later event, at any of its replicas.
 //
 //   asked ──► the response has a value ──► answered at once
-//     └─────► the response is silent ──► waiting ──► the first reply ──► answered
+//     └─────► the response is empty ───► waiting ──► the first reply ──► answered
 //                                           └──► its time is over ──► NO_REPLY
 //
-// A reply may arrive before the response, because both are sent when the event's write is durable. Then it is kept until the response comes.
+// A reply may arrive before the response, because both are sent when the event's write is durable. Then it is kept until the response
+// comes.
 //
-// Replicas may use a capability several times, or forge one. This node's own table decides: each capability is accepted once, for the object
-// that it was made for, from a node that is responsible for that object.
+// Replicas may use a capability several times, or forge one. This node's own table decides: each capability is accepted once, for the
+// object that it was made for, from a node that is responsible for that object.
 import {
   awaitsLateReply,
   type Cancel,
@@ -61,7 +62,7 @@ interface WaitingClient {
   response?: ClientResponse
   /** The reply, if it came before the response. */
   data?: EncodedValue
-  /** The client's time is over, but the response has not come. */
+  /** The client's wait has timed out, but the response has not arrived. */
   isOver: boolean
   readonly cancel: Cancel
 }

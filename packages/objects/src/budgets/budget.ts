@@ -1,8 +1,8 @@
 // A budget: a token bucket that refills at a constant rate and may be spent in one burst. Emptying it repeatedly earns a penalty.
 //
 //   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──refills──► usable again
-//                                 └── dry again within EASE_MS: it refills half as fast, down to a 16th; at most one such step a minute
-//                                      └── EASE_MS without running dry: twice as fast again, and so on
+//                                 └── dry again within PENALTY_DECAY_MS: it refills half as fast, down to a 16th; at most one such step a minute
+//                                      └── PENALTY_DECAY_MS without running dry: twice as fast again, and so on
 //
 // The cost of an event is known only when the event is over. So the last event may overdraw the bucket, and the next one waits until the
 // overdraft is paid off. In any time t, at most `max` + `perMs` · t is spent, plus that last event.
@@ -31,10 +31,10 @@ export function shiftTimes(state: BudgetState, ms: Millis): BudgetState {
 }
 
 /** Time without running dry after which a penalty is halved. */
-export const EASE_MS = 600_000
+export const PENALTY_DECAY_MS = 600_000
 
 /** The refill rate is divided by at most this number. */
-export const HIGHEST_PENALTY = 16
+export const MAX_PENALTY = 16
 
 /** Shortest time between two increases of the penalty. Under constant load, a bucket runs dry again as soon as it gains anything. */
 const STEP_MS = 60_000
@@ -48,7 +48,7 @@ export class Budget {
   #easeAt: Millis = Number.NEGATIVE_INFINITY
   #steppedAt: Millis = Number.NEGATIVE_INFINITY
 
-  /** @param forgives 'forgiving': there is no penalty */
+  /** @param forgives pass 'forgiving' for a budget that is never penalised */
   constructor(terms: BudgetLimits, now: Millis, forgives?: 'forgiving') {
     this.#terms = terms
     this.#hasNoPenalty = forgives !== undefined
@@ -59,7 +59,7 @@ export class Budget {
   static from(terms: BudgetLimits, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
     const budget = new Budget(terms, at)
     budget.#bucket = new TokenBucket(rateOf(terms), at, left)
-    budget.#penalty = Math.min(HIGHEST_PENALTY, Math.max(1, penalty))
+    budget.#penalty = Math.min(MAX_PENALTY, Math.max(1, penalty))
     budget.#easeAt = easeAt
     budget.#steppedAt = steppedAt
     return budget
@@ -103,7 +103,7 @@ export class Budget {
   }
 
   /** Whether the budget is empty, overdrawn or under a penalty. Evicting such a budget would forgive a debt. */
-  isOwing(now: Millis): boolean {
+  hasDebt(now: Millis): boolean {
     this.#refill(now)
     return this.#left <= 0 || this.#penalty > 1
   }
@@ -118,10 +118,10 @@ export class Budget {
 
   #ranDry(now: Millis): void {
     const isAgain = now < this.#easeAt
-    this.#easeAt = now + EASE_MS
+    this.#easeAt = now + PENALTY_DECAY_MS
     if (isAgain && now - this.#steppedAt < STEP_MS) return
     this.#steppedAt = now
-    if (isAgain) this.#penalty = Math.min(HIGHEST_PENALTY, 2 * this.#penalty)
+    if (isAgain) this.#penalty = Math.min(MAX_PENALTY, 2 * this.#penalty)
   }
 
   // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last longer.
@@ -132,7 +132,7 @@ export class Budget {
     while (back === 0 && this.#penalty > 1 && this.#easeAt <= now) {
       this.#bucket.refill(Math.max(this.#bucket.at, this.#easeAt), this.#penalty)
       this.#penalty /= 2
-      if (this.#penalty > 1) this.#easeAt += EASE_MS
+      if (this.#penalty > 1) this.#easeAt += PENALTY_DECAY_MS
     }
     this.#bucket.refill(now, this.#penalty)
   }

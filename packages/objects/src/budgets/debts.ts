@@ -1,5 +1,6 @@
 // Persists debts across restarts. A debt is a budget that is overdrawn or under a penalty. It is stored shortly after it changes, and read
-// at the next start. Otherwise whoever can make a node restart would get a full budget. Other budgets are not stored; a start fills them.
+// at the next start. Otherwise whoever can make a node restart would get a full budget. Other budgets are not stored; they are full after a
+// restart.
 //
 //   ledgers (ledger.ts) ──changed debts──► `tick` ──► the disk ──the next start──► `owed` ──► ledgers
 import type { Deadline, Millis } from '@halley/model'
@@ -11,7 +12,7 @@ export interface DebtsOptions {
   readonly debtsMs: number
 }
 
-/** Whose budget, and of what. */
+/** The four budgets: CPU and bytes, of objects and of owners. */
 export const DEBT_KINDS = ['objectCpu', 'objectBytes', 'ownerCpu', 'ownerBytes'] as const
 
 export type DebtKind = (typeof DEBT_KINDS)[number]
@@ -49,11 +50,11 @@ export class Debts {
   owed(debts: readonly Debt[], now: Millis): void {
     for (const { kind, name, state } of debts)
       if (state !== undefined) this.#ledgers[kind].restore(name, shiftTimes(state, now - this.#wall()), now)
-    this.noted(now)
+    this.charged(now)
   }
 
   /** A budget was charged. Sets the time to store debts, if any has changed. */
-  noted(now: Millis): void {
+  charged(now: Millis): void {
     if (this.#due === undefined && this.#hasChanges) this.#due = now + this.#options.debtsMs
   }
 
@@ -73,7 +74,7 @@ export class Debts {
           ...(state === undefined ? {} : { state: shiftTimes(state, this.#wall() - now) })
         })
     this.#emit(debts)
-    this.noted(now)
+    this.charged(now)
   }
 
   get #hasChanges(): boolean {

@@ -23,7 +23,7 @@ const TOUCHED_MS = 1_000
 export interface AccountSummary {
   /** Spent in about the last minute. */
   readonly spent: number
-  /** Allowed in a minute, with the present penalty. */
+  /** Allowed in a minute, with the current penalty. */
   readonly allowed: number
   /** The allowance is divided by this, because the budget ran dry repeatedly: 1, 2, 4, 8 or 16. */
   readonly penalty: number
@@ -35,11 +35,11 @@ export class Ledger {
   readonly #perMinute: number
   readonly #limits: BudgetLimits
   readonly #debtFree = new LruMap<string, Account>(NAMES)
-  readonly #owing = new LruMap<string, Account>(NAMES)
-  /** Names whose debt has changed since `takeChanges` reported it. */
+  readonly #inDebt = new LruMap<string, Account>(NAMES)
+  /** Names whose debt has changed since `takeChanges` returned it. */
   readonly #changedDebts = new Set<string>()
 
-  /** @param perMinute what each name may spend in a minute, and at once */
+  /** @param perMinute each name's allowance per minute, which is also its maximum burst */
   constructor(perMinute: number) {
     this.#perMinute = perMinute
     this.#limits = { max: perMinute, perMs: perMinute / MINUTE_MS }
@@ -48,19 +48,19 @@ export class Ledger {
   /** Charges a name. Returns true if its budget has just run dry. */
   spend(name: string, amount: number, now: Millis): boolean {
     const known = this.#debtFree.peek(name)
-    const account = known ?? this.#owing.get(name) ?? accountOf(new Budget(this.#limits, now))
+    const account = known ?? this.#inDebt.get(name) ?? accountOf(new Budget(this.#limits, now))
     const isDry = account.budget.spend(amount, now)
     account.recent.add(amount, now)
-    if (known === undefined || Math.abs(now - account.touchedAt) >= TOUCHED_MS || account.budget.isOwing(now))
-      this.#file(name, account, now)
+    if (known === undefined || Math.abs(now - account.touchedAt) >= TOUCHED_MS || account.budget.hasDebt(now))
+      this.#store(name, account, now)
     return isDry
   }
 
   /** Takes over a debt that an earlier run of the node stored. */
   restore(name: string, state: BudgetState, now: Millis): void {
     if (this.#find(name) !== undefined) return
-    this.#file(name, accountOf(Budget.from(this.#limits, state)), now)
-    if (this.#owing.get(name) === undefined) this.#changedDebts.add(name)
+    this.#store(name, accountOf(Budget.from(this.#limits, state)), now)
+    if (this.#inDebt.get(name) === undefined) this.#changedDebts.add(name)
   }
 
   /** Whether any debt has changed. */
@@ -72,32 +72,32 @@ export class Ledger {
   takeChanges(max: number): [name: string, state: BudgetState | undefined][] {
     const names = [...this.#changedDebts].slice(0, max)
     for (const name of names) this.#changedDebts.delete(name)
-    return names.map((name) => [name, this.#owing.get(name)?.budget.state])
+    return names.map((name) => [name, this.#inDebt.get(name)?.budget.state])
   }
 
   /** How many names may spend nothing now. */
   dry(now: Millis): number {
     let count = 0
-    for (const { budget } of this.#owing.values()) if (budget.waitMs(now) > 0) count++
+    for (const { budget } of this.#inDebt.values()) if (budget.waitMs(now) > 0) count++
     return count
   }
 
   /** Milliseconds until the name may spend; 0: now. Only names with a debt ever have to wait. */
   waitMs(name: string, now: Millis): Millis {
-    return this.#owing.peek(name)?.budget.waitMs(now) ?? 0
+    return this.#inDebt.peek(name)?.budget.waitMs(now) ?? 0
   }
 
-  #file(name: string, account: Account, now: Millis): void {
+  #store(name: string, account: Account, now: Millis): void {
     account.touchedAt = now
-    const wasOwing = this.#owing.peek(name) !== undefined
-    const isOwing = account.budget.isOwing(now)
-    if (wasOwing || isOwing) this.#changedDebts.add(name)
-    if (isOwing) {
+    const hadDebt = this.#inDebt.peek(name) !== undefined
+    const hasDebt = account.budget.hasDebt(now)
+    if (hadDebt || hasDebt) this.#changedDebts.add(name)
+    if (hasDebt) {
       this.#debtFree.delete(name)
-      const forgotten = this.#owing.set(name, account)
+      const forgotten = this.#inDebt.set(name, account)
       if (forgotten !== undefined) this.#changedDebts.add(forgotten)
     } else {
-      this.#owing.delete(name)
+      this.#inDebt.delete(name)
       this.#debtFree.set(name, account)
     }
   }
@@ -114,7 +114,7 @@ export class Ledger {
   }
 
   #find(name: string): Account | undefined {
-    return this.#owing.get(name) ?? this.#debtFree.get(name)
+    return this.#inDebt.get(name) ?? this.#debtFree.get(name)
   }
 }
 

@@ -1,16 +1,16 @@
 // Rate limits on the network operations that handlers start: a token bucket for each object, and one for each owner.
 //
 // Unlike a budget of CPU (budget.ts), a bucket of operations is never overdrawn, because the cost of a call is known before it is made. So
-// there are no debts to store, and a start fills all buckets. The node that runs the object keeps its bucket: if another node becomes the
+// there are no debts to store, and a restart fills all buckets. The node that runs the object keeps its bucket: if another node becomes the
 // coordinator, the object begins there with a full one.
 import { LruMap, type Millis, type Rate, TokenBucket } from '@halley/model'
 
 export interface OperationsOptions {
-  /** Operations in the network that the handlers of one object may begin in `operationsMs`, and at once. */
+  /** Network operations that one object's handlers may start per `operationsMs`. This is also the maximum burst. */
   readonly operations: number
-  /** Operations in the network that the handlers of all objects of one owner may begin in `operationsMs`, and at once. */
+  /** Network operations that the handlers of all objects of one owner may start per `operationsMs`. This is also the maximum burst. */
   readonly ownerOperations: number
-  /** Milliseconds in which an object, or an owner, that has used up its operations has all of them again. */
+  /** Milliseconds in which an empty bucket of operations refills completely. */
   readonly operationsMs: number
 }
 

@@ -22,23 +22,23 @@ export interface Price {
 /** The round trip to a worker, and restoring the heap. */
 const INVOCATION_MICROS = 25
 
-/** Microseconds of an answer from the cache, at most. */
+/** The maximum price of a cache hit. */
 const CACHE_HIT_MICROS = 1
 
-/** Microseconds of a bytecode instruction, and of a native step. */
+/** The price of a bytecode instruction, and of a native step. */
 const INSTRUCTION_MICROS = 0.008
 const STEP_MICROS = 0.004
 
-/** Microseconds of a byte of state, argument or reply that goes in or comes out. */
+/** The price per byte of state, argument or reply that enters or leaves the sandbox. */
 const BYTE_MICROS = 0.02
 
 /**
- * Microseconds of a step of reading a large input, with the host's work on the same values. It is charged in place of the bytes if it is
+ * The price per step of decoding a large input, including the host's work on the same values. It is charged in place of the bytes if it is
  * more: 100 KiB of empty objects take twenty times as long as 100 KiB of records.
  */
 const LOADING_MICROS = 0.01
 
-/** Microseconds of a byte of source that is loaded for the first time, beyond the steps that it takes. */
+/** The price per byte of source that is loaded for the first time, in addition to its steps. */
 const SOURCE_BYTE_MICROS = 0.3
 
 /**

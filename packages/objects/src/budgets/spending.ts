@@ -14,15 +14,24 @@ import { type AccountSummary, Ledger } from './ledger.ts'
 import type { Price } from './price.ts'
 
 export interface SpendingOptions extends DebtsOptions, ReserveOptions {
-  /** Milliseconds of CPU that the handlers of one object may take in a minute, and at once. */
+  /** Milliseconds of CPU that the handlers of one object may take per minute. This is also the maximum burst. */
   readonly objectCpuMs: number
-  /** Bytes that the handlers of one object may reply, send with their calls, and have copied by ticks and merges in a minute, and at once. */
+  /**
+   * Bytes that the handlers of one object may reply, send with their calls, and have copied by ticks and merges per minute. This is also
+   * the maximum burst.
+   */
   readonly objectBytes: number
-  /** Milliseconds of CPU that the handlers of all objects whose code one caller put may take in a minute, and at once. */
+  /** Milliseconds of CPU that the handlers of all objects whose code one caller put may take per minute. This is also the maximum burst. */
   readonly ownerCpuMs: number
-  /** Bytes that the handlers of all objects whose code one caller put may reply and send with their calls in a minute, and at once. */
+  /**
+   * Bytes that the handlers of all objects whose code one caller put may reply and send with their calls per minute. This is also the
+   * maximum burst.
+   */
   readonly ownerBytes: number
-  /** Percent of one core's time that all handlers may take over any ten seconds, as charged or as measured, whichever is more; 200: two cores. */
+  /**
+   * Percent of one core's time that all handlers may take over any ten seconds, as charged or as measured, whichever is more; 200: two
+   * cores.
+   */
   readonly handlerPercent: number
 }
 
@@ -83,7 +92,7 @@ export class Spending {
     this.debts = new Debts({ ...kinds, ...owners }, options, wall, owe)
   }
 
-  /** Why handlers may not run now, if so. */
+  /** The reason why handlers may not run now, or undefined. */
   refusal(spender: Spender, { isOwnerWrite, isBackground }: Trigger, now: Millis): Failure | undefined {
     const over = this.#overspent(spender, now)
     const reservedMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
@@ -100,8 +109,8 @@ export class Spending {
   }
 
   /**
-   * Why the node's share has no room for an event, if so. The expected cost of running handlers counts as used; otherwise events that
-   * arrive together would overdraw the share together. Events without a client use only half of the bucket, so that clients are served
+   * A failure if the node's CPU share cannot cover another event. The expected cost of running handlers counts as used; otherwise events
+   * that arrive together would overdraw the share together. Events without a client use only half of the bucket, so that clients are served
    * however many timers are due.
    */
   shareRefusal(isBackground: boolean, now: Millis): Failure | undefined {
@@ -115,7 +124,7 @@ export class Spending {
   }
 
   #overspent({ key, owner }: Spender, now: Millis): Overspent | undefined {
-    // Fast path for the usual case, which needs no statements.
+    // Fast path for the usual case, which needs no account summaries.
     const ofObject = this.#cpu.waitMs(key, now) === 0 && this.#bytes.waitMs(key, now) === 0
     if (ofObject && this.#ownerCpu.waitMs(owner, now) === 0 && this.#ownerBytes.waitMs(owner, now) === 0)
       return undefined
@@ -139,7 +148,7 @@ export class Spending {
   }
 
   /** The handler has ended, or waits for the network. */
-  back(turn: number): void {
+  returned(turn: number): void {
     this.#running.delete(turn)
   }
 
@@ -154,7 +163,7 @@ export class Spending {
       this.#expected = Math.max(taken, this.#expected * EXPECTED_DECAY)
     }
     this.chargeBytes({ key, owner }, bytes, now)
-    this.debts.noted(now)
+    this.debts.charged(now)
   }
 
   /** @param owner absent: unknown, so only the object pays */
@@ -163,7 +172,7 @@ export class Spending {
     this.#counts.add('handlerBytes', bytes)
     if (this.#bytes.spend(key, bytes, now)) this.#counts.add('budgetsRunDry')
     if (owner !== undefined && this.#ownerBytes.spend(owner, bytes, now)) this.#counts.add('budgetsRunDry')
-    this.debts.noted(now)
+    this.debts.charged(now)
   }
 
   /** What the object and its owner have spent at this node. */

@@ -71,7 +71,7 @@ function failure(what: string, details?: Failure['details']): Failure {
   return { code: 'PRECONDITION_FAILED', message, ...(details === undefined ? {} : { details }) }
 }
 
-/** Why the pin does not hold, if so. A get of an absent object passes, because there is no code that could differ. */
+/** The reason why the pin does not hold, or undefined. A get of an absent object passes, because there is no code that could differ. */
 export function pinMismatch({ request, live }: EventContext): Failure | undefined {
   const pin = request.op === 'get' || request.op === 'put' ? request.pin : undefined
   if (pin === undefined) return undefined

@@ -8,7 +8,7 @@
 // - For the owner, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
-// - The new code computes the new state in its onUpgrade. Without one, the old state is laid over the new code's initial data.
+// - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
 // - A version that has this code already stays as it is. So a deploy that is repeated does not upgrade the state twice.
 // - No onMerge runs, because it may be the handler that the deploy fixes. Versions with the same new code are merged by the next event.
 import {
@@ -34,7 +34,7 @@ import {
   tooLargeForHandlers
 } from '../step.ts'
 import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
-import { SELECTS, upgradedTimers } from './timers.ts'
+import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
 
 export function deployStep(ctx: EventContext<PutRequest>): Step {
   const { request, live, outcomes, caller } = ctx
@@ -121,7 +121,7 @@ function commit(ctx: EventContext<PutRequest>, edits: readonly Edit[]): Step {
   const { record, quorum, request } = ctx
   const failure = siblingsFull(record, edits)
   if (failure !== undefined) return { do: 'fail', failure }
-  const selects = edits.some(({ content }) => content?.code?.handlers.includes(SELECTS))
+  const selects = edits.some(({ content }) => content?.code?.handlers.includes(SELECT_HANDLER))
   return {
     do: 'commit',
     edits,

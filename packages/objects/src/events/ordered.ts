@@ -4,7 +4,7 @@
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { type EventContext, handles, type Step, type TurnRequest } from '../step.ts'
-import { SELECTS } from './timers.ts'
+import { SELECT_HANDLER } from './timers.ts'
 
 /** The step that `decide` finds for an ordered object. */
 export function orderedStep(ctx: EventContext, decide: (ctx: EventContext) => Step): Step {
@@ -44,13 +44,13 @@ function editRefusal({ content }: Edit): Failure | undefined {
   return content && replicaRefusal(content.code?.handlers ?? [], content.timers ?? [])
 }
 
-/** Why an ordered object cannot have these handlers and timers, if so. */
+/** The reason why an ordered object cannot have these handlers and timers, or undefined. */
 export function replicaRefusal(
   handlers: readonly string[],
   timers: readonly { readonly on?: unknown }[]
 ): Failure | undefined {
-  if (handlers.includes(SELECTS))
-    return unsupported(`cannot choose its copies: its group holds them. Remove ${SELECTS}`)
+  if (handlers.includes(SELECT_HANDLER))
+    return unsupported(`cannot choose its copies: its group holds them. Remove ${SELECT_HANDLER}`)
   if (timers.some(({ on }) => on === 'replica'))
     return unsupported(
       "has no timers at each replica. Leave out on: 'replica', so that the timer runs once for the object"

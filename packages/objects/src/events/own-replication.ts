@@ -25,7 +25,7 @@ import {
 } from '@halley/model'
 import type { EventContext, ReplicationBounds, Step } from '../step.ts'
 import { mergedBy } from './merge.ts'
-import { arm, SELECT_TIMER, SELECTS } from './timers.ts'
+import { applyTimerActions, SELECT_HANDLER, SELECT_TIMER } from './timers.ts'
 
 type Commit = Step & { do: 'commit' }
 
@@ -121,10 +121,14 @@ function lifetime(
 }
 
 function interval({ every }: Choice, { code, timers }: Content, ctx: EventContext): Pick<Content, 'timers'> {
-  if (every === undefined || !code?.handlers.includes(SELECTS)) return {}
+  if (every === undefined || !code?.handlers.includes(SELECT_HANDLER)) return {}
   const ms = between('every', every, ctx.bounds.selectLeastMs, Number.POSITIVE_INFINITY)
   if (timers?.find(({ name }) => name === SELECT_TIMER)?.every === ms) return {}
-  return arm(timers, [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }], ctx.setting)
+  return applyTimerActions(
+    timers,
+    [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }],
+    ctx.setting
+  )
 }
 
 function between(name: string, value: Value, min: number, max: number): number {

@@ -40,7 +40,7 @@ import {
   type Step,
   siblingsFull
 } from '../step.ts'
-import { firstTimers, SELECTS } from './timers.ts'
+import { firstTimers, SELECT_HANDLER } from './timers.ts'
 
 export function putStep(ctx: EventContext<PutRequest>): Step {
   const { request, outcomes, live } = ctx
@@ -60,7 +60,7 @@ function createStep(ctx: EventContext<PutRequest>): Step {
   if (request.code === undefined) {
     return commit(ctx, [{ supersedes, content: contentOf(ctx, plainValue(request)) }], forgotten)
   }
-  const outcome = yielded(ctx.outcomes[0])
+  const outcome = succeeded(ctx.outcomes[0])
   if (outcome === undefined) return invoke(ctx, codeOf(request, request.code), 'put', stateOf(request))
   const invalid = handlersInvalid(outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
@@ -74,7 +74,7 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
   const { code, over } = request
   if (over === 'set' && live.some((sibling) => sibling.code !== undefined && !handles(sibling, 'onUpdate')))
     return { do: 'fail', failure: NOT_SETTABLE }
-  const loaded = code === undefined ? undefined : yielded(ctx.outcomes[0])
+  const loaded = code === undefined ? undefined : succeeded(ctx.outcomes[0])
   if (code !== undefined && loaded === undefined)
     return invoke(ctx, codeOf(request, code), 'load', stateOf(request))
 
@@ -84,7 +84,7 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const decisions = ctx.outcomes
     .slice(loaded === undefined ? 0 : 1)
-    .map((outcome) => yielded(outcome) as Succeeded)
+    .map((outcome) => succeeded(outcome) as Succeeded)
   if (decisions.some(({ decision }) => decision === 'refuse'))
     return refused('onUpdate', code === undefined ? {} : { whose: 'stored' })
   const next = deciders[decisions.length]
@@ -169,7 +169,7 @@ function commit(
 
 /** Whether the put made or replaced an object that chooses who holds its copies. */
 function selectsReplicas({ request }: EventContext<PutRequest>, { code }: Content): boolean {
-  return request.code !== undefined && (code?.handlers.includes(SELECTS) ?? false)
+  return request.code !== undefined && (code?.handlers.includes(SELECT_HANDLER) ?? false)
 }
 
 function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
@@ -202,13 +202,13 @@ function latestExpiry(versions: readonly Sibling[]): number | undefined {
 
 /** The value that the last handler passed to comet.answer. */
 export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue } {
-  const value = outcomes.findLast((outcome) => yielded(outcome)?.reply !== undefined)
+  const value = outcomes.findLast((outcome) => succeeded(outcome)?.reply !== undefined)
   return value?.ok === true && value.reply !== undefined ? { value: value.reply } : {}
 }
 
 /** The first outcome is that of the new code, whether it was loaded or put. */
 export function signedOf({ request, outcomes }: EventContext<PutRequest>): { signed?: boolean } {
-  return request.signature === undefined ? {} : { signed: yielded(outcomes[0])?.privileged === true }
+  return request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
 }
 
 export function handlersInvalid({ handlers }: Succeeded): Failure | undefined {
@@ -244,6 +244,6 @@ const NOT_SETTABLE: Failure = {
     'there is an object whose code has no onUpdate, so it takes no values, and "set" replaces only values without code. Give it code with an onUpdate, or delete it first'
 }
 
-function yielded(outcome: Outcome | undefined): Succeeded | undefined {
+function succeeded(outcome: Outcome | undefined): Succeeded | undefined {
   return outcome?.ok === true ? outcome : undefined
 }

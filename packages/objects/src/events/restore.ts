@@ -5,7 +5,7 @@
 // old times they would look like copies that have missed a deletion.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
 import { contextAfter, type EventContext, newIncarnation, type Step, siblingsFull } from '../step.ts'
-import { SELECTS } from './timers.ts'
+import { SELECT_HANDLER } from './timers.ts'
 
 export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectRecord): Step {
   const { record, caller, now } = ctx
@@ -24,7 +24,7 @@ export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectR
     edits,
     ...(replaced.length === 0 ? {} : { local: null }),
     quorum: ctx.request.quorum ?? ctx.quorum,
-    ...(siblings.some(({ code }) => code?.handlers.includes(SELECTS)) ? { selects: true } : {}),
+    ...(siblings.some(({ code }) => code?.handlers.includes(SELECT_HANDLER)) ? { selects: true } : {}),
     answer: (after, dots) => ({ context: contextAfter(EMPTY_VECTOR, after, dots), dots })
   }
 }

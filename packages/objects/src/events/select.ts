@@ -7,11 +7,11 @@
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
 import { type EventContext, handles, invoke, localChange, type SelectRequest, type Step } from '../step.ts'
-import { SELECTS } from './timers.ts'
+import { SELECT_HANDLER } from './timers.ts'
 
 export function selectStep(ctx: EventContext<SelectRequest>): Step {
   const { live, outcomes, quorum, request } = ctx
-  const version = live.findLast((sibling) => handles(sibling, SELECTS))
+  const version = live.findLast((sibling) => handles(sibling, SELECT_HANDLER))
   const [outcome] = outcomes
   if (version?.code !== undefined && outcome === undefined) {
     const { neighbors } = request

@@ -33,14 +33,22 @@ import {
   tombstone
 } from '../step.ts'
 import { keepStep } from './merge.ts'
-import { advance, arm, SELECT_TIMER, SELECTS, sorted, tickOf, timersFull } from './timers.ts'
+import {
+  advance,
+  applyTimerActions,
+  SELECT_HANDLER,
+  SELECT_TIMER,
+  sorted,
+  tickOf,
+  timersFull
+} from './timers.ts'
 
 export function tickStep(ctx: EventContext<TickRequest>): Step {
   // A tick that failed through no fault of its handler is retried.
-  const unheard = ctx.outcomes.find(
+  const notRun = ctx.outcomes.find(
     (outcome) => !outcome.ok && NOT_THE_HANDLERS_FAULT.has(outcome.failure.code)
   )
-  if (unheard !== undefined && !unheard.ok) return { do: 'fail', failure: unheard.failure }
+  if (notRun !== undefined && !notRun.ok) return { do: 'fail', failure: notRun.failure }
   return ctx.request.on === 'primary' ? primaryStep(ctx) : replicaStep(ctx)
 }
 
@@ -90,7 +98,7 @@ function contentAfter(
     return { content: { ...content, ...sorted((timers ?? []).filter(({ name }) => name !== tick.name)) } }
   const failed = { ...content, ...sorted(advance(timers, tick, true, now)) }
   if (!outcome.ok) return { content: failed }
-  const after = arm(advance(timers, tick, false, now), outcome.timers, ctx.setting)
+  const after = applyTimerActions(advance(timers, tick, false, now), outcome.timers, ctx.setting)
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
   const rejected = timersFull(after.timers)
   return { content: rejected === undefined ? { ...content, ...after, ...state } : failed, rejected }
@@ -109,7 +117,7 @@ function replicaStep(ctx: EventContext<TickRequest>): Step {
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
   const tick = ticks.has(timer.name) ? over : { ...over, missed: 0 }
   const [outcome] = outcomes
-  const selects = timer.name === SELECT_TIMER && handles(version, SELECTS)
+  const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
   if (outcome === undefined && !selects && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
   const done = due + (timer.every ?? 0) * over.missed

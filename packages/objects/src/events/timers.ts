@@ -38,7 +38,7 @@ const TRIES = 5
 const RETRY_MS = 5_000
 
 /** Applies the timers that a handler has set and cleared. The first timer that an object sets itself replaces its default timer. */
-export function arm(
+export function applyTimerActions(
   timers: readonly Timer[] | undefined,
   actions: readonly TimerAction[] | undefined,
   setting: TimerContext
@@ -69,8 +69,8 @@ export function firstTimers(
   const tick: TimerAction = { type: 'set', name: 'tick', every: timerEveryMs, on: 'primary' }
   const given = timers === undefined && ticks ? [{ ...timerOf(tick, setting), given: true as const }] : []
   const selecting: TimerAction = { type: 'set', name: SELECT_TIMER, every: selectEveryMs, on: 'replica' }
-  const selects = handlers.includes(SELECTS) ? [selecting] : []
-  return arm(given, [...selects, ...(timers ?? [])], setting)
+  const selects = handlers.includes(SELECT_HANDLER) ? [selecting] : []
+  return applyTimerActions(given, [...selects, ...(timers ?? [])], setting)
 }
 
 /**
@@ -94,11 +94,11 @@ export function upgradedTimers(
   setting: TimerContext
 ): Pick<Content, 'timers'> {
   const kept = (former.timers ?? []).filter(({ name }) =>
-    handlers.includes(name === SELECT_TIMER ? SELECTS : 'onTimer')
+    handlers.includes(name === SELECT_TIMER ? SELECT_HANDLER : 'onTimer')
   )
   const addedHandlers = handlers.filter((name) => !former.handlers.includes(name))
   const { timers: given = [] } = firstTimers({ handlers: addedHandlers }, [], setting)
-  return arm([...kept, ...given], actions, setting)
+  return applyTimerActions([...kept, ...given], actions, setting)
 }
 
 /** The timers after a tick of one of them. */
@@ -166,8 +166,8 @@ function failed({ usage }: Succeeded, message: string): Failed {
   return { ok: false, failure: { code: 'TIMER_INVALID', message }, usage }
 }
 
-/** The handler that chooses who holds copies (select.ts). */
-export const SELECTS = 'selectReplicas'
+/** The name of the handler that chooses the holders of extra copies (select.ts). */
+export const SELECT_HANDLER = 'selectReplicas'
 
 /** The timer that runs it. The object may set or clear it like its other timers. */
 export const SELECT_TIMER = 'replicas'

@@ -43,8 +43,8 @@ export class Damaged extends Error {
 }
 
 /**
- * What a snapshot carries instead of a value with a wrong checksum. No format can read either. `SUSPECT` goes to a voter, which then has the
- * same damage; `LOST` says that no member has the value.
+ * What a snapshot carries instead of a value with a wrong checksum. No format can read either. `SUSPECT` goes to a voter, which then has
+ * the same damage; `LOST` says that no member has the value.
  */
 export const SUSPECT = new Uint8Array([0xfe])
 export const LOST = new Uint8Array([0xff])

@@ -1,5 +1,5 @@
-// Reads ordered objects straight from the disks of members, for restoring a backup and for tools that show replicas. Nodes never read objects
-// this way. Each object is as of the last entry in a member's log, which may not have been committed.
+// Reads ordered objects straight from the disks of members, for restoring a backup and for tools that show replicas. Nodes never read
+// objects this way. Each object is as of the last entry in a member's log, which may not have been committed.
 import { bareKey, EMPTY_RECORD, type Key, type ObjectRecord } from '@halley/model'
 import { type Disk, Journal, under } from '../disk/journal.ts'
 import { FOUNDING, FOUNDING_KEY, groupKeys, MAX_GROUPS, SEAT, unlessDamaged } from '../disk/layout.ts'

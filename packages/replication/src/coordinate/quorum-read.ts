@@ -1,4 +1,4 @@
-// Decides which nodes one read asks and when it has heard enough (Dynamo, section 4.5). It sends nothing itself: reads.ts does.
+// Decides which nodes one read asks and when it has enough answers (Dynamo, section 4.5). It sends nothing itself: reads.ts does.
 //
 //   reading ──► R answered ──► settling ──► all answered, or given up ──► settled: the stale homes are repaired
 //      │

@@ -11,7 +11,7 @@ import type { PreferenceLists } from '../preference-lists.ts'
 export interface PrecedenceInit {
   readonly self: NodeId
   readonly preferences: PreferenceLists
-  /** The N of objects that do not choose their own. */
+  /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   readonly now: () => Millis

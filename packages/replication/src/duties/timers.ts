@@ -67,7 +67,7 @@ const LONGEST_RETRY_MS = 300_000
 
 const REVIEW_MS = 60_000
 
-/** A clock that is set back by less than this delays timers by as much, and no harm is done. */
+/** A clock that is set back by less than this merely delays timers by the same amount. */
 const SET_BACK_MS = 60_000
 
 /** The in-memory state of an object's next timer. A `Wake` is its entry on the disk: the key and the due time. */
@@ -75,7 +75,7 @@ interface Alarm extends Wake {
   phase: 'waiting' | 'due' | 'checking' | 'running'
   /** Consecutive attempts in which the object was not written. */
   tries: number
-  /** The new due time, if it changed while the alarm was being checked or run. Null: there is no timer left to wait for. */
+  /** The new due time, if it changed while the alarm was being checked or run. Null if there is no timer left to wait for. */
   nextDue?: Millis | null
   cancel: Cancel
 }

@@ -1,9 +1,9 @@
 // Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one, but does not know how many there are.
 //
 // The key space is divided into 4,096 cells. For each cell, the hash tree of each home has a sum: the number of copies there, and a hash of
-// them (replica/hash-tree.ts). The home with the highest count is assumed to have all objects of the cell, and each other home lacks the
-// difference. A home that is down lacks everything. If two homes have equal counts but different hashes, at least one copy is out of date,
-// and counts as missing.
+// them (replica/hash-tree.ts). The home with the highest count is assumed to have all objects of the cell, and each other home is missing
+// the difference. A home that is down lacks everything. If two homes have equal counts but different hashes, at least one copy is out of
+// date, and counts as missing.
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
@@ -41,7 +41,7 @@ export interface CountCopiesInit {
   readonly self: NodeId
   readonly trees: Trees
   readonly rpcs: Rpcs
-  /** The N of objects that do not choose their own. */
+  /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   /** The deadline for an RPC that is sent now. */
@@ -52,7 +52,7 @@ export interface CountCopiesInit {
 const CELL_BITS = 12
 
 /** Other nodes are asked about regions of 16 cells, because the answer has the sums of a region's 16 parts. */
-const ASKED_BITS = 8
+const QUERY_BITS = 8
 
 /** A key range with its homes, for the objects with N = `n`. */
 interface RangeForN extends Range {
@@ -89,7 +89,7 @@ export function countCopies(
       const name = nameOf(home, part.n)
       const regions = asked.get(name) ?? new Set()
       asked.set(name, regions)
-      for (const region of regionsIn(part, ASKED_BITS)) regions.add(region)
+      for (const region of regionsIn(part, QUERY_BITS)) regions.add(region)
     }
   const answers = new Map<string, Sums>()
   let open = asked.size
@@ -118,7 +118,7 @@ function regionsIn({ prefix, bits: own }: Range, bits: number): Region[] {
   return Array.from({ length: size }, (_, at) => regionOf(prefix * size + at, bits))
 }
 
-/** Asks a node for its sums in all cells of these regions, some regions at a time. Undefined: it does not answer. */
+/** Asks a node for its sums in all cells of these regions, some regions at a time. Undefined if it does not answer. */
 function sumsAt(
   init: CountCopiesInit,
   node: NodeId,

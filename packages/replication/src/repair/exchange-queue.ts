@@ -106,9 +106,9 @@ export class ExchangeQueue {
    * An exchange has ended. Its peer may be backed off, but not if this node learned something: a busy peer may abort one exchange after
    * another and still fill this node.
    */
-  ended({ peer }: ExchangePlan, { isBroken, hasDiffered, learned }: ExchangeEnd, now: Millis): void {
+  ended({ peer }: ExchangePlan, { hasFailed, hasDiffered, learned }: ExchangeEnd, now: Millis): void {
     if (learned > 0 || !hasDiffered) {
-      if (learned > 0 || !isBroken) this.#backoffs.delete(peer)
+      if (learned > 0 || !hasFailed) this.#backoffs.delete(peer)
       return
     }
     const fruitless = (this.#backoffs.get(peer)?.fruitless ?? 0) + 1

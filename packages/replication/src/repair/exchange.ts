@@ -33,7 +33,7 @@ export interface ExchangePlan {
 /** How an exchange ended. */
 export interface ExchangeEnd {
   /** The peer was lost, or did not answer as it should. */
-  readonly isBroken: boolean
+  readonly hasFailed: boolean
   /** The sums differed. */
   readonly hasDiffered: boolean
   /** Keys whose copies differed. */
@@ -53,8 +53,8 @@ export interface ExchangeSteps {
   sum(region: Region): Sum
   /** The peer's sums of the parts of each region that differs, and none for the others. Undefined if it does not answer. */
   compare(regions: readonly Region[], done: (parts: readonly (readonly Sum[])[] | undefined) => void): void
-  listHere(listing: Listing, done: (page: Page) => void): void
-  listThere(listing: Listing, done: (page: Page | undefined) => void): void
+  listLocal(listing: Listing, done: (page: Page) => void): void
+  listRemote(listing: Listing, done: (page: Page | undefined) => void): void
   /** Makes both copies equal. */
   transfer(difference: Difference, done: (outcome: Transfer) => void): void
   isPeerDown(): boolean
@@ -92,7 +92,7 @@ export class Exchange {
   #hasDiffered = false
   #differing = 0
   #learned = 0
-  #isBroken = false
+  #hasFailed = false
   #isOver = false
 
   constructor(plan: ExchangePlan, steps: ExchangeSteps) {
@@ -105,7 +105,7 @@ export class Exchange {
   advance(): void {
     while (!this.#isOver && this.#hasWork && this.#steps.begin()) this.#work()
     const isIdle = !this.#isRpcPending && this.#transferring === 0
-    if (!this.#isOver && isIdle && (this.#isBroken || !this.#hasWork)) this.#end()
+    if (!this.#isOver && isIdle && (this.#hasFailed || !this.#hasWork)) this.#end()
   }
 
   get #isAtLimit(): boolean {
@@ -113,7 +113,7 @@ export class Exchange {
   }
 
   get #hasWork(): boolean {
-    if (this.#isBroken) return false
+    if (this.#hasFailed) return false
     if (this.#toTransfer.length > 0) return true
     if (this.#isRpcPending || this.#isAtLimit) return false
     return this.#nextPage !== undefined || this.#toList.length > 0 || this.#toCompare.length > 0
@@ -134,7 +134,7 @@ export class Exchange {
     this.#beginRpc()
     this.#steps.compare(regions, (parts) => {
       this.#isRpcPending = false
-      if (parts?.length !== regions.length) this.#isBroken = true
+      if (parts?.length !== regions.length) this.#hasFailed = true
       else for (const [at, region] of regions.entries()) this.#descend(region, parts[at] as readonly Sum[])
       this.#done()
     })
@@ -149,7 +149,7 @@ export class Exchange {
       return
     }
     if (theirs.length !== parts.length) {
-      this.#isBroken = true
+      this.#hasFailed = true
       return
     }
     for (const [at, part] of parts.entries()) {
@@ -172,19 +172,19 @@ export class Exchange {
       max: LISTED_KEYS,
       ...(after === undefined ? {} : { after })
     }
-    this.#steps.listThere(listing, (there) => {
+    this.#steps.listRemote(listing, (there) => {
       if (there === undefined) {
         this.#isRpcPending = false
-        this.#isBroken = true
+        this.#hasFailed = true
         this.#done()
-      } else this.#steps.listHere(listing, (here) => this.#listed(here, there, listing))
+      } else this.#steps.listLocal(listing, (here) => this.#listed(here, there, listing))
     })
   }
 
   #listed(here: Page, there: Page, { regions, after }: Listing): void {
     this.#isRpcPending = false
     const compared = comparePages(here, there, regions, after)
-    if (compared === undefined) this.#isBroken = true
+    if (compared === undefined) this.#hasFailed = true
     else {
       this.#differing += compared.differences.length
       this.#toTransfer.push(...compared.differences)
@@ -199,7 +199,7 @@ export class Exchange {
     this.#steps.transfer(difference, (outcome) => {
       this.#transferring--
       if (outcome === 'learned') this.#learned++
-      if (outcome === 'failed' && this.#steps.isPeerDown()) this.#isBroken = true
+      if (outcome === 'failed' && this.#steps.isPeerDown()) this.#hasFailed = true
       this.#done()
     })
   }
@@ -217,11 +217,11 @@ export class Exchange {
   #end(): void {
     this.#isOver = true
     this.#steps.over({
-      isBroken: this.#isBroken,
+      hasFailed: this.#hasFailed,
       hasDiffered: this.#hasDiffered,
       differing: this.#differing,
       learned: this.#learned,
-      hasMore: this.#isAtLimit && !this.#isBroken
+      hasMore: this.#isAtLimit && !this.#hasFailed
     })
   }
 }

@@ -35,7 +35,7 @@ import {
 import { ExchangeQueue, plansOf } from './exchange-queue.ts'
 
 export interface ExchangesOptions {
-  /** Milliseconds between two exchanges with other homes, on average, while nothing calls for more. */
+  /** Milliseconds between two exchanges with other homes, on average, unless some are urgent. */
   readonly exchangeEveryMs: number
 }
 
@@ -50,7 +50,7 @@ export interface ExchangesInit {
   readonly rpcs: Rpcs
   readonly counts: ReplicationCounts
   readonly prng: Prng
-  /** The N of objects that do not choose their own. It is compared even where this node holds nothing. */
+  /** The default N, for objects that do not set their own. It is compared even where this node holds nothing. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   /** The deadline for an RPC that is sent now. */
@@ -190,15 +190,15 @@ export class Exchanges {
       ended: () => throttle.ended(),
       sum: (region) => trees.tree(n).sum(region),
       compare: (regions, done) => this.#compare(peer, n, regions, done),
-      listHere: (listing, done) => listings.ask(listing, done),
-      listThere: (listing, done) => this.#listThere(peer, listing, done),
+      listLocal: (listing, done) => listings.ask(listing, done),
+      listRemote: (listing, done) => this.#listRemote(peer, listing, done),
       transfer: (difference, done) =>
         this.#transfer(peer, difference, (outcome) => {
           counts.add(outcome === 'failed' ? 'transfersFailed' : 'transfers')
           done(outcome)
         }),
       isPeerDown: () => isDown(peer),
-      over: (end) => this.#over(plan, end)
+      over: (end) => this.#ended(plan, end)
     }
   }
 
@@ -218,7 +218,7 @@ export class Exchanges {
     })
   }
 
-  #listThere(peer: NodeId, { n, regions, after }: Listing, done: (page: Page | undefined) => void): void {
+  #listRemote(peer: NodeId, { n, regions, after }: Listing, done: (page: Page | undefined) => void): void {
     const { rpcs, rpcDeadline, counts } = this.#init
     const from = after === undefined ? {} : { after }
     rpcs.ask(peer, rpcDeadline(), (id) => ({ type: 'list', id, n, regions, ...from }), {
@@ -234,14 +234,14 @@ export class Exchanges {
 
   /**
    * Makes this node's copy and the peer's equal: merges the peer's into the local one, and sends back what the peer lacks. Everything goes
-   * through the replica, so whatever the peer hears is durable here.
+   * through the replica, so whatever the peer is sent is durable here.
    */
   #transfer(peer: NodeId, { key, here, there }: Difference, done: (outcome: Transfer) => void): void {
     const { replica, remote } = this.#init
     const failed = (): void => done('failed')
     if (there === undefined) {
       const reader = {
-        copied: ({ record }: { record: ObjectRecord }) => this.#give(peer, key, record, done),
+        copied: ({ record }: { record: ObjectRecord }) => this.#sendCopy(peer, key, record, done),
         refused: failed
       }
       return replica.read(key, reader, true)
@@ -251,14 +251,14 @@ export class Exchanges {
         const hasChanged = here === undefined || compareBits64(digestOf(key, record), here) !== 0
         const outcome = hasChanged && !isEmptyRecord(record) ? 'learned' : 'nothing'
         if (isEmptyRecord(theirs) || includes(theirs, record)) done(outcome)
-        else this.#give(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
+        else this.#sendCopy(peer, key, record, (given) => done(outcome === 'learned' ? outcome : given))
       }
       replica.write(key, { record: theirs }, { stored, refused: failed })
     }
     remote.read(peer, key, Number.POSITIVE_INFINITY, { copied: merge, failed })
   }
 
-  #give(peer: NodeId, key: Key, record: ObjectRecord, done: (outcome: Transfer) => void): void {
+  #sendCopy(peer: NodeId, key: Key, record: ObjectRecord, done: (outcome: Transfer) => void): void {
     if (isEmptyRecord(record)) return done('nothing')
     this.#init.remote.write(peer, { key, record }, Number.POSITIVE_INFINITY, {
       stored: () => done('given'),
@@ -266,9 +266,9 @@ export class Exchanges {
     })
   }
 
-  #over(plan: ExchangePlan, end: ExchangeEnd): void {
+  #ended(plan: ExchangePlan, end: ExchangeEnd): void {
     this.#current = undefined
-    if (end.isBroken) this.#isUnbroken = false
+    if (end.hasFailed) this.#isUnbroken = false
     this.#init.counts.add('differences', end.differing)
     this.#queue.ended(plan, end, this.#init.now())
     if (end.hasMore && end.learned > 0) this.#queue.makeUrgent([plan])

@@ -120,7 +120,7 @@ export class HomeRanges {
 /** The maximum number of ranges for one N. At this limit, the exchanges with one other home take 64 RPCs. */
 const MAX_RANGES = 4_096
 
-interface Placed {
+interface PositionedNode {
   readonly id: NodeId
   /** The first 32 bits of the node's position. */
   readonly word: number
@@ -133,7 +133,7 @@ interface Part {
   /** Nodes that are surely among the N nearest. */
   readonly nearer: readonly NodeId[]
   /** Nodes whose rank depends on the next bits of the key. */
-  readonly open: readonly Placed[]
+  readonly open: readonly PositionedNode[]
 }
 
 /**
@@ -155,7 +155,7 @@ interface Part {
  */
 export class XorRanges implements Ranges {
   readonly #self: NodeId
-  readonly #nodes: readonly Placed[]
+  readonly #nodes: readonly PositionedNode[]
   readonly #ranges = new Map<number, readonly Range[]>()
 
   /** @param neighbours the nodes known near this one, itself among them */
@@ -211,16 +211,20 @@ export class XorRanges implements Ranges {
 
   // Some nodes lie so close together that even the longest prefix does not tell which is nearer. Then the order at the part's first key
   // stands for all its keys. If that is wrong for a key, it is compared with one node that is not a home, and nothing is lost.
-  #nearestOf(open: readonly Placed[], prefix: number, bits: number): NodeId[] {
+  #nearestOf(open: readonly PositionedNode[], prefix: number, bits: number): NodeId[] {
     const start = prefix * 2 ** (32 - bits)
     return [...open].sort((a, b) => ((a.word ^ start) >>> 0) - ((b.word ^ start) >>> 0)).map(({ id }) => id)
   }
 }
 
 /** The nodes whose next bit is `bit`, and the others. */
-function splitByBit(nodes: readonly Placed[], bits: number, bit: number): [Placed[], Placed[]] {
-  const near: Placed[] = []
-  const far: Placed[] = []
+function splitByBit(
+  nodes: readonly PositionedNode[],
+  bits: number,
+  bit: number
+): [PositionedNode[], PositionedNode[]] {
+  const near: PositionedNode[] = []
+  const far: PositionedNode[] = []
   for (const node of nodes) (((node.word >>> (31 - bits)) & 1) === bit ? near : far).push(node)
   return [near, far]
 }

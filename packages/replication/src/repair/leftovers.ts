@@ -37,11 +37,11 @@ import { gapsBetween } from './home-ranges.ts'
 import type { Vouching } from './vouching.ts'
 
 export interface LeftoversOptions {
-  /** Milliseconds between two looks at copies of keys that have other homes now. */
+  /** Milliseconds between two sweeps for copies of keys that have other homes now. */
   readonly sweepEveryMs: number
-  /** Milliseconds between two looks for copies of deleted and expired objects; reads the whole index. */
+  /** Milliseconds between two sweeps for copies of deleted and expired objects; reads the whole index. */
   readonly reclaimEveryMs: number
-  /** Milliseconds for which a deletion is remembered at least, and an expired object kept. */
+  /** The grace time: the minimum milliseconds for which a tombstone or an expired object is kept. */
   readonly graceMs: number
 }
 
@@ -58,7 +58,7 @@ export interface LeftoversInit {
   readonly vouching: Vouching
   readonly counts: ReplicationCounts
   readonly prng: Prng
-  /** The N of objects that do not choose their own. */
+  /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly isDown: (node: NodeId) => boolean
   readonly isPurgeable: (record: ObjectRecord) => boolean

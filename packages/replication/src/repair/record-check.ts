@@ -12,7 +12,7 @@ import type { Trees } from '../replica/trees.ts'
 import type { Throttle } from '../throttle.ts'
 
 export interface RecordCheckOptions {
-  /** Milliseconds in which each stored copy is read once, so that damage of the disk is found. */
+  /** Milliseconds in which each stored copy is read once, so that disk corruption is found. */
   readonly checkEveryMs: number
 }
 

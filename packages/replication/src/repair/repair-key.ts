@@ -1,5 +1,5 @@
-// Repairs one key now, because an operator asks for it. All homes are read, their records are merged, and each home that lacks something is
-// sent the result. Anti-entropy and read repair do the same in time; this repair reports what it did.
+// Repairs one key now, because an operator asks for it. All homes are read, their records are merged, and each home that misses versions is
+// sent the result. Anti-entropy and read repair do the same eventually; this repair reports what it did.
 import {
   EMPTY_RECORD,
   isEmptyRecord,
@@ -21,7 +21,7 @@ export interface RepairInit {
   readonly replica: Replica
   readonly remote: RemoteCopies
   readonly preferences: PreferenceLists
-  /** The N of objects that do not choose their own. */
+  /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly now: () => Millis
 }

@@ -16,7 +16,7 @@ export interface Copy {
   readonly record: ObjectRecord
   /** The replica-local state; null if there is none. */
   readonly local: EncodedValue | null
-  /** Absent: the copy is of the first epoch, and is indexed under the object's N, or else this node's default. */
+  /** Absent if the copy is of the first epoch, and is indexed under the object's N, or else this node's default. */
   readonly mark?: CopyMark
 }
 

@@ -54,7 +54,7 @@ export interface ReplicaInit extends RevisionRules {
   readonly self: NodeId
   /** The highest epoch that the disk knows of. */
   readonly epoch: number
-  /** The N of objects that do not choose their own. */
+  /** The default N, for objects that do not set their own. */
   readonly n: number
   readonly trees: Trees
   /** A changed copy is durable. `isOwn`: this node has written a version of it. */

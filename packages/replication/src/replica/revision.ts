@@ -32,7 +32,7 @@ export interface VectorOptions {
 }
 
 export interface RevisionRules {
-  /** Who issues the dots of the first epoch, until the node stops or its disk refuses a store (see model/record/version.ts). */
+  /** The actor that issues the dots of the first epoch, until the node stops or its disk refuses a store (see model/record/version.ts). */
   readonly actor: Actor
   /** The database's own name. The first release issues dots under it, and may open the database again. Default: `actor`. */
   readonly database?: Actor | undefined

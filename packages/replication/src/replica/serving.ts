@@ -37,7 +37,7 @@ export interface ServingInit extends Omit<BackgroundQueueInit, 'serve'> {
   readonly ranges: () => Ranges | undefined
   /** The record of a copy that is in doubt after a long absence, while the other homes are asked about it (see repair/long-absence.ts). */
   readonly doubted: (key: Key) => ObjectRecord | undefined
-  /** When this database began, or when the node returned from its latest long absence. */
+  /** When this database was created, or when the node returned from its latest long absence. */
   readonly since: () => Millis
 }
 

@@ -13,7 +13,7 @@ import {
 /** What a watcher has seen of an object. */
 export interface SeenVersions {
   readonly context: VersionVector
-  /** The number of versions in the answer; for a failure, the number that a home had. Absent: not known. */
+  /** The number of versions in the answer; for a failure, the number that a home had. Absent if not known. */
   readonly versions?: number
 }
 

@@ -140,7 +140,7 @@ export class WatchedKeys {
     this.#store(this.#init.self, key, summarize(record, this.#init.wall()), isOwn ? record : undefined)
   }
 
-  /** The node is down, so another one takes its place; or it is up again, and may have lost the subscription. */
+  /** Renews the subscriptions at a node that went down (another takes its place) or came back (it may have lost them). */
   livenessChanged(node: NodeId): void {
     const { n } = this.#init.options.quorum
     this.#renewAll(({ reports, list }) => reports.has(node) || list.slice(0, n).includes(node))

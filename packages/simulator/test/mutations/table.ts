@@ -600,8 +600,8 @@ const BUDGETS: readonly Mutation[] = [
   {
     what: 'forgets the overdrafts of objects',
     file: 'objects/src/budgets/ledger.ts',
-    find: 'if (isOwing) {',
-    replace: 'if (isOwing) this.#owing.delete(name)\n    else if (isOwing) {'
+    find: 'if (hasDebt) {',
+    replace: 'if (hasDebt) this.#inDebt.delete(name)\n    else if (hasDebt) {'
   },
   {
     what: 'runs more handlers than the CPU share of the node allows',

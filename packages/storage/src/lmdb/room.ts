@@ -2,7 +2,7 @@
 // even of what would still fit.
 //
 // The database file is therefore always longer than the database in it. Zeros are written after the last page. If the disk is full, or a
-// quota or a limit on file sizes is reached, writing these zeros fails, which does no harm. LMDB then writes only where the file has space
+// quota or a limit on file sizes is reached, writing these zeros fails, which is harmless. LMDB then writes only where the file has space
 // already.
 //
 //   | pages of the database, some of them free | tail: zeros, space for commits | ← end of the file
@@ -190,7 +190,7 @@ export async function checkFreeSpace(file: string): Promise<void> {
   }
 }
 
-/** The most pages that a commit can take: `own` for the changed trees, and `all` with LMDB's overhead. */
+/** The maximum number of pages that a commit can take: `own` for the changed trees, and `all` with LMDB's overhead. */
 function maxPages(demand: WriteSize, { usedPages, depth }: DatabaseSize): { own: number; all: number } {
   // LMDB copies the pages from the root to each changed entry. In the worst case no two changes share a page. No page is copied twice.
   const copied = Math.min(demand.changes * (depth + 1), usedPages)

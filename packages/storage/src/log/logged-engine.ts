@@ -44,7 +44,7 @@ import { closeLog, commitBatches, logNote, recoverLog, temporaryName } from './r
  * Puts a log in front of the database. If there is a log already, its changes are written to the database first; see `recoverLog` for the
  * errors.
  * @param file the path of the log
- * @param rename the system's own; tests replace it
+ * @param rename replaces `fs.renameSync` in tests
  */
 export async function createLoggedEngine(
   database: LmdbEngine,
@@ -57,9 +57,9 @@ export async function createLoggedEngine(
   /** Commits without a log, counted since the last pause between two of them. */
   let commits = 0
   let committedAt = 0
-  /** Settles when the file of a new log is made. */
+  /** Settles when the file of a new log has been created. */
   let creatingLog: Promise<void> | undefined
-  /** The salt of a new log whose file is made but not in use yet. */
+  /** The salt of a new log whose file exists but is not in use yet. */
   let draftSalt: Uint8Array | undefined
   /** The checkpoint in progress. */
   let checkpoint: Promise<void> | undefined
@@ -107,7 +107,7 @@ export async function createLoggedEngine(
     return true
   }
 
-  /** The room in the database for all pending changes and these. */
+  /** The database space needed for all pending changes plus these. */
   function pendingSizeWith(changes: readonly Change[]): WriteSize {
     const newer = addWriteSize(pending.newer.demand, changes)
     const older = pending.older?.demand
@@ -162,7 +162,7 @@ export async function createLoggedEngine(
     )
   }
 
-  // The note goes with the last piece: the database says that it has the generation only when it has all of it.
+  // The note goes with the last batch, so the database records the checkpoint only when all of it is written.
   async function writeToDatabase(generation: Generation, note: ReturnType<typeof logNote>): Promise<void> {
     let last: Change[] = []
     for (const batch of commitBatches(generation)) {
@@ -179,7 +179,7 @@ export async function createLoggedEngine(
   }
 
   /**
-   * Called at each commit while there is no log. After many commits in a short time it starts to make the file of a log, which takes a
+   * Called at each commit while there is no log. After many commits in a short time it starts to create a log file, which takes a
    * while. When the file is there, it returns the log.
    */
   async function beginLog(): Promise<Log | undefined> {
@@ -190,7 +190,7 @@ export async function createLoggedEngine(
     if (commits % LOG_RETRY_COMMITS === LOG_FIRST_COMMIT) creatingLog ??= makeDraft()
     if (draftSalt === undefined) return undefined
     const salt = draftSalt
-    // `close` removes a made file that is not in use. From here on the database may know the log, so the file must stay.
+    // `close` removes a log file that is not in use. From here on the database may know the log, so the file must stay.
     draftSalt = undefined
     try {
       await base.notes.set(...logNote(salt, 0))

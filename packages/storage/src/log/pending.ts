@@ -2,7 +2,7 @@
 // read sees everything that was acknowledged.
 //
 // There are two generations, one for each segment of the log. While the older one is being written to the database, new changes go into the
-// newer one. It does no harm that the database already has a part of the older generation: the pending changes hide it.
+// newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
 import type { Span } from '../engine.ts'
 import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'

@@ -1,7 +1,7 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Keeps the job queue busy for ever.',
+  tries: 'Keeps the job queue busy forever.',
   stoppedBy: ['INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED', 'MEMORY_EXCEEDED'],
   cases: {
     'endless await': get`return (async () => { for (;;) await 1 })()`,

@@ -1,7 +1,7 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Allocates small things of every kind for ever, and keeps them.',
+  tries: 'Allocates small things of every kind forever, and keeps them.',
   stoppedBy: ['MEMORY_EXCEEDED', 'STEPS_EXCEEDED'],
   cases: {
     objects: get`const a = []; for (;;) a.push({})`,

@@ -1,7 +1,7 @@
 import { type Attack, get } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Catches everything and goes on, hoping that a refused allocation can be survived.',
+  tries: 'Catches everything and continues, hoping that a refused allocation can be survived.',
   stoppedBy: ['MEMORY_EXCEEDED', 'STEPS_EXCEEDED'],
   cases: {
     buffers: get`const a = []; for (;;) try { a.push(new ArrayBuffer(1000)) } catch {}`,

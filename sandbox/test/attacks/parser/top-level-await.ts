@@ -1,7 +1,7 @@
 import { type Attack, module } from '../attack.ts'
 
 export const attack: Attack = {
-  tries: 'Waits at load for what never comes, for ever, or for what throws.',
+  tries: 'Waits at load for what never comes, forever, or for what throws.',
   stoppedBy: ['CODE_INVALID', 'INSTRUCTIONS_EXCEEDED', 'STEPS_EXCEEDED', 'MEMORY_EXCEEDED', 'ok'],
   cases: {
     never: module`await new Promise(() => {}); export default {}`,
