@@ -72,7 +72,8 @@ export const room: Checker = ({ only }, { world: { node: options } }) => {
       const allowed = owner === ALL ? options.storageBytes : options.ownerStorageBytes
       const min = usage.min(owner, at)
       if (min <= allowed) continue
-      const replaced = replacedRemotely(usage.copyOf(key).record, change.before, ever)
+      const earlier = ever.filter(({ context }) => !fresh.some(({ dot }) => knows(context, dot)))
+      const replaced = replacedRemotely(usage.copyOf(key).record, change.before, earlier)
       if (bytes <= (sumsOf(replaced, null).get(owner) ?? 0)) continue
       const what =
         record === undefined
@@ -92,12 +93,10 @@ export const room: Checker = ({ only }, { world: { node: options } }) => {
 function replacedRemotely(
   record: ObjectRecord,
   before: ObjectRecord,
-  ever: readonly ObjectRecord[]
+  earlier: readonly ObjectRecord[]
 ): readonly Sibling[] {
   // The records that the coordinator may have read. It may have pruned their vectors.
-  const read = ever.filter(
-    (one) => one !== record && one.siblings.every(({ dot }) => knows(record.context, dot))
-  )
+  const read = earlier.filter(({ siblings }) => siblings.every(({ dot }) => knows(record.context, dot)))
   const found = new Map<string, Sibling>()
   for (const sibling of read.flatMap(({ siblings }) => siblings)) {
     const { dot } = sibling
