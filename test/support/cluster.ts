@@ -51,6 +51,8 @@ const UNCHANGED: Outcome = {
 export class Cluster {
   /** The preference list of every key. `placementChanged` changes it. */
   list: readonly NodeId[]
+  /** How long it takes to find a preference list. */
+  lookupMs = 0
   /** Everything that was sent, as `A>B write`. */
   readonly traffic: string[] = []
   /** The values that watchers were shown. */
@@ -148,6 +150,11 @@ export class Cluster {
     this.settle()
   }
 
+  /** The node's inputs wait for this long. */
+  pause(name: NodeId, ms: number): void {
+    this.#world.host(name).stall(ms)
+  }
+
   /** No message passes between the two, and neither is told. */
   cut(a: NodeId, b: NodeId): void {
     this.#world.links.cut(a, b)
@@ -179,8 +186,8 @@ export class Cluster {
     this.#world.pass(ms)
   }
 
-  feed(to: NodeId, input: Input): void {
-    this.#world.agenda.after(0, () => this.#world.host(to).take(input))
+  feed(to: NodeId, input: Input, afterMs = 0): void {
+    this.#world.agenda.after(afterMs, () => this.#world.host(to).take(input))
   }
 
   settle(): void {
@@ -225,7 +232,7 @@ export class Cluster {
         const effects = node.step(isUnannounced ? { type: input.type, peer: input.peer } : input, now, wall)
         for (const effect of effects)
           if (effect.type === 'placement.find')
-            this.feed(self, { type: 'placement.found', key: effect.key, list: this.list })
+            this.feed(self, { type: 'placement.found', key: effect.key, list: this.list }, this.lookupMs)
         return effects.filter(({ type }) => type !== 'placement.find')
       },
       deadline: () => node.deadline(),

@@ -413,6 +413,7 @@ export class Node {
       case 'time.resumed':
         this.#coordinator.permissions.resumed()
         this.#coordinator.repeats.resumed(now)
+        this.#origin.resumed(now)
         return this.#objects.resumed(now)
       case 'time.reached':
         for (const core of this.#timed) core.tick(now)

@@ -179,6 +179,28 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
       }
     })
 
+  it('is not carried out if it has waited at a paused origin, while the coordinator restarted', () => {
+    const { cluster, first, begin, count } = counting()
+    first('B', ADD)
+    cluster.pause('D', 70_000)
+    const id = begin('D', ADD, { elapsedMs: 10 })
+    cluster.restart('A')
+    cluster.rest(71_000)
+    assert.deepEqual([cluster.response(id), count()], [UNKNOWN, [1]])
+  })
+
+  // A first attempt that only called another object leaves nothing in the record.
+  it('is not carried out if it has waited for a lookup, while the coordinator restarted', () => {
+    const { cluster, begin } = counting()
+    cluster.rest(70_000)
+    cluster.lookupMs = 500
+    const id = begin('D', ADD, { elapsedMs: 10 })
+    cluster.rest(100)
+    cluster.restart('A')
+    cluster.rest(1_000)
+    assert.deepEqual(cluster.response(id), UNKNOWN)
+  })
+
   it('is carried out if a plain value is still as the client saw it, and only then', () => {
     const { cluster, send } = counting()
     const match = [contextOf(cluster.put('A', 'plain', 0))]

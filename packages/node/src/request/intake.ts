@@ -20,6 +20,7 @@ import { Admission, type AdmissionOptions, isBusy } from './admission.ts'
 import { LargeWrites } from './large-writes.ts'
 import type { Origin } from './origin.ts'
 import type { Proofs } from './proofs.ts'
+import { aged } from './repeats.ts'
 import { Replies, type RepliesInit, type RepliesOptions } from './replies.ts'
 
 export interface IntakeInit extends Omit<RepliesInit, 'counts'> {
@@ -61,8 +62,12 @@ export class Intake {
     this.#admissions.set(group, admission)
     this.#unanswered.set(id, admission)
     const caller = this.#init.proofs.prove(request, claimed)
-    if ('code' in caller) this.#answer(id, { ok: false, failure: caller })
-    else this.#largeWrites.enter(id, request, () => this.#admit(id, request, caller, waitMs))
+    if ('code' in caller) return this.#answer(id, { ok: false, failure: caller })
+    const { now } = this.#init
+    const queuedAt = now()
+    this.#largeWrites.enter(id, request, () =>
+      this.#admit(id, request, aged(caller, now() - queuedAt), waitMs)
+    )
   }
 
   #admit(id: number, request: ClientRequest, caller: Caller, waitMs: Millis | undefined): void {

@@ -28,6 +28,7 @@ import type { PreferenceList, Replication, ReplicationOptions } from '@halley/re
 import { type Check, CheckedReads, isCurrent } from './checked-read.ts'
 import { declinedHint, type KeyHints } from './key-hints.ts'
 import { type OriginView, type Progress, plan, type Way } from './plan.ts'
+import { aged, BACKLOG_MS } from './repeats.ts'
 
 export interface OriginInit {
   readonly self: NodeId
@@ -48,6 +49,7 @@ export interface OriginInit {
 /** A request in flight. */
 interface Route extends Progress {
   readonly id: number
+  readonly startedAt: Millis
   /** When it fails with TIMEOUT. */
   readonly until: Millis
   state: 'locating' | 'direct' | 'asking' | 'permitted' | 'answered'
@@ -97,6 +99,8 @@ export class Origin {
   readonly #around: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
   readonly #pinged = new Set<NodeId>()
+  /** Requests that started before this time may have waited through a pause of this node. */
+  #backlogUntil: Millis = Number.NEGATIVE_INFINITY
 
   constructor(init: OriginInit) {
     const { self, options, hints, reads, replication } = init
@@ -128,6 +132,7 @@ export class Origin {
       id,
       request,
       caller,
+      startedAt: now(),
       until,
       state: 'locating',
       asked: undefined,
@@ -151,7 +156,7 @@ export class Origin {
 
   /** @param after why the previous coordinator did not answer the request */
   #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
-    const { id, request, caller } = route
+    const { id, request } = route
     const { self, replication, serve, took } = this.#init
     const delivery = plan(route, this.#around, after?.redirect)
     if (delivery === undefined) return this.#fail(route, after?.failure ?? this.#unreachable(route))
@@ -171,7 +176,7 @@ export class Origin {
     switch (delivery.via) {
       case 'direct':
       case 'local':
-        return serve(id, request, caller, delivery.via)
+        return serve(id, request, this.#callerOf(route), delivery.via)
       case 'checked':
         this.#around.checkable++
         this.#readSecondHome(route, delivery.second)
@@ -191,7 +196,7 @@ export class Origin {
   #forward(route: Route, to: NodeId, knows?: CausalHistory): void {
     if (route.asked !== to) return
     const { replication, options, now } = this.#init
-    const { id, request, caller, until, check } = route
+    const { id, request, until, check } = route
     replication.counts.add('handedOver')
     replication.shared.rpcs.ask(
       to,
@@ -200,7 +205,7 @@ export class Origin {
         type: 'request',
         id: rpc,
         request,
-        caller,
+        caller: this.#callerOf(route),
         ...(knows === undefined ? {} : { knows }),
         ...(check === undefined ? {} : { via: 'checked' })
       }),
@@ -220,6 +225,12 @@ export class Origin {
       id,
       what: 'ping'
     })
+  }
+
+  // The coordinator judges a retry by its age (repeats.ts). Nothing tells how long a request has waited for the end of a pause.
+  #callerOf({ caller, startedAt }: Route): Caller {
+    const isBacklog = startedAt < this.#backlogUntil
+    return aged(caller, isBacklog ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
   }
 
   // If the ping times out, the node is suspected, and every request that waits for it moves on (Rpcs.silent).
@@ -354,6 +365,11 @@ export class Origin {
   }
 
   // ── time ──
+
+  /** The process resumes after a pause. */
+  resumed(now: Millis): void {
+    this.#backlogUntil = now + BACKLOG_MS
+  }
 
   deadline(): Deadline | undefined {
     return this.#deadlines.next()

@@ -82,7 +82,7 @@ const TRANSIT_MS = 10_000
 const SKEW_MS = 60_000
 
 /** After a pause, the node receives its whole backlog within this time. */
-const BACKLOG_MS = 5_000
+export const BACKLOG_MS = 5_000
 
 /** Names that this node has written under. It takes a new one whenever it drops a copy. */
 const OWN_ACTORS = 1_024
@@ -215,6 +215,14 @@ export class Repeats {
     this.counts.add('repeatsInDoubt')
     return OUTCOME_UNKNOWN
   }
+}
+
+/** The caller of a request that has waited for `ms` at its origin. A retry has become that much older; a first attempt stays one. */
+export function aged(caller: Caller, ms: Millis): Caller {
+  const { attempt } = caller
+  if (!attempt?.elapsedMs) return caller
+  const elapsedMs = Math.min(Number.MAX_SAFE_INTEGER, attempt.elapsedMs + Math.ceil(ms))
+  return { ...caller, attempt: { ...attempt, elapsedMs } }
 }
 
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
