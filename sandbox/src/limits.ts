@@ -4,7 +4,7 @@
 // whole (`SANDBOX_LIMITS`). Exceeding a limit ends the invocation with a typed error and leaves nothing behind.
 
 export interface Limits {
-  /** Bytecode instructions of a handler and everything it awaits. Comet's figure: 100,000. Beyond it: INSTRUCTIONS_EXCEEDED. */
+  /** Bytecode instructions of a handler and everything it awaits. Comet's limit: 100,000. Beyond it: INSTRUCTIONS_EXCEEDED. */
   readonly instructions: number
   /**
    * Native steps, which measure work inside the interpreter: a function entry costs 2, a loop iteration 1 or 2, a copy 1 plus 1 per 64
@@ -22,7 +22,7 @@ export interface Limits {
    */
   readonly stackBytes: number
   /**
-   * Bytes of the state, of `local`, and of the reply, each, in CBOR. Comet's figure for an object: 100 KB. A state that is already larger
+   * Bytes of the state, of `local`, and of the reply, each, in CBOR. Comet's limit for an object: 100 KB. A state that is already larger
    * may keep its size. Beyond it: STATE_TOO_LARGE.
    */
   readonly stateBytes: number
@@ -159,7 +159,7 @@ export const ATTEMPT = {
   /** Backoff in milliseconds for code whose attempt exceeded the limits. It doubles after each such attempt. */
   restMs: 1_000,
   maxRestMs: 64_000,
-  /** The maximum number of codes whose backoff is tracked. */
+  /** The maximum number of programs whose backoff is tracked. */
   resting: 1_024,
   /** The maximum number of microseconds that an attempt is charged. Any more on the clock is assumed to be another process's time. */
   microseconds: 2_000
@@ -178,7 +178,7 @@ export const SANDBOX_LIMITS = {
    * returns its backlog to the queue.
    */
   aheadMicroseconds: 2_000,
-  /** The size of a worker's cache of code images: about 4,000 small codes at 8 KB each. */
+  /** The size of a worker's cache of code images: about 4,000 small programs at 8 KB each. */
   imageBytes: 33_554_432,
   /** The size of a worker's cache of images with state: about 370 hot objects, at 90 KB for a state of 10 KB. */
   stateImageBytes: 33_554_432,

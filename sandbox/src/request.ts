@@ -7,7 +7,7 @@ import { CREATING_EVENTS } from './machine/handlers.ts'
 import type { MachineRequest } from './machine/outcome.ts'
 import { LruCache } from './pool/lru.ts'
 import { encodeMessages, encodeParts, type Part } from './values/encode.ts'
-import { room } from './values/sink.ts'
+import { allocate } from './values/sink.ts'
 import { encodedSize } from './values/size.ts'
 import { isPlainObject, SizeError, ValueError } from './values/value.ts'
 
@@ -73,7 +73,7 @@ export function encodeInvocation(
   isAttempt: boolean
 ): Encoded {
   const maxBytes = isAttempt ? Math.min(ATTEMPT.limits.stateBytes, stateBytes) : stateBytes
-  // What an object has stored may be above the present limit, which may have been lowered since.
+  // What an object has stored may be above the current limit, which may have been lowered since.
   const stored = isAttempt ? ATTEMPT.limits.stateBytes : MAXIMAL_LIMITS.stateBytes
   const { event, state, local = {}, withholdLocal = false, key, node } = invocation
   if (state !== undefined && !isPlainObject(state)) throw new ValueError('the state', 'is not a plain object')
@@ -103,7 +103,7 @@ export function encodeInvocation(
   if (isAttempt && places.every(hasStandardShape))
     return { frame, coordinates: () => encodeCoordinates(places, maxBytes) }
   const coordinates = encodeCoordinates(places, maxBytes)
-  const whole = room(frame.length + coordinates.length)
+  const whole = allocate(frame.length + coordinates.length)
   whole.set(frame)
   whole.set(coordinates, frame.length)
   return { frame: whole }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import fc from 'fast-check'
 import { createSandbox, type Value } from '../src/index.ts'
-import { sameFirst } from '../src/machine/results.ts'
+import { hasSameFirstItem } from '../src/machine/results.ts'
 import { openMessage, ValueReader } from '../src/values/decode.ts'
 import { encodeParts } from '../src/values/encode.ts'
 import { outline } from '../src/values/outline.ts'
@@ -86,12 +86,12 @@ test('an outline tells where items lie, and what is the same', () => {
       [4, 3]
     ]
   )
-  assert.ok(sameFirst(one, outline(message(first, [{ d: 2 }]))!))
-  assert.ok(sameFirst(message(first, [{ d: 2 }]), outline(one)!))
-  assert.ok(!sameFirst(one, outline(message({ a: 1, d: { c: 'x' } }, [1]))!))
-  assert.ok(!sameFirst(one, outline(message({ a: 1, b: { c: 'y' } }, [1]))!))
-  assert.ok(sameFirst(one, message(first)))
-  assert.ok(!sameFirst(one, message({ a: 1 })))
+  assert.ok(hasSameFirstItem(one, outline(message(first, [{ d: 2 }]))!))
+  assert.ok(hasSameFirstItem(message(first, [{ d: 2 }]), outline(one)!))
+  assert.ok(!hasSameFirstItem(one, outline(message({ a: 1, d: { c: 'x' } }, [1]))!))
+  assert.ok(!hasSameFirstItem(one, outline(message({ a: 1, b: { c: 'y' } }, [1]))!))
+  assert.ok(hasSameFirstItem(one, message(first)))
+  assert.ok(!hasSameFirstItem(one, message({ a: 1 })))
 })
 
 test('an outline refuses what is no value, and what is cut off anywhere', () => {

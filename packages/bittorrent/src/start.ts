@@ -1,4 +1,4 @@
-// Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep their swarms in the network of Halley.
+// Starts the BitTorrent gateway of a node: a node of the Mainline DHT and trackers, which both keep their swarms in Halley's network.
 // `halley start --bittorrent … --tracker …` starts it after the node, and stops it before.
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode } from 'halley'

@@ -22,7 +22,7 @@ type ValueOf<Row extends OptionRow> = {
   duration: number
 }[Row['type']]
 
-/** Adds a flag for each row. @param unset words that replace the defaults of all rows in the help */
+/** Adds a flag for each row. @param unset text that replaces the defaults of all rows in the help */
 export function withFlags(command: Command, table: OptionTable, unset?: string): Command {
   for (const row of Object.values(table)) command.addOption(flagOf(row, table, unset))
   return command

@@ -144,7 +144,7 @@ function announce(
   terminal.out(text.join('\n'))
 }
 
-/** The event that a node has started, with its configuration. */
+/** The `started` event, with its configuration. */
 function started(node: HalleyNode, { url }: Gateway, options: NodeProcess): Omit<LogEvent, 'at'> {
   const { data, tuning } = options
   const { placement, quorum, programs } = node.status()

@@ -1,4 +1,4 @@
-// Sends a command's request for one object, in either key space. One for an ordered object is retried, because its id gives it one effect.
+// Sends a command's request for one object, in either key space. One for an ordered object is retried, because its id makes it idempotent.
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import type { KeysPage } from 'halley'
@@ -37,7 +37,7 @@ async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest):
     try {
       return await ask(options, { ...apiRequest, attempt: { id, elapsedMs } })
     } catch (error) {
-      mayHaveRun ||= leavesDoubt(error)
+      mayHaveRun ||= isOutcomeUnknown(error)
       throw error
     }
   }
@@ -48,7 +48,7 @@ async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest):
     return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
   } catch (error) {
     if (!mayHaveRun || !(error instanceof CliError) || !INCONCLUSIVE.test(error.code)) throw error
-    const message = leavesDoubt(error)
+    const message = isOutcomeUnknown(error)
       ? error.message
       : `an earlier attempt may have taken effect; the last one failed: ${error.message}`
     throw new CliError(error.code, message, { ...error.details, outcome: 'unknown' }, error)
@@ -59,7 +59,7 @@ async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest):
 const INCONCLUSIVE =
   /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING)$/
 
-function leavesDoubt(error: unknown): boolean {
+function isOutcomeUnknown(error: unknown): boolean {
   if (!(error instanceof CliError) || isMisaddressed(error)) return false
   return error.details.outcome !== undefined || /^(NODE_UNREACHABLE|STOPPING|TIMEOUT)$/.test(error.code)
 }

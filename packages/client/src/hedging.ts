@@ -1,4 +1,4 @@
-// Sends requests for ordered objects. Nodes give a request with an id one effect, wherever its attempts arrive, so every failure is retried.
+// Sends requests for ordered objects. A request with an id takes effect once, wherever its attempts arrive, so every failure is retried.
 //
 // A node without a majority looks healthy, and needs most of a request's time to refuse. So the client does not wait for that: it hedges,
 // by sending the request to the next node as well. The node that answers first gets the next requests.
@@ -192,7 +192,7 @@ class Call {
     const { code, details } = error
     const isUntouched = /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|ORDERED_ABSENT)$/.test(code)
     this.#mayHaveRun ||= details.outcome !== undefined || !(isUntouched || isRefusal(error))
-    if (this.#reason === undefined || !VAGUE.test(code) || this.#reason.code === 'ORDERED_ABSENT')
+    if (this.#reason === undefined || !UNINFORMATIVE.test(code) || this.#reason.code === 'ORDERED_ABSENT')
       this.#reason = error
     this.#firstFailureMs ??= steadyMs()
     const { timeoutMs, onPart } = this.#terms
@@ -205,13 +205,13 @@ class Call {
     this.#sendIn(Math.max(pauseMs, code === 'BUSY' ? Number(details.retryAfterMs ?? 0) : 0))
   }
 
-  /** Fails with the reason. A request that may still take effect must not look like one that was refused. */
+  /** Fails the request. A request that may still take effect must not look like one that was refused. */
   #giveUp(reason = this.#reason): void {
     const isSent = [...this.#attempts.keys()].some((at) => this.#nodes.connections[at]?.isOpen)
     if (!this.#mayHaveRun && !isSent)
       return this.fail(reason ?? new HalleyError('NODE_UNREACHABLE', 'no node answers'))
     if (reason?.details.outcome !== undefined) return this.fail(reason)
-    if (reason === undefined || VAGUE.test(reason.code)) return this.fail(unknownOutcome(this.#http))
+    if (reason === undefined || UNINFORMATIVE.test(reason.code)) return this.fail(unknownOutcome(this.#http))
     const code = LEADERLESS.test(reason.code) ? reason.code : 'TIMEOUT'
     const message = `one attempt got no answer, and may still take effect; another one failed: ${reason.message}`
     this.fail(new HalleyError(code, message, { ...reason.details, outcome: 'unknown' }))
@@ -228,7 +228,7 @@ class Call {
 const LEADERLESS = /^(NO_MAJORITY|FOUNDER_UNREACHABLE)$/
 
 /** Failures that say nothing about the cluster. */
-const VAGUE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|ORDERED_ABSENT)$/
+const UNINFORMATIVE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|ORDERED_ABSENT)$/
 
 function isLeaderless(reply: Reply): boolean {
   return reply.status >= 400 && LEADERLESS.test(errorOf(reply).code)

@@ -35,7 +35,7 @@ const WIDTH = 500
 const HEIGHT = 330
 const RADIUS = 125
 const LABEL_RADIUS = RADIUS + 22
-/** Inside of the circle, so that no node covers the key. */
+/** Inside the circle, so that no node covers the key. */
 const KEY_RADIUS = 0.7 * RADIUS
 
 /** With more nodes, only those with a copy have names. */
@@ -61,7 +61,7 @@ export function drawKeySpace({ nodes, key, hops = [] }: KeySpace): SvgElement {
   const holders = new Set(key?.holders)
   const at = new Map(nodes.map(({ id, position }) => [id, pointAt(position, RADIUS)]))
   const named = nodes.length <= NAMED_NODES ? nodes : nodes.filter(({ id }) => holders.has(id))
-  const spread = spreadOut(named)
+  const spread = spreadLabels(named)
   return element('svg', { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, role: 'img', class: 'key-space' }, [
     element('title', {}, [summaryOf(nodes, key)]),
     element('circle', {
@@ -202,13 +202,13 @@ function drawName({ name, isUp }: Place, position: number, holds: boolean): SvgE
 }
 
 /** Positions for the names of the nodes, near their own and apart from each other. */
-function spreadOut(nodes: readonly Place[]): number[] {
+function spreadLabels(nodes: readonly Place[]): number[] {
   const order = nodes.map((_, index) => index).sort((a, b) => positionOf(a) - positionOf(b))
   const places = nodes.map(({ position }) => position)
   function positionOf(index: number): number {
     return (nodes[index] as Place).position
   }
-  // Each pass moves neighbours apart by half of what is missing between them.
+  // Each pass moves neighbours apart by half of their overlap.
   for (let pass = 0; pass < 50; pass++) {
     for (const [rank, index] of order.entries()) {
       const next = order[(rank + 1) % order.length] as number

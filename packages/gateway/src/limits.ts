@@ -53,7 +53,7 @@ export const GATEWAY_LIMITS = {
   drainIdleMs: 5_000,
   /** Draining stops after this time in any case. */
   drainMs: 30_000,
-  /** How often the server looks for clients that exceed `headersMs` or `requestMs`. */
+  /** How often the server checks for clients that exceed `headersMs` or `requestMs`. */
   slowCheckMs: 1_000,
   /**
    * How long an idle connection is kept. Proxies keep theirs for a minute. The gateway waits longer, so that a proxy does not send a

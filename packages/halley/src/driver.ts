@@ -40,7 +40,7 @@ export interface DriverInit extends Running {
   readonly storage: Storage
   readonly membership: MembershipFile
   readonly requests: OperatorRequests
-  /** Gets lines for the log. Absent if there is none. */
+  /** Receives log events. If absent, nothing is logged. */
   readonly log?: (event: UntimedEvent) => void
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals
@@ -238,7 +238,7 @@ export class Driver {
       for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
         const cause = this.#tracer.take(next)
         for (const effect of this.#init.node.step(next, steadyNow(), wallMs()))
-          this.#carryOut(effect, this.#network, cause)
+          this.#execute(effect, this.#network, cause)
       }
     } finally {
       this.#stepping = false
@@ -247,7 +247,7 @@ export class Driver {
   }
 
   /** @param request the traced request that the effect belongs to */
-  #carryOut(effect: Effect, network: Network, request: string | undefined): void {
+  #execute(effect: Effect, network: Network, request: string | undefined): void {
     const { storage, sandbox } = this.#init
     switch (effect.type) {
       case 'client.respond':

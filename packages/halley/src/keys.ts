@@ -21,7 +21,7 @@ export type { KeysOptions }
 /** An object of which the node has a copy. */
 export interface ListedKey {
   readonly key: string
-  /** How many concurrent versions there are. What follows is about the latest one. */
+  /** How many concurrent versions there are. The fields below describe the latest one. */
   readonly versions: number
   /** For an ordered object: see GetResult. */
   readonly revision?: number

@@ -28,16 +28,16 @@ export interface CreateNodeOptions extends DeclaredOptions {
    * 100,000 `memoryBytes`, 102,400 `stateBytes` and 65,536 `codeBytes`.
    */
   readonly limits?: Partial<ObjectLimits>
-  /** Is called with each event that an operator should know of, such as another node that is down. Default: nobody is told. */
+  /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */
   readonly log?: (event: LogEvent) => void
-  /** Finer options of the node: docs/options.md lists them. */
+  /** Advanced options: docs/options.md lists them. */
   readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits'>>
 }
 
 const ADDRESS_LISTS = ['listen', 'announce', 'bootstrap'] as const
 
 /**
- * Programs in JavaScript have no type checker that tells them to write a list: one address is taken for a list of one.
+ * Accepts a single address in place of a list, because JavaScript callers have no type checker to warn them.
  *
  * @throws HalleyError BAD_MULTIADDR
  */

@@ -18,7 +18,7 @@ export interface OrderedParts {
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
   readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
   readonly logs: Logs
-  /** The number of groups, if the node knows of their founding. */
+  /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
 }
 
@@ -36,7 +36,7 @@ export function orderedObjects({
   groups: known
 }: OrderedParts): OrderedObjects {
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
-  // Listing must not found the groups, so that a cluster without ordered objects stays without them.
+  // Listing must not create the groups, so that a cluster without ordered objects stays without them.
   const count = async (): Promise<number> => known() ?? (await groups()).length
   const list = async (group: number, listing: Listing): Promise<Page> => {
     const page = await ask(group, listing)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type Experiment, ExperimentError, readExperiment, SECTIONS } from '../src/experiment/read.ts'
 import { FIELDS, fieldsByPath } from '../src/experiment/settings.ts'
-import { OTHER_FIELDS, OTHER_VALUES } from '../src/experiment/words.ts'
+import { OTHER_FIELDS, OTHER_VALUES } from '../src/experiment/synonyms.ts'
 
 const read = (text: string): Experiment => readExperiment(text, '/lab/one.yaml')
 

@@ -16,7 +16,10 @@ export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: At
   return request === undefined ? [name] : [`${user}\n${request}`, name]
 }
 
-/** The same for all attempts at a request. Each gateway counts the lifetime from another moment, so its length stands for its end. */
+/**
+ * The same for all attempts at a request. Each gateway counts the lifetime from another moment, so the digest covers the lifetime's length,
+ * not its end.
+ */
 export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
   const hasEnd = request.op === 'put' && request.expiresAt !== undefined
   const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : request

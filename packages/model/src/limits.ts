@@ -114,8 +114,8 @@ export const SIGNATURE_CHARACTERS = 160
 export const WAIT_MS = 600_000
 
 /**
- * Most members that a node remembers: enough for 1,000 machines that are each replaced three times. Members that left the ring count,
- * because they are never forgotten. Otherwise a node that was away at that time would bring them back.
+ * The maximum number of members that a node remembers: enough for 1,000 machines that are each replaced three times. Members that left the
+ * ring count, because they are never forgotten. Otherwise a node that was away at that time would bring them back.
  */
 export const MEMBERS = 4_096
 

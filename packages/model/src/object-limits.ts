@@ -27,7 +27,7 @@ export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
   // A tenth of a second, and up to a second in built-ins. A coordinator has a few seconds to answer.
   instructions: 10_000_000,
   memoryBytes: 64_000_000,
-  // The same as for a value without code, which records and frames have room for.
+  // The same as for a value without code, which fits into records and frames.
   stateBytes: 1_048_576,
   // At this size, three versions of maximum size still fit into a record.
   codeBytes: 4 * CODE_BYTES

@@ -27,7 +27,7 @@ export interface Caller {
   readonly object?: Key
   /** The depth of nested calls: how many handlers are waiting for the response. Absent if a client makes the request. */
   readonly depth?: number
-  /** With this the object can answer the client later, once; see `capabilityOf`. */
+  /** A token with which the object can answer the client later, once; see `capabilityOf`. */
   readonly capability?: string
   /**
    * Signed by the user of the client. Each node that gets a request checks the proof, and then sets `user`
@@ -209,7 +209,7 @@ export interface WriteResponse extends SuccessResponse {
 interface BudgetSummary {
   /** What was used in about the last minute. */
   readonly spent: number
-  /** What may be used in a minute now. The penalty is taken into account. */
+  /** The current allowance per minute, after any penalty. */
   readonly allowed: number
   /** The usual budget is divided by this number, 1 to 16. It grows when the budget is used up again and again. */
   readonly penalty: number
@@ -217,7 +217,7 @@ interface BudgetSummary {
   readonly waitMs: Millis
 }
 
-/** How many operations in the network handlers may begin. */
+/** How many network operations handlers may start. */
 interface OperationsSummary {
   readonly left: number
   /** The most that can be left. */

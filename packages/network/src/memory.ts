@@ -160,22 +160,22 @@ class MemoryNode implements Network {
     for (const [id, peer] of this.#connected) {
       if (this.#hub.nodes.get(id) === peer && this.#hub.reach(this, peer)) continue
       this.#connected.delete(id)
-      this.#soon(() => this.#events.onDisconnected(id))
+      this.#defer(() => this.#events.onDisconnected(id))
     }
     for (const [id, peer] of this.#hub.nodes) {
       if (peer === this || this.#connected.has(id) || !this.#hub.reach(this, peer)) continue
       this.#connected.set(id, peer)
-      this.#soon(() => this.#events.onConnected(id, peer.agent))
+      this.#defer(() => this.#events.onConnected(id, peer.agent))
     }
   }
 
   #giveUp(to: NodeId, code: NetworkError['code'], message: string): true {
-    this.#soon(() => this.#events.onUndeliverable(to, 1, new NetworkError(code, message, { peer: to })))
+    this.#defer(() => this.#events.onUndeliverable(to, 1, new NetworkError(code, message, { peer: to })))
     return true
   }
 
   /** Calls back later: never during a call of the owner, and not after a stop. */
-  #soon(callback: () => void): void {
+  #defer(callback: () => void): void {
     setImmediate(() => {
       if (this.alive && !this.#stopped) callback()
     })

@@ -126,7 +126,7 @@ export interface NetworkEvents {
   onDisconnected(peer: NodeId): void
   /** This many frames to this peer were not sent. `reason` is that of the last one. */
   onUndeliverable(peer: NodeId, frames: number, reason: NetworkError): void
-  /** More of a large frame has gone to the peer, or come from it. */
+  /** Another part of a large frame was sent to the peer, or received from it. */
   onProgress?(peer: NodeId): void
   /** The TCP ports on which the node listens, in the order of the addresses in `listen`. Called once, before any peer is connected. */
   onListening?(ports: readonly number[]): void

@@ -33,12 +33,15 @@ export function peerTimeoutMs(lookupTimeoutMs: number): number {
   return Math.floor(lookupTimeoutMs * 0.4)
 }
 
-/** Most Halley streams on one connection. Usually there is one; more exist for a moment while an old one is not yet known to be dead. */
+/**
+ * The maximum number of Halley streams on one connection. Usually there is one; more exist for a moment while an old one is not yet known
+ * to be dead.
+ */
 export const STREAMS_PER_CONNECTION = 4
 
 /**
- * Options for the handler of a protocol: the most streams per connection, in each direction. Once a protocol has a handler, libp2p ignores
- * the limit that `newStream` is given, and allows 64 outbound streams unless the handler says otherwise.
+ * Options for the handler of a protocol: the limit on streams per connection, in each direction. Once a protocol has a handler, libp2p
+ * ignores the limit that `newStream` is given, and allows 64 outbound streams unless the handler says otherwise.
  */
 export function streamLimit(streams: number): { maxInboundStreams: number; maxOutboundStreams: number } {
   return { maxInboundStreams: streams, maxOutboundStreams: streams }

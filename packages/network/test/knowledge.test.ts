@@ -56,15 +56,15 @@ describe('regions', () => {
     const regions = new Regions(1000)
     regions.add(position(0b01100000), 3, 0)
     assert.equal(
-      regions.knowledge(position(0b01111111), 3, () => 3, 0),
+      regions.freshness(position(0b01111111), 3, () => 3, 0),
       'fresh'
     )
     assert.equal(
-      regions.knowledge(position(0b01111111), 4, () => 3, 0),
+      regions.freshness(position(0b01111111), 4, () => 3, 0),
       'none'
     )
     assert.equal(
-      regions.knowledge(position(0b01011111), 3, () => 9, 0),
+      regions.freshness(position(0b01011111), 3, () => 9, 0),
       'none'
     )
   })
@@ -73,7 +73,7 @@ describe('regions', () => {
     const regions = new Regions(1000)
     regions.add(position(7), 0, 0)
     assert.equal(
-      regions.knowledge(position(200), 50, () => 2, 0),
+      regions.freshness(position(200), 50, () => 2, 0),
       'fresh'
     )
   })
@@ -82,16 +82,16 @@ describe('regions', () => {
     const regions = new Regions(1000)
     regions.add(position(7), 0, 0)
     assert.equal(
-      regions.knowledge(position(7), 3, () => 3, 1_001),
+      regions.freshness(position(7), 3, () => 3, 1_001),
       'stale'
     )
     regions.add(position(7), 0, 1_001)
     assert.equal(
-      regions.knowledge(position(7), 3, () => 3, 1_002),
+      regions.freshness(position(7), 3, () => 3, 1_002),
       'fresh'
     )
     assert.equal(
-      regions.knowledge(position(7), 3, () => 3, 99_999),
+      regions.freshness(position(7), 3, () => 3, 99_999),
       'none'
     )
   })
@@ -112,7 +112,7 @@ describe('a lookup', () => {
       let covered = 0
       for (const other of Array.from({ length: 2000 }, (_, index) => `key ${index}`)) {
         const at = keyPosition(other)
-        if (regions.knowledge(at, 3, (length) => roster.countWithin(at, length), 0) === 'none') continue
+        if (regions.freshness(at, 3, (length) => roster.countWithin(at, length), 0) === 'none') continue
         covered++
         assert.deepEqual(roster.nearest(at, 3), nearest(ids, other, 3))
       }

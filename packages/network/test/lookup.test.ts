@@ -10,7 +10,7 @@ const BY_DISTANCE = nearest(ALL, 'key', ALL.length)
 
 function progressOf(nodes: readonly string[]): LookupProgress {
   const progress = new LookupProgress(keyPosition('key'), 'self')
-  for (const node of nodes) progress.heardOf(node)
+  for (const node of nodes) progress.discovered(node)
   return progress
 }
 
@@ -29,7 +29,7 @@ it('a lookup continues when it hears of a nearer node', () => {
   const progress = progressOf(BY_DISTANCE.slice(1, 40))
   for (const node of BY_DISTANCE.slice(1, BUCKET_SIZE + 1)) progress.answered(node)
   assert.equal(progress.isOver(), true)
-  progress.heardOf(BY_DISTANCE[0]!)
+  progress.discovered(BY_DISTANCE[0]!)
   assert.equal(progress.isOver(), false)
 })
 

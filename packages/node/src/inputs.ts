@@ -88,9 +88,9 @@ export type Input =
   /** Answers `order.write`: all of it is durable, or none. */
   | { readonly type: 'order.written' }
   | { readonly type: 'order.unwritten' }
-  /** What the network knows about the beginnings of the cluster. It comes at the start and after each change. */
+  /** What the network knows about which node founded the cluster. It comes at the start and after each change. */
   | ({ readonly type: 'order.beginnings' } & Beginnings)
-  /** An operator asks how the groups of ordered objects stand, or forces their recovery. Answered by `operator.surveyed`. */
+  /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
   | { readonly type: 'order.recover'; readonly id: number }
   /** A page of one group's objects. Answered by `operator.listed`. */

@@ -71,7 +71,10 @@ export interface NodeInit {
   readonly options: NodeOptions
   /** If absent, signed requests are refused. */
   readonly verifier?: Verifier
-  /** What the disk has of ordered objects. Unlike all else it is read directly: a read is synchronous, and changes nothing. */
+  /**
+   * The stored data of ordered objects. Unlike all other data it is read directly, not through effects: a read is synchronous, and changes
+   * nothing.
+   */
   readonly disk?: OrderDisk
 }
 
@@ -298,12 +301,12 @@ export class Node {
     }
   }
 
-  /** Groups of which this node has data, and hears no leader. */
+  /** The groups for which this node has data but hears from no leader. */
   get leaderless(): number {
     return this.#ordered.order.leaderless
   }
 
-  /** The number of groups of ordered objects, if this node knows of their founding. */
+  /** The number of groups of ordered objects, if this node knows that they were created. */
   get groups(): number | undefined {
     return this.#ordered.order.groups
   }
@@ -422,7 +425,8 @@ export class Node {
 
   #receive(from: NodeId, message: Message, now: Millis): void {
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
-    // Only a peer that takes part may change the ring. A new node loses nothing: it is asked for its members once it is connected.
+    // Only a peer that has answered the probe may change the ring. A new node loses nothing: it is asked for its members once it is
+    // connected.
     if (message.type === 'members' && this.peers.versions.of(from) === undefined) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)

@@ -11,7 +11,7 @@
 // - A watcher's first get is an ordinary one. Otherwise watching would bypass an object that counts its gets, or that deletes itself when
 //   it is read. The changes of later gets are discarded, because they would trigger the watch again, endlessly.
 // - A slow client asks for the next state later, and skips the states in between. So nothing is buffered for it here.
-// - Network failures are retried. A client is told of a lasting failure, and gets the state when it is available again.
+// - Network failures are retried. A client is notified of a lasting failure, and gets the state when it is available again.
 import {
   type Caller,
   type Cancel,
@@ -42,7 +42,7 @@ export interface WatchCursor extends SeenVersions {
 }
 
 export interface WatchersInit {
-  /** What follows the watched keys of this key's space. */
+  /** The tracker of watched keys for this key's space: always-writable or ordered. */
   readonly keysLike: (
     key: Key
   ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'changeSince' | 'knownOf'>
@@ -103,7 +103,7 @@ const KEYS = 10_000
 /** Maximum number of concurrent gets for watchers, so that other requests are still served. */
 const MAX_CONCURRENT_GETS = 32
 /** The same for one object. If its handler has to run at the coordinator, the coordinator gets this many from each node. */
-const GETS_OF_ONE = 12
+const MAX_GETS_PER_OBJECT = 12
 
 /** How long to wait after the first notice of a write. By then the write is acknowledged, and a quorum finds it. */
 const SETTLE_MS = 20
@@ -115,7 +115,7 @@ const LONGEST_MS = 5_000
 /** A key stays subscribed for this long after its last watcher was answered. Most clients ask for the next state at once. */
 const LINGER_MS = 10_000
 
-/** A client is told of a failure of the network that lasts for longer than this. */
+/** A client is notified of a network failure that lasts for longer than this. */
 const FAILING_MS = 5_000
 
 /** The ids of gets for watchers. Those of handlers' calls count down from -1. */
@@ -346,8 +346,8 @@ export class Watchers {
       if (this.#gets.size >= MAX_CONCURRENT_GETS) return
       this.#queue.delete(watched)
       const [watcher] = watched.behind
-      // Without handlers, the answer to one get is for all.
-      if (watcher === undefined || watched.gets >= (watched.isActive ? GETS_OF_ONE : 1)) continue
+      // Without handlers, one get answers all watchers.
+      if (watcher === undefined || watched.gets >= (watched.isActive ? MAX_GETS_PER_OBJECT : 1)) continue
       watched.behind.delete(watcher)
       // The object goes to the back of the queue.
       this.#queue.add(watched)

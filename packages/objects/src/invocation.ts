@@ -38,7 +38,7 @@ export interface Invocation {
   readonly local?: EncodedValue
   /** The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because only the coordinator's `local` is valid. */
   readonly withholdLocal?: true
-  /** The handler runs on this node's copy alone. If it fails, it runs again on what a quorum knows. */
+  /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
   /** The handler's clock, in milliseconds since the epoch. */
   readonly time: Millis

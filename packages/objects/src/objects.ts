@@ -293,10 +293,10 @@ export class Objects {
   #refusal(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
-    const again = this.#refusals.again(request, caller, now)
-    if (again !== undefined) {
+    const cached = this.#refusals.cached(request, caller, now)
+    if (cached !== undefined) {
       this.counts.add('refusedUnread')
-      return again
+      return cached
     }
     // Checked before the read: hundreds of ticks that are over the CPU share would otherwise keep the node busy with reads.
     const noShare = isBackground(request) ? this.spending.shareRefusal(true, now) : undefined

@@ -107,7 +107,7 @@ export interface Page {
 
 /** The stored record of when this node was running (see repair/long-absence.ts). */
 export interface UptimeRecord {
-  /** When this database began, or when the node returned from its latest long absence. */
+  /** When this database was created, or when the node returned from its latest long absence. */
   readonly since: Millis
   /** The last time at which the node is known to have run. */
   readonly seenAt: Millis

@@ -33,22 +33,25 @@ const ROUNDS = 20
 const BUSY = 'clients write too much at present; try it again at a quieter time'
 
 /** The copy has this name until it is complete. */
-function draftOf(file: string): string {
+function draftPath(file: string): string {
   return `${file}.new`
 }
 
 /** Removes the files that a crash during a compaction has left. */
 export async function removeDraft(file: string): Promise<void> {
-  for (const name of [draftOf(file), `${draftOf(file)}-lock`]) await removeFile(name)
-  await removeHidden(draftOf(file))
+  for (const name of [draftPath(file), `${draftPath(file)}-lock`]) await removeFile(name)
+  await removeHidden(draftPath(file))
 }
 
-/** Compacts a database that nobody uses. The log stays, because the copy has the same note about it. If the copy fails, the file is as before. */
+/**
+ * Compacts a database that nobody uses. The log stays, because the copy has the same note about it. If the copy fails, the file is as
+ * before.
+ */
 export async function compactFile(file: string, open: () => Promise<LmdbEngine>): Promise<void> {
   const engine = await open()
   try {
-    await engine.copyTo(draftOf(file))
-    if (!isCopied(engine, file)) await stampDraft(draftOf(file))
+    await engine.copyTo(draftPath(file))
+    if (!isCopied(engine, file)) await stampDraft(draftPath(file))
   } catch (error) {
     await removeDraft(file)
     const message = `cannot compact ${file}: ${messageOf(error)}; make room, or start without --compact`
@@ -57,7 +60,7 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
     await engine.close()
   }
   await removeFile(`${file}-lock`)
-  await renameFile(draftOf(file), file)
+  await renameFile(draftPath(file), file)
 }
 
 /** The draft replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts). */
@@ -111,7 +114,7 @@ export class Compaction {
 
   /** Steps 1 and 2. @throws StorageError COMPACTION_REFUSED, DISK_FULL, WRITE_FAILED */
   async copy(): Promise<void> {
-    const draft = draftOf(this.#file)
+    const draft = draftPath(this.#file)
     await removeDraft(this.#file)
     try {
       await this.source.copyTo(draft)
@@ -126,12 +129,12 @@ export class Compaction {
     }
   }
 
-  /** Gives the copy all that it lacks. No commit may be in progress, and the log must have ended. */
+  /** Copies the last changed keys. No commit may be in progress, and the log must have ended. */
   async complete(): Promise<LmdbEngine> {
     const copy = this.#copy as LmdbEngine
     await this.#catchUp(copy)
     await closeLog(copy)
-    await stampFile(copy, draftOf(this.#file))
+    await stampFile(copy, draftPath(this.#file))
     return copy
   }
 
@@ -156,10 +159,10 @@ export class Compaction {
 
   /**
    * Renames the complete copy over the old file. That is durable when the folder is synced.
-   * @param rename the system's own; tests replace it
+   * @param rename replaces `fs.renameSync` in tests
    */
   rename(rename: (from: string, to: string) => void = renameSync): void {
-    const draft = draftOf(this.#file)
+    const draft = draftPath(this.#file)
     rename(`${draft}-lock`, `${this.#file}-lock`)
     rename(draft, this.#file)
   }

@@ -6,7 +6,7 @@
 //
 // Full disk. If there is no room for a group, its writes are tried one by one. Small writes and removals may still succeed.
 //
-// Any other failure ends all writing until `recover` has succeeded. The kernel reports a failed sync only once. A second attempt could
+// Any other failure stops all writes until `recover` has succeeded. The kernel reports a failed sync only once. A second attempt could
 // succeed although the data is not on the disk, and would acknowledge writes that are lost.
 import { steadyMs } from '@halley/clock'
 import type { Engine, RunExclusive } from './engine.ts'
@@ -30,7 +30,7 @@ export interface GroupCommit {
   /** Resolves when writing is possible again after a failure. Rejects if the disk still fails. */
   recover(): Promise<void>
   /** Runs a task while no commit is in progress. Writes wait for its end. */
-  readonly alone: RunExclusive
+  readonly exclusively: RunExclusive
   /** Resolves when no write or task waits or is in progress. */
   idle(): Promise<void>
 }
@@ -102,7 +102,7 @@ export function createGroupCommit(engine: Engine): GroupCommit {
     broken = undefined
   }
 
-  const alone: RunExclusive = (task) =>
+  const exclusively: RunExclusive = (task) =>
     new Promise((resolve, reject) => {
       tasks.push(() => task().then(resolve, reject))
       running ??= run()
@@ -118,8 +118,8 @@ export function createGroupCommit(engine: Engine): GroupCommit {
         running ??= run()
       })
     },
-    recover: () => alone(recover),
-    alone,
+    recover: () => exclusively(recover),
+    exclusively,
     async idle() {
       while (running !== undefined) await running
     }

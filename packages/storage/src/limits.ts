@@ -18,7 +18,7 @@ export const PAGE_BYTES = 4 * KIB
 /** The address space for a database at the beginning. It grows when necessary. */
 export const MAP_BYTES = 64 * MIB
 
-/** The longest key that LMDB takes: it wants room for two keys on a page of 4 KiB. */
+/** The longest key that LMDB takes: two keys must fit on a page of 4 KiB. */
 const ENGINE_KEY_MAX_BYTES = 1_978
 
 /** The longest stored key: a key of a user, and up to 512 bytes that the node adds (the id of a node, a region, a time). */

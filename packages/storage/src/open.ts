@@ -1,4 +1,4 @@
-// Opens the storage in a data folder. These checks are made in this order, and the first one that fails ends it:
+// Opens the storage in a data folder. It makes these checks in order, and stops at the first failure:
 //
 //   1. The folder exists, and this user may read and write it. It is created if it does not exist.
 //   2. No other process uses the folder.
@@ -69,7 +69,7 @@ export async function openLmdbStorage(options: LmdbOptions): Promise<Storage> {
     return await openExisting(options, claim).catch(async (error: unknown) => {
       const isDamaged = error instanceof StorageError && DAMAGED.has(error.code)
       if (!replaceDamaged || !isDamaged) throw error
-      await putAside(file)
+      await moveAside(file)
       await create(options, file)
       return openExisting(options, claim)
     })
@@ -129,7 +129,7 @@ function checkVital(file: string, storage: Storage, key: Uint8Array): void {
 }
 
 /** Renames a damaged file. It is not deleted, because somebody may be able to read a part of it. */
-async function putAside(file: string): Promise<void> {
+async function moveAside(file: string): Promise<void> {
   let count = 1
   while (existsSync(`${file}.damaged-${count}`)) count++
   await renameFile(file, `${file}.damaged-${count}`)
@@ -142,7 +142,7 @@ async function create(options: LmdbOptions, file: string): Promise<void> {
   const log = join(folder, LOG_FILE)
   if (existsSync(log) && !replaceDamaged)
     throw new StorageError('DAMAGED', `there is a log ${log}, but its database ${file} is missing; ${REMEDY}`)
-  if (existsSync(log)) await putAside(log)
+  if (existsSync(log)) await moveAside(log)
   await createDatabase(file, mapSizeBytes)
 }
 

@@ -73,7 +73,7 @@ export function createStorage(engine: Engine, actor: string): Storage {
     async compact() {
       assertOpen()
       compacting ??= engine
-        .compact?.(commits.alone, () => closing !== undefined)
+        .compact?.(commits.exclusively, () => closing !== undefined)
         .finally(() => {
           compacting = undefined
         })

@@ -49,7 +49,7 @@ export class Time {
   wait(isOver: () => boolean, until = Number.POSITIVE_INFINITY): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#waiting.push({ isOver, until, resolve })
-    if (!this.#isAdvancing) void this.#pass(this.#simulation as Simulation)
+    if (!this.#isAdvancing) void this.#advanceTime(this.#simulation as Simulation)
     return promise
   }
 
@@ -58,7 +58,7 @@ export class Time {
     for (const { resolve } of this.#waiting.splice(0)) resolve()
   }
 
-  async #pass(simulation: Simulation): Promise<void> {
+  async #advanceTime(simulation: Simulation): Promise<void> {
     this.#isAdvancing = true
     for (;;) {
       await settled()

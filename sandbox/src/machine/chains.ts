@@ -1,7 +1,7 @@
 // Holds a machine's suspended handlers, called chains. A handler is suspended while it awaits a host call such as comet.get.
 //
 // A chain is stored as a heap snapshot. It therefore occupies no thread, and resumes from the same bytes whatever ran in between. Chains
-// are never evicted: if there is no room, the handler that wants to wait fails with BUSY.
+// are never evicted: if there is no room, the handler that is about to wait fails with BUSY.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { chainsFull } from './failures.ts'
 import type { HeapImage } from './image.ts'

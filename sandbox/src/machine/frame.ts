@@ -9,11 +9,11 @@
 //               [result…]
 //
 // The calls of a suspended handler are one message without a frame: [request…].
-import { room } from '../values/sink.ts'
+import { allocate } from '../values/sink.ts'
 
 /** The first message is prefixed with its length. */
 export function joinMessages(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
-  const joined = room(4 + first.length + second.length)
+  const joined = allocate(4 + first.length + second.length)
   const { length } = first
   joined[0] = length
   joined[1] = length >>> 8

@@ -1,6 +1,6 @@
 // Sets up QuickJS in an instance (a runtime with the counting allocator, a context, the bootstrap), and wraps the calls that the machine
 // makes. Values are pointers into the heap, which stay valid in all later images.
-import { room } from '../values/sink.ts'
+import { allocate } from '../values/sink.ts'
 import { markWritten } from '../wasm/marks.ts'
 import { BOOTSTRAP, BOOTSTRAP_SOURCE, HOST } from './bootstrap.ts'
 import { localWithheld } from './failures.ts'
@@ -62,8 +62,8 @@ export function setUp(instance: Instance): Interpreter {
 
 // Claims the whole heap once, so that the allocator's bookkeeping at its end is part of every image and never changes by growth.
 function growHeapOnce({ native, meters, memory, stackPointer }: Instance): void {
-  const room = memory.length - stackPointer.value - 512 * 1024
-  const block = native.malloc(room)
+  const allocate = memory.length - stackPointer.value - 512 * 1024
+  const block = native.malloc(allocate)
   if (block === 0) throw new InterpreterFault('the heap cannot be taken')
   native.free(block)
   meters.heapTop.value = stackPointer.value
@@ -185,7 +185,7 @@ export function serialise(interpreter: Interpreter, value: Pointer): Uint8Array 
   if (thrownBy(interpreter, buffer) !== 0) return undefined
   const at = native.getArrayBuffer(context, buffer)
   const length = native.getArrayBufferLength(context, buffer)
-  const bytes = room(length)
+  const bytes = allocate(length)
   bytes.set(memory.subarray(at, at + length))
   native.freeValue(context, buffer)
   return bytes

@@ -97,7 +97,7 @@ export class Machine {
    */
   attempt(request: Running['request']): { readonly reply?: MachineReply; readonly steps: number } {
     const started = steadyMs()
-    const short = { ...request, limits: shortened(request.limits) }
+    const short = { ...request, limits: attemptLimitsOf(request.limits) }
     const { host } = this.#instance
     const { loads } = this.#programs
     const meter = new InvocationMeter(this.#interpreter, short.limits, undefined, ATTEMPT_OVERHEADS)
@@ -154,7 +154,7 @@ export class Machine {
       return this.#handle(program, request, { object, event, coordinates }, method, meter)
     return {
       decision: WITHOUT_HANDLER[type],
-      frame: initial ? joinMessages(stateAlone(object), restAlone(event)) : undefined,
+      frame: initial ? joinMessages(encodeState(object), encodeEmptyOutput(event)) : undefined,
       stateChanged: initial || type === 'update',
       localChanged: false,
       repeatable: true
@@ -308,15 +308,15 @@ const OWN_ERRORS: ReadonlySet<InvocationError['code']> = new Set([
 ])
 
 // Memoised, because callers usually pass the same limits each time.
-const SHORTENED = new WeakMap<Limits, Limits>()
+const ATTEMPT_LIMITS = new WeakMap<Limits, Limits>()
 
-function shortened(limits: Limits): Limits {
-  const known = SHORTENED.get(limits)
+function attemptLimitsOf(limits: Limits): Limits {
+  const known = ATTEMPT_LIMITS.get(limits)
   if (known !== undefined) return known
   const lower = { ...limits }
   for (const [name, max] of Object.entries(ATTEMPT.limits) as [keyof typeof ATTEMPT.limits, number][])
     Object.assign(lower, { [name]: Math.min(max, limits[name]) })
-  SHORTENED.set(limits, lower)
+  ATTEMPT_LIMITS.set(limits, lower)
   return lower
 }
 
@@ -342,12 +342,12 @@ function overlay(program: Program, message: Uint8Array, { limits }: MachineReque
 }
 
 /** The state of an object's message, as a message of its own. */
-function stateAlone(message: Uint8Array): Uint8Array {
+function encodeState(message: Uint8Array): Uint8Array {
   return encode(OBJECT, [new ValueReader(openMessage(message)).next('the state')])
 }
 
 /** The output of a handler that does nothing: `local` unchanged, no reply, no actions. */
-function restAlone(event: Uint8Array): Uint8Array {
+function encodeEmptyOutput(event: Uint8Array): Uint8Array {
   const local = new ValueReader(openMessage(event)).next('local')
   return encode(['local', 'the reply', 'the actions'], [local, undefined, undefined])
 }

@@ -97,7 +97,7 @@ export type ErrorCode = keyof typeof SANDBOX_ERRORS
 export interface InvocationError {
   /** LOCAL_WITHHELD only reaches the caller that set `withholdLocal`. Clients never see it. */
   readonly code: ErrorCode | 'LOCAL_WITHHELD'
-  /** Says what happened, with figures, and what to do. */
+  /** Says what happened, with numbers, and what to do. */
   readonly message: string
   readonly handler?: string
   /** The `code` of the error that was thrown, if it has one: at most 64 capitals, digits and underscores. */
@@ -124,7 +124,7 @@ export interface Usage {
   readonly extra?: number
   /** Native steps that reading a large input took. They count against no limit. Absent for a small input. */
   readonly loading?: number
-  /** Wall-clock time inside the worker. The only figure that is not reproducible. */
+  /** Wall-clock time inside the worker. The only number that is not reproducible. */
   readonly microseconds: number
 }
 

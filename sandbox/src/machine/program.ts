@@ -93,7 +93,7 @@ function spent({ base }: Images, { meters }: Instance, { instructions, steps }: 
 }
 
 /** Whether the program would certainly have loaded within these limits. */
-export function surelyFits({ used }: Program, limits: Limits): boolean {
+export function fitsLimits({ used }: Program, limits: Limits): boolean {
   return (
     used.instructions <= limits.loadInstructions &&
     used.steps <= limits.loadSteps &&

@@ -4,7 +4,7 @@ import { sourceTooLarge } from './failures.ts'
 import type { Images } from './image.ts'
 import type { Interpreter } from './interpreter.ts'
 import { InvocationFailure, type MachineRequest } from './outcome.ts'
-import { loadProgram, type Program, surelyFits } from './program.ts'
+import { fitsLimits, loadProgram, type Program } from './program.ts'
 
 export class Programs {
   readonly #interpreter: Interpreter
@@ -49,7 +49,7 @@ export class Programs {
       return this.#attempt(hash, code, limits)
     }
     checkSource(known.sourceBytes, limits)
-    if (!surelyFits(known, limits)) this.#attempt(hash, code, limits)
+    if (!fitsLimits(known, limits)) this.#attempt(hash, code, limits)
     if (known !== this.#newest) {
       this.#programs.delete(hash)
       this.#programs.set(hash, known)

@@ -43,7 +43,7 @@ export function results(
     decision,
     frame: joinMessages(changed, rest.bytes),
     stateChanged: changed.length > 0,
-    localChanged: !refused && !sameFirst(event, rest)
+    localChanged: !refused && !hasSameFirstItem(event, rest)
   }
 }
 
@@ -87,7 +87,7 @@ class Writer {
   state(object: Uint8Array, ofAnyKind: boolean): Uint8Array {
     const bytes = this.#serialised(this.#parts.state)
     const created = CREATING_EVENTS.has(this.#request.type)
-    if (sameFirst(object, bytes)) return created ? bytes : NOTHING
+    if (hasSameFirstItem(object, bytes)) return created ? bytes : NOTHING
     this.#checked(bytes, ['the state'], ofAnyKind)
     try {
       return created || stateChanged(object, bytes) ? bytes : NOTHING
@@ -156,7 +156,7 @@ function problemIn(bytes: Uint8Array, names: readonly string[]): string {
  * Whether the first items of two messages are identical, in their bytes and property names. Both messages hold arrays of fewer than 128
  * items. Names are numbered in order of first use, so the first item's names come first.
  */
-export function sameFirst(before: Uint8Array, after: Outline | Uint8Array): boolean {
+export function hasSameFirstItem(before: Uint8Array, after: Outline | Uint8Array): boolean {
   const bytes = after instanceof Uint8Array ? after : after.bytes
   const body = bodyStart(before)
   if (after instanceof Uint8Array) {

@@ -1,5 +1,5 @@
-// A bounded queue that is fair between keys. Each key has a line of its own, and the lines are served round-robin. So a key with many jobs
-// delays only itself.
+// A bounded queue that is fair between keys. Each key has its own FIFO queue (a line), and the lines are served round-robin. So a key with
+// many jobs delays only itself.
 //
 //   round   lines that still have their turn in this round
 //   next    lines that had their turn; an empty one keeps its position until its next turn
@@ -34,12 +34,12 @@ export class FairQueue<T> {
   /**
    * Returns false, and does nothing, if the queue or the key's line is full.
    *
-   * @param regardless ignores the bounds, for items whose number is limited elsewhere
+   * @param ignoreBounds ignores the bounds, for items whose number is limited elsewhere
    */
-  push(key: string, item: T, regardless = false): boolean {
-    if (this.#size >= this.#max && !regardless) return false
+  push(key: string, item: T, ignoreBounds = false): boolean {
+    if (this.#size >= this.#max && !ignoreBounds) return false
     const line = this.#line(key)
-    if (line.items.length >= this.#maxPerKey && !regardless) return false
+    if (line.items.length >= this.#maxPerKey && !ignoreBounds) return false
     line.items.push(item)
     this.#size++
     return true

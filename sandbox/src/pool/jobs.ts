@@ -33,7 +33,7 @@ const JOB = {
 } as const
 
 interface JobParcel {
-  /** Numbers of codes and limits that the worker can discard. */
+  /** The ids of sources and sets of limits that the worker can discard. */
   readonly forgotten: readonly number[]
   readonly code: { readonly number: number; readonly hash: string; readonly source: string } | undefined
   readonly limits: { readonly number: number; readonly limits: Limits } | undefined

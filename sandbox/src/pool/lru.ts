@@ -4,14 +4,14 @@ export class LruCache<K, V> {
   readonly #entries = new Map<K, V>()
   readonly #max: number
   readonly #sizeOf: (value: V) => number
-  readonly #forgotten: ((value: V) => void) | undefined
+  readonly #onEvict: ((value: V) => void) | undefined
   #size = 0
 
-  /** @param forgotten called with each evicted value */
-  constructor(max: number, sizeOf: (value: V) => number, forgotten?: (value: V) => void) {
+  /** @param onEvict called with each evicted value */
+  constructor(max: number, sizeOf: (value: V) => number, onEvict?: (value: V) => void) {
     this.#max = max
     this.#sizeOf = sizeOf
-    this.#forgotten = forgotten
+    this.#onEvict = onEvict
   }
 
   has(key: K): boolean {
@@ -39,7 +39,7 @@ export class LruCache<K, V> {
     for (const [oldest, old] of this.#entries) {
       if (this.#size <= this.#max || oldest === key) return
       this.#delete(oldest)
-      this.#forgotten?.(old)
+      this.#onEvict?.(old)
     }
   }
 

@@ -25,7 +25,7 @@ export class Pool implements Executor {
    * @param module the interpreter; it must not reject
    */
   constructor(module: Promise<WebAssembly.Module>, workers: number) {
-    const owner = { again: (jobs: readonly Job[]) => this.#requeue(jobs) }
+    const owner = { requeue: (jobs: readonly Job[]) => this.#requeue(jobs) }
     this.#createSlots = () => Array.from({ length: workers }, () => new Slot(module, owner))
   }
 

@@ -11,7 +11,7 @@ import { Watchdog } from './watchdog.ts'
 
 export interface SlotOwner {
   /** Signals that there may be room for more jobs. The given jobs must be queued again, in order. */
-  readonly again: (jobs: readonly Job[]) => void
+  readonly requeue: (jobs: readonly Job[]) => void
 }
 
 interface DispatchedJob {
@@ -36,7 +36,7 @@ export class Slot {
     () => this.#stuck()
   )
   // In the order in which the worker runs them: the first is the one that is running.
-  readonly #given = new Fifo<DispatchedJob>()
+  readonly #dispatched = new Fifo<DispatchedJob>()
   #ahead = 0
   /** Replies that were read. */
   #read = 0
@@ -72,7 +72,7 @@ export class Slot {
     return (
       this.#state === 'running' &&
       this.#ahead < aheadMicroseconds &&
-      this.#given.length + this.#withdrawn < aheadPerWorker
+      this.#dispatched.length + this.#withdrawn < aheadPerWorker
     )
   }
 
@@ -88,8 +88,8 @@ export class Slot {
   give(job: Job): void {
     const code = this.#jobs.send(job.request, this.#round)
     const { microseconds } = code
-    if (this.#given.length === 0) this.#worker.ref()
-    this.#given.push({ job, code, microseconds })
+    if (this.#dispatched.length === 0) this.#worker.ref()
+    this.#dispatched.push({ job, code, microseconds })
     this.#ahead += microseconds
     this.#watch.begin(job.request.limits.wallClockMs)
   }
@@ -98,7 +98,7 @@ export class Slot {
     this.#state = 'closed'
     this.#watch.end()
     await this.#worker.terminate()
-    this.#owner.again(this.#takeAll())
+    this.#owner.requeue(this.#takeAll())
   }
 
   #start(ready: () => void, failedToStart: (error: unknown) => void): void {
@@ -131,8 +131,8 @@ export class Slot {
       else {
         this.#state = 'running'
         ready()
-        this.#owner.again([])
-        if (this.#given.length === 0) worker.unref()
+        this.#owner.requeue([])
+        if (this.#dispatched.length === 0) worker.unref()
       }
     })
     const lost = (why: string, error: unknown) => {
@@ -151,44 +151,44 @@ export class Slot {
   #receive(): void {
     const replies = this.#replies
     replies.rearm()
-    let again: Job[] = []
+    let requeue: Job[] = []
     for (; replies.ready; replies.done()) {
       this.#read++
       if (this.#withdrawn > 0) {
         this.#withdrawn--
         continue
       }
-      const { job, code } = this.#given.first!
+      const { job, code } = this.#dispatched.first!
       const reply = replies.read(code)
       if (reply === undefined) {
         // The worker returns its whole backlog, so that no later job overtakes this one.
         this.#round++
-        again = this.#takeAll()
-        this.#withdrawn = again.length - 1
+        requeue = this.#takeAll()
+        this.#withdrawn = requeue.length - 1
         continue
       }
       code.microseconds += (reply.usage.microseconds - code.microseconds) / 2
       job.answer(reply, this.#workerId)
       this.#take()
     }
-    this.#owner.again(again)
-    if (this.#given.length === 0) this.#worker.unref()
+    this.#owner.requeue(requeue)
+    if (this.#dispatched.length === 0) this.#worker.unref()
   }
 
   #take(): DispatchedJob | undefined {
-    const given = this.#given.shift()
-    this.#ahead = this.#given.length === 0 ? 0 : this.#ahead - (given?.microseconds ?? 0)
+    const given = this.#dispatched.shift()
+    this.#ahead = this.#dispatched.length === 0 ? 0 : this.#ahead - (given?.microseconds ?? 0)
     return given
   }
 
   #takeAll(): Job[] {
     this.#ahead = 0
-    return this.#given.drain().map(({ job }) => job)
+    return this.#dispatched.drain().map(({ job }) => job)
   }
 
   /** Milliseconds that the running job may take. */
   get #timeoutMs(): number | undefined {
-    const request = this.#given.first?.job.request
+    const request = this.#dispatched.first?.job.request
     return (
       request && request.limits.wallClockMs * (1 + Math.floor(request.frame.length / INPUT.wallClockBytes))
     )
@@ -209,9 +209,9 @@ export class Slot {
     void this.#worker.terminate()
     this.#start(
       () => undefined,
-      () => this.#owner.again([])
+      () => this.#owner.requeue([])
     )
     this.#take()?.job.answer(reply)
-    this.#owner.again(this.#takeAll())
+    this.#owner.requeue(this.#takeAll())
   }
 }

@@ -26,7 +26,7 @@ export class Watchdog {
 
   /** Starts polling for a job with this timeout in milliseconds. Polling continues until the worker is idle. */
   begin(timeoutMs: number): void {
-    if (this.#timer === undefined) this.#again(timeoutMs)
+    if (this.#timer === undefined) this.#schedule(timeoutMs)
   }
 
   end(): void {
@@ -35,7 +35,7 @@ export class Watchdog {
     this.#progress = undefined
   }
 
-  #again(timeoutMs: number): void {
+  #schedule(timeoutMs: number): void {
     const interval = Math.min(INTERVAL, timeoutMs / 4)
     this.#timer = setTimeout(() => this.#tick(interval), interval).unref()
   }
@@ -45,7 +45,7 @@ export class Watchdog {
     this.#waited = progress === this.#progress ? this.#waited + interval : 0
     this.#progress = progress
     if (timeoutMs === undefined) this.end()
-    else if (this.#waited < timeoutMs) this.#again(timeoutMs)
+    else if (this.#waited < timeoutMs) this.#schedule(timeoutMs)
     else {
       this.end()
       this.#stuck()

@@ -1,7 +1,7 @@
 // Encodes values as messages (format.ts). Anything that is not a value, is nested too deeply or is too large is refused with its path.
 import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
-import { room, Sink } from './sink.ts'
+import { allocate, Sink } from './sink.ts'
 import { BIGINT_BYTES, hasPlainPrototype, SizeError, VALUE_DEPTH, ValueError } from './value.ts'
 
 /** A value to encode, and the name it has in messages. Encoding stops when its size (size.ts) is certain to be above `maxBytes`. */
@@ -43,7 +43,7 @@ function encode(messages: readonly (readonly Part[])[], isFramed: boolean): Uint
       writeMessage(parts)
       if (isFramed) frame.bytes.writeUInt32LE(frame.length - start - 4, start)
     }
-    const bytes = room(frame.length)
+    const bytes = allocate(frame.length)
     frame.bytes.copy(bytes, 0, 0, frame.length)
     return bytes
   } catch (error) {
@@ -168,11 +168,11 @@ function writeObject(value: object, path: string, depth: number): void {
   if (value instanceof Uint8Array) writeBytes(value)
   else if (Array.isArray(value)) writeArray(value, path, depth)
   else if (hasPlainPrototype(value)) writeProperties(value, path, depth)
-  else throw new ValueError(path, `is a ${makerOf(value)}, which is not a value`)
+  else throw new ValueError(path, `is a ${constructorNameOf(value)}, which is not a value`)
 }
 
 // Read without running code of the caller's: a constructor or its name may be an accessor.
-function makerOf(value: object): string {
+function constructorNameOf(value: object): string {
   const maker = Object.getOwnPropertyDescriptor(Object.getPrototypeOf(value), 'constructor')?.value
   const name = typeof maker === 'function' ? Object.getOwnPropertyDescriptor(maker, 'name')?.value : undefined
   return typeof name === 'string' && name !== '' ? name : 'strange object'

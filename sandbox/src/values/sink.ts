@@ -73,7 +73,7 @@ function isWide(text: string): boolean {
  * Allocates uninitialised bytes, which the caller must fill. Small allocations share a pool, because a separate buffer would cost each
  * message about 0.9 µs, and as much again to collect.
  */
-export function room(length: number): Uint8Array<ArrayBuffer> {
+export function allocate(length: number): Uint8Array<ArrayBuffer> {
   if (length > POOL_BYTES / 8) return new Uint8Array(length)
   if (taken + length > POOL_BYTES) {
     pool = new ArrayBuffer(POOL_BYTES)

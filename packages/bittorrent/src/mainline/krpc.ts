@@ -58,7 +58,7 @@ export type Message = Query | Response | Refusal | Malformed
 export function readMessage(packet: Uint8Array): Message | undefined {
   if (packet.length > PACKET_BYTES) return undefined
   const message = dictionaryOf(decode, packet)
-  if (message === undefined) return readOdd(packet)
+  if (message === undefined) return readNonCanonical(packet)
   const transaction = transactionOf(message)
   if (transaction === undefined) return undefined
   switch (textOf(message.get('y'))) {
@@ -74,7 +74,7 @@ export function readMessage(packet: Uint8Array): Message | undefined {
 }
 
 /** Recognizes a query whose bencode is not in its only valid form. */
-function readOdd(packet: Uint8Array): Malformed | undefined {
+function readNonCanonical(packet: Uint8Array): Malformed | undefined {
   const message = dictionaryOf(decodeLoosely, packet)
   const transaction = message && transactionOf(message)
   if (transaction === undefined || textOf(message?.get('y')) !== 'q') return undefined

@@ -10,7 +10,7 @@ import type { Contact, RoutingTable } from './table.ts'
 export class Nearest {
   readonly #tables: ReadonlyMap<Family, RoutingTable>
   /** Cache of the compact nodes for each target. Without it, finding and writing them takes 20 µs in a full table. */
-  readonly #written = new Map<string, Buffer>()
+  readonly #cache = new Map<string, Buffer>()
   /** The version of the tables that the cache belongs to. */
   #version = -1
 
@@ -43,15 +43,15 @@ export class Nearest {
   #near(target: Uint8Array, family: Family): Buffer | undefined {
     const table = this.#tables.get(family)
     if (table === undefined) return undefined
-    if (this.#written.size >= MAX_TARGETS || this.#versions() !== this.#version) {
-      this.#written.clear()
+    if (this.#cache.size >= MAX_TARGETS || this.#versions() !== this.#version) {
+      this.#cache.clear()
       this.#version = this.#versions()
     }
     const name = family + Buffer.from(target.buffer, target.byteOffset, ID_BYTES).toString('latin1')
-    let written = this.#written.get(name)
+    let written = this.#cache.get(name)
     if (written === undefined) {
       written = compactNodes(table.nearest(target), family)
-      this.#written.set(name, written)
+      this.#cache.set(name, written)
     }
     return written
   }

@@ -103,7 +103,7 @@ export class MainlineNode {
   }
 
   /** To be called from time to time: pings questionable nodes, and refreshes buckets without changes. */
-  tend(): void {
+  maintain(): void {
     const { table, draw, now } = this.#options
     for (const contact of table.questionable(now(), MAX_CONCURRENT_PINGS))
       this.#ping(contact, contact.id, now())

@@ -53,7 +53,7 @@ export class Proofs {
   /** Proven addresses, each with the end of its proof. */
   readonly #proven = new LruMap<string, number>(MAX_ADDRESSES)
   /** Addresses that did not reply, each with the time from which it may be pinged again. */
-  readonly #mute = new LruMap<string, number>(MAX_ADDRESSES)
+  readonly #unresponsive = new LruMap<string, number>(MAX_ADDRESSES)
   /** Answers that wait for a proof, by address, oldest first. */
   readonly #waiting = new Map<string, Waiting>()
   readonly #unproven: RateLimit
@@ -86,7 +86,7 @@ export class Proofs {
   /** Marks the address as proven, and sends the answers that wait for that. */
   prove(ip: string, now: number): void {
     this.#proven.set(ip, now + PROVEN_MS)
-    this.#mute.delete(ip)
+    this.#unresponsive.delete(ip)
     for (const { full, to } of this.#take(ip)) this.#options.send(full, to)
   }
 
@@ -94,14 +94,14 @@ export class Proofs {
   expire(now: number): void {
     for (const [ip, { since }] of this.#waiting) {
       if (now - since < PROOF_MS) return
-      this.#mute.set(ip, now + MUTE_MS)
+      this.#unresponsive.set(ip, now + MUTE_MS)
       for (const answer of this.#take(ip)) this.#sendUnproven(answer, now)
     }
   }
 
   #wait(answer: Delivery, now: number): boolean {
     const { ip } = answer.to
-    if (this.#count >= MAX_WAITING || now < (this.#mute.get(ip) ?? 0)) return false
+    if (this.#count >= MAX_WAITING || now < (this.#unresponsive.get(ip) ?? 0)) return false
     const waiting = this.#waiting.get(ip)
     if (waiting === undefined) {
       if (!this.mayChallenge(ip, now)) return false

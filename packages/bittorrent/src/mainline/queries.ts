@@ -41,7 +41,7 @@ export class Queries {
     this.#send(encodeQuery(transaction, method, args), to)
   }
 
-  /** Passes a response on. @returns whether it belongs to a query to this address */
+  /** Hands a response to its query's callback. @returns whether it belongs to a query to this address */
   receive(message: Response | Refusal, { ip, port }: Endpoint): boolean {
     const transaction = Buffer.from(message.transaction).toString('latin1')
     const query = this.#open.get(transaction)

@@ -99,7 +99,7 @@ export async function startMainline({
 /** How often waiting answers and open queries are checked for their timeouts. */
 const EXPIRE_MS = 50
 /** How often the routing table is checked for questionable nodes. */
-const TEND_MS = 30_000
+const MAINTAIN_MS = 30_000
 
 interface Parts {
   readonly table: RoutingTable
@@ -154,7 +154,7 @@ class Gateway {
       draw: randomBytes,
       now: steadyMs
     })
-    this.#tending = this.#every(TEND_MS, () => this.#tend())
+    this.#tending = this.#every(MAINTAIN_MS, () => this.#maintain())
   }
 
   get local(): Endpoint {
@@ -207,9 +207,9 @@ class Gateway {
     }, ms).unref()
   }
 
-  #tend(): void {
+  #maintain(): void {
     if (this.#table.size === 0) this.join().catch(this.#counts.fault)
-    this.#node.tend()
+    this.#node.maintain()
     this.#wake()
   }
 

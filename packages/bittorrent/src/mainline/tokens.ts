@@ -15,7 +15,7 @@ export class Tokens {
   #before: Uint8Array
   #changed: number
   /** Cache of the tokens by address, because hashing is the most expensive part of an answer. It is emptied when the secret changes. */
-  readonly #made = new Map<string, Buffer>()
+  readonly #cache = new Map<string, Buffer>()
 
   /** @param draw returns 16 random bytes */
   constructor(now: number, draw: () => Uint8Array) {
@@ -26,12 +26,12 @@ export class Tokens {
   }
 
   of(ip: string, now: number): Buffer {
-    this.#change(now)
-    const made = this.#made.get(ip)
+    this.#rotateSecret(now)
+    const made = this.#cache.get(ip)
     if (made !== undefined) return made
     const token = hash(this.#secret, ip)
-    if (this.#made.size >= MAX_TOKENS) this.#made.clear()
-    this.#made.set(ip, token)
+    if (this.#cache.size >= MAX_TOKENS) this.#cache.clear()
+    this.#cache.set(ip, token)
     return token
   }
 
@@ -41,13 +41,13 @@ export class Tokens {
     return timingSafeEqual(token, this.of(ip, now)) || timingSafeEqual(token, hash(this.#before, ip))
   }
 
-  #change(now: number): void {
+  #rotateSecret(now: number): void {
     if (now - this.#changed < TOKEN_SECRET_MS) return
     // If nobody asked for a long time, the last secret is too old as well.
     this.#before = now - this.#changed < 2 * TOKEN_SECRET_MS ? this.#secret : this.#draw()
     this.#secret = this.#draw()
     this.#changed = now
-    this.#made.clear()
+    this.#cache.clear()
   }
 }
 

@@ -79,7 +79,7 @@ export class SwarmKeeper implements Swarms {
     if (gone) await Promise.all(path.map((object) => this.#writes.add(object, peer.name, undefined, false)))
     else {
       const record = recordOf(peer, this.#wall(), this.#node.coordinates(), rttMs)
-      if (what.seed === undefined && event !== 'completed') mark(record, 'unsaid')
+      if (what.seed === undefined && event !== 'completed') mark(record, 'seedUnknown')
       const names = event === 'completed' ? namesOf(swarm, peer.name, client) : []
       const completed = names.length > 0 && this.#completions.count(names, this.#now())
       try {

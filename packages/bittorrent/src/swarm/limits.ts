@@ -25,16 +25,19 @@ export const VIEW_MS = 1_000
 export const VIEW_STALE_MS = 5_000
 /** Time before an object that failed is read again, so that many clients of the same swarm do not overload it. */
 export const FAILED_MS = 200
-/** Seeds, and as many leechers, that each read of an object asks for. Most clients want 50 peers, and some up to 200. */
+/** How many seeds, and how many leechers, each read of an object asks for. Most clients want 50 peers, and some up to 200. */
 export const VIEW_PEERS = 100
 /** Objects of a split swarm that are read together. A swarm of 100,000 peers has 273 objects, which are all read within 35 s. */
 export const VIEW_OBJECTS = 8
-/** Seeds, and as many leechers, of one swarm that are kept to answer clients. */
+/** How many seeds, and how many leechers, of one swarm are kept to answer clients. */
 export const OFFERED_PEERS = 1_000
-/** Largest age of the counts of a split swarm when a client asks for them. */
+/** Maximum age of the counts of a split swarm when a client asks for them. */
 export const COUNTS_MS = 30_000
 
-/** Reads of objects in progress, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with SWARM_BUSY. */
+/**
+ * Reads of objects in progress, of which one address may cause 512. Beyond this, a request for a swarm that is not in the cache fails with
+ * SWARM_BUSY.
+ */
 export const MAX_READS = 640
 /** Swarms in the cache, counted separately for IPv4 and IPv6. The least recently used are dropped. */
 export const MAX_SWARMS = 50_000

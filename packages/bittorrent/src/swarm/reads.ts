@@ -6,7 +6,7 @@ import type { HalleyNode } from 'halley'
 import { holderOf } from '../addresses.ts'
 import { BittorrentError, swarmError } from '../errors.ts'
 import { FAILED_MS, MAX_READS, VIEW_OBJECTS, VIEW_PEERS } from './limits.ts'
-import { type KnownPeer, NOTHING, readView, unite, type View } from './record.ts'
+import { type KnownPeer, mergeViews, NOTHING, readView, type View } from './record.ts'
 import type { Swarm, SwarmObject } from './swarm.ts'
 
 export class ObjectReads {
@@ -102,7 +102,7 @@ export class ObjectReads {
     if (!found) return NOTHING
     const views = (siblings ?? [{ value }]).map((reply) => readView(reply.value, swarm.family))
     const read = views.filter((view) => view !== undefined)
-    if (read.length > 0) return unite(read)
+    if (read.length > 0) return mergeViews(read)
     throw new BittorrentError('SWARM_REFUSED', `${key} did not answer with peers`, { key })
   }
 }

@@ -35,7 +35,7 @@ const UNIT_MS = 4_000
 /** Flags in the kind of a record. */
 const SEED = 1
 const HAS_COORDINATES = 2
-const MARKS = { completed: 4, unsaid: 8 } as const
+const MARKS = { completed: 4, seedUnknown: 8 } as const
 /** Offset of the kind, counted from the end of the record. */
 const KIND = 8
 /** Distance that the object assumes for a peer without coordinates. */
@@ -77,8 +77,8 @@ export function recordOf(
 /**
  * Adds a mark to the record of a peer:
  *
- *   completed   it has completed its download; the object counts that once
- *   unsaid      it did not say whether it is a seed; the object keeps what it knew before
+ *   completed     it has completed its download; the object counts that once
+ *   seedUnknown   it did not say whether it is a seed; the object keeps what it knew before
  *
  * Objects of earlier versions read any mark as HAS_COORDINATES. So a record without coordinates gets the distance that they assume for such
  * peers.
@@ -108,7 +108,7 @@ export function readView(value: Value | undefined, family: Family): View | undef
 }
 
 /** Combines the answers of concurrent versions of one object, which are not merged yet. */
-export function unite(views: readonly View[]): View {
+export function mergeViews(views: readonly View[]): View {
   const [first = NOTHING, ...others] = views
   if (others.length === 0) return first
   const names = new Set<string>()

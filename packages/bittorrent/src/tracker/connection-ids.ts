@@ -1,5 +1,5 @@
-// Makes and checks the connection ids of the UDP tracker (BEP 15). A client first asks for an id, and has to send it with each request. That
-// proves that it receives packets at its address.
+// Makes and checks the connection ids of the UDP tracker (BEP 15). A client first asks for an id, and has to send it with each request.
+// That proves that it receives packets at its address.
 //
 // An id is the time when it was made, and a hash of that time, the address and a secret. So no list of ids is needed, and the age of an id
 // shows how long the client took. The port is not hashed, because a router may give each packet of a client another port.
@@ -19,7 +19,7 @@ const HASH_BYTES = 6
 export class ConnectionIds {
   readonly #secret: Uint8Array
   /** Buffer for the input of the hash: the secret, the time and the address. */
-  readonly #room = Buffer.alloc(SECRET_BYTES + 6 + 16)
+  readonly #buffer = Buffer.alloc(SECRET_BYTES + 6 + 16)
 
   /** @param secret 16 random bytes */
   constructor(secret: Uint8Array) {
@@ -40,7 +40,7 @@ export class ConnectionIds {
   }
 
   #id({ ip }: Endpoint, units: number): Buffer {
-    const room = this.#room
+    const room = this.#buffer
     room.set(this.#secret)
     room.writeUIntBE(units, SECRET_BYTES, 6)
     const address = ipBytes(ip)

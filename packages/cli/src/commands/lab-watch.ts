@@ -82,7 +82,7 @@ async function periodsAt(
 ): Promise<Record<string, readonly Period[]> | undefined> {
   const reply = await retries
     .askAtMostOnce({ method: 'GET', path: objectPath(key) })
-    .catch(allowing('NOT_FOUND'))
+    .catch(ignoringCode('NOT_FOUND'))
   if (reply === undefined) return undefined
   const { value } = reply.body
   if (isCollected(value)) return value
@@ -103,11 +103,11 @@ async function put(retries: Retries, key: string, everyMs: number): Promise<void
   // The object may already exist, if a response was lost.
   await retries
     .ask({ method: 'PUT', path: objectPath(key, '?ifNoneMatch=*'), body })
-    .catch(allowing('PRECONDITION_FAILED'))
+    .catch(ignoringCode('PRECONDITION_FAILED'))
 }
 
 /** Turns an error with this code into `undefined`. */
-function allowing(code: string): (error: unknown) => undefined {
+function ignoringCode(code: string): (error: unknown) => undefined {
   return (error) => {
     if (!(error instanceof CliError && error.code === code)) throw error
     return undefined

@@ -43,8 +43,8 @@ export function addLogs(program: Command, terminal: Terminal): void {
         terminal.out(`nothing was logged for ${key} here${follow ? ' so far' : ''}`)
       while (follow) {
         await setTimeout(POLL_MS)
-        const complain = (error: CliError) => terminal.err(explain(error, json))
-        print(await Promise.all(logs.map((log) => log.readIfUp(complain))))
+        const onFailure = (error: CliError) => terminal.err(explain(error, json))
+        print(await Promise.all(logs.map((log) => log.readIfUp(onFailure))))
       }
     })
   withNodes(withOrdered(command))
@@ -83,17 +83,17 @@ class NodeLog {
   }
 
   /**
-   * Like `read`, but returns no lines if the node does not answer, since it may be back later. `complain` is called once for each such
+   * Like `read`, but returns no lines if the node does not answer, since it may be back later. `onFailure` is called once for each such
    * failure.
    */
-  async readIfUp(complain: (error: CliError) => void): Promise<NodeLine[]> {
+  async readIfUp(onFailure: (error: CliError) => void): Promise<NodeLine[]> {
     try {
       const lines = await this.read()
       this.#isDown = false
       return lines
     } catch (error) {
       if (!(error instanceof CliError)) throw error
-      if (!this.#isDown) complain(error)
+      if (!this.#isDown) onFailure(error)
       this.#isDown = true
       return []
     }

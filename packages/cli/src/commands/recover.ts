@@ -1,4 +1,4 @@
-// halley recover: continues the groups of ordered objects whose majority is gone for good, or creates the groups where no node may do so by
+// halley recover: revives the groups of ordered objects whose majority is gone for good, or creates the groups where no node may do so by
 // itself. It can lose acknowledged writes, so it first says what it would do.
 import type { Command } from 'commander'
 import type { Recovery } from 'halley'

@@ -28,7 +28,7 @@ export function addSource(program: Command, terminal: Terminal): void {
   )
 }
 
-/** For one version only its code, so that it can be saved to a file. For several, each under its name. */
+/** With one version, prints only its code, so that it can be saved to a file. With several, prints each under its name. */
 function show(sources: readonly Source[]): string {
   const [one] = sources
   if (one !== undefined && sources.length === 1) return printable(one.source.trimEnd())

@@ -154,7 +154,11 @@ async function start(options: StartCommand, terminal: Terminal): Promise<void> {
     }
     const bittorrent = await bittorrentOptions(options)
     const secrets = secretFile && (await Promise.all(secretFile.map(readSecret)))
-    await runNode({ ...chosen, ...given({ secrets, bittorrent, drainMs: options.drain }) }, stop, terminal)
+    await runNode(
+      { ...chosen, ...definedOnly({ secrets, bittorrent, drainMs: options.drain }) },
+      stop,
+      terminal
+    )
   } finally {
     stop.dispose()
   }
@@ -172,7 +176,7 @@ function originFault({ allowOrigin = [], tokens }: StartCommand): string | undef
 
 function gatewayOptions(options: StartCommand) {
   const { tokens, tlsCert: cert, tlsKey: key = cert } = options
-  return given({
+  return definedOnly({
     names: options.httpHost,
     admin: options.httpAdmin,
     proxies: options.httpProxy,
@@ -184,7 +188,7 @@ function gatewayOptions(options: StartCommand) {
 }
 
 /** The options without those that are undefined. */
-function given<T extends object>(options: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+function definedOnly<T extends object>(options: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as {
     [K in keyof T]?: Exclude<T[K], undefined>
   }

@@ -1,4 +1,4 @@
-// The demo's ordered object on the real nodes: it hands out each number once, also after a node has died.
+// The demo's ordered object on the real nodes: it hands out each number once, even after a node has died.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { GroupView } from 'halley'

@@ -88,8 +88,8 @@ export class Session {
     return this.#inTurn(async () => {
       if (this.#network === undefined) return this.#begin(code)
       // The first node owns the object, so its deploy bypasses the object's onUpdate.
-      const [maker] = this.#network.nodes as [TestNode]
-      const node = this.#down.has(maker.id) ? this.#node : maker
+      const [owner] = this.#network.nodes as [TestNode]
+      const node = this.#down.has(owner.id) ? this.#node : owner
       this.#contexts.set(node.id, await this.#deploy(node, code))
       this.#options.notify('the saved code runs; the object has kept its state')
     })
@@ -339,18 +339,18 @@ export class Session {
       time: this.#network?.time ?? wallMs(),
       operatorKeys: this.#options.signed ? [this.#operator.publicKey] : []
     })
-    const [maker] = network.nodes as [TestNode]
+    const [owner] = network.nodes as [TestNode]
     try {
-      const context = await this.#deploy(maker, code)
+      const context = await this.#deploy(owner, code)
       for (const kept of [this.#contexts, this.#down, this.#shown, this.#printed]) kept.clear()
-      this.#contexts.set(maker.id, context)
+      this.#contexts.set(owner.id, context)
     } catch (error) {
       await network.close()
       throw error
     }
     await this.#network?.close()
     this.#network = network
-    this.#asked = maker.id
+    this.#asked = owner.id
   }
 
   /** Gives the object this code. @returns the context of the answer */

@@ -23,14 +23,14 @@ const PRIVATE = 0o600
 
 /** @throws the errors of the file system, here and in the methods */
 export async function openOutput(file: string, terminal: Terminal): Promise<Output> {
-  if (isStandardOutput(file)) return printed(terminal)
-  if (await isStream(file)) return streamed(await open(file, 'a', PRIVATE))
+  if (isStandardOutput(file)) return stdoutOutput(terminal)
+  if (await isStream(file)) return streamOutput(await open(file, 'a', PRIVATE))
   const target = await resolveLinks(file)
   if (existsSync(target) && (await stat(target)).isDirectory())
     throw unwritable(file, new Error('it is a folder'))
   // An earlier one may be a link, or readable by others.
   await rm(partOf(target), { force: true })
-  return drafted(await open(partOf(target), 'ax', PRIVATE), target, 0)
+  return draftOutput(await open(partOf(target), 'ax', PRIVATE), target, 0)
 }
 
 /**
@@ -49,7 +49,10 @@ export async function resumeOutput(
     for await (const text of linesOf(bytesOf(part))) {
       const line = JSON.parse(text)
       if ('checkpoint' in line)
-        return { output: await drafted(await open(part, 'a'), target, length), checkpoint: line.checkpoint }
+        return {
+          output: await draftOutput(await open(part, 'a'), target, length),
+          checkpoint: line.checkpoint
+        }
       if ('key' in line) found(line)
       length += Buffer.byteLength(text) + 1
     }
@@ -61,7 +64,7 @@ export async function resumeOutput(
   })
 }
 
-function printed(terminal: Terminal): Output {
+function stdoutOutput(terminal: Terminal): Output {
   return {
     async write(lines) {
       if (lines.length > 0) terminal.out(textOf(lines).slice(0, -1))
@@ -77,7 +80,7 @@ function printed(terminal: Terminal): Output {
   }
 }
 
-function streamed(handle: FileHandle): Output {
+function streamOutput(handle: FileHandle): Output {
   return {
     write: (lines) => handle.appendFile(textOf(lines)),
     finish: () => handle.close().then(() => undefined),
@@ -86,7 +89,7 @@ function streamed(handle: FileHandle): Output {
 }
 
 /** @param length the bytes written so far, without the checkpoint */
-async function drafted(handle: FileHandle, target: string, length: number): Promise<Output> {
+async function draftOutput(handle: FileHandle, target: string, length: number): Promise<Output> {
   const part = partOf(target)
   let hasCheckpoint = length > 0
   const opened = await handle.stat({ bigint: true })

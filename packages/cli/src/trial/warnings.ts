@@ -1,4 +1,4 @@
-// Checks code for the mistakes that `halley try` warns of. Used by the commands that send code to nodes.
+// Checks code for the mistakes that `halley try` warns about. Used by the commands that send code to nodes.
 import { runEvent, type Warning, warningsAbout } from '@halley/console'
 import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import { printableLine } from '../print.ts'

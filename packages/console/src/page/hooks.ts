@@ -35,7 +35,7 @@ export interface Loaded<T> {
   /** What was loaded last for these inputs. */
   readonly value: T | undefined
   /** What was loaded last, perhaps for other inputs. */
-  readonly former: T | undefined
+  readonly previous: T | undefined
   readonly error: ApiError | undefined
   reload(): Promise<void>
 }
@@ -82,6 +82,6 @@ export function useLoaded<T>(
       current.current++
     }
   }, [reload, everyMs])
-  const { value: former, error } = state
-  return { value: state.inputs === name ? former : undefined, former, error, reload }
+  const { value: previous, error } = state
+  return { value: state.inputs === name ? previous : undefined, previous, error, reload }
 }

@@ -150,7 +150,12 @@ export function Network({ access, chosen }: { readonly access: Access; readonly 
             <div aria-live="polite">
               <Problem error={error} />
               {traced !== undefined && (
-                <Way traced={traced} self={status.id} quorum={status.quorum} isOrdered={isOrdered(name)} />
+                <RequestRoute
+                  traced={traced}
+                  self={status.id}
+                  quorum={status.quorum}
+                  isOrdered={isOrdered(name)}
+                />
               )}
             </div>
           </Card>
@@ -265,7 +270,7 @@ function capital(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
 }
 
-function Way(props: {
+function RequestRoute(props: {
   readonly traced: TracedLookup
   readonly self: string
   readonly quorum: Json

@@ -120,13 +120,13 @@ function KeyList({ access, chosen }: { readonly access: Access; readonly chosen:
   const [prefix, setPrefix] = useState('')
   const [pages, setPages] = useState(1)
   // While the user types, the list stays until the next one has loaded.
-  const { former: value, error } = useLoaded(
+  const { previous: value, error } = useLoaded(
     () => listKeys(false, prefix, pages * PAGE),
     [prefix, pages],
     REFRESH_MS
   )
   // Loaded separately, so that a group without a majority does not hold up the other keys.
-  const { former: ordered, error: orderedError } = useLoaded(
+  const { previous: ordered, error: orderedError } = useLoaded(
     () => listKeys(true, prefix, pages * PAGE),
     [prefix, pages],
     REFRESH_MS

@@ -19,7 +19,7 @@ export class WorkerClient<Q extends object, A extends WorkerReply> {
     this.#script = script
   }
 
-  /** The worker takes a moment to start, and then stays. */
+  /** The worker takes a moment to start, and then keeps running. */
   start(): Worker {
     if (this.#worker !== undefined) return this.#worker
     const worker = new Worker(this.#script, { type: 'module' })

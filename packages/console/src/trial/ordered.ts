@@ -1,4 +1,4 @@
-// Trials of ordered objects. They fail where a node would, with the node's words (objects/src/events/ordered.ts).
+// Trials of ordered objects. They fail where a node would, with the same messages (objects/src/events/ordered.ts).
 import type { Failure } from '@halley/model'
 import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, replicaRefusal } from '@halley/objects'
 import type { Failed, Invocation, Sandbox } from '@halley/sandbox'
@@ -11,7 +11,7 @@ const NO_MERGE: Failure = {
   message: 'an ordered object has one version, so its onMerge never runs'
 }
 
-/** The failure of a trial that cannot happen to an ordered object, if it is one. */
+/** A failure if ordered objects do not support the trial's event. */
 export function trialRefusal({ event, local }: { event: string; local?: unknown }): Ended | undefined {
   if (event === 'merge') return refused(NO_MERGE)
   if (local !== undefined) return refused(NO_LOCAL)
@@ -33,7 +33,7 @@ export async function runOrdered(sandbox: Sandbox, invocation: Invocation): Prom
 }
 
 function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {
-  // The code is the node's, not the sandbox's. Those who show a trial only print it.
+  // This is one of the node's error codes, not the sandbox's. That is safe, because callers only print it.
   return {
     outcome: { ok: false, error: { code: code as Failed['error']['code'], message }, usage },
     calls: []

@@ -14,7 +14,7 @@ declare const self: {
 const NODES = 5
 
 /** The nodes on the smaller side of a split, which are enough for a write quorum. */
-const FEW = 2
+const MINORITY_SIZE = 2
 
 /** How often the page is shown the copies while time passes. */
 const STEPS = 24
@@ -28,11 +28,11 @@ self.onmessage = async ({ data }) => {
   const { id } = data
   try {
     const result = await execute(data, (world) => self.postMessage({ id, world, more: true }))
-    self.postMessage({ id, world: seen(), ...(result === undefined ? {} : { result }) })
+    self.postMessage({ id, world: snapshot(), ...(result === undefined ? {} : { result }) })
   } catch (error) {
     const isKnown = error instanceof ModelError || error instanceof HalleyError
     const { message } = error as Error
-    self.postMessage({ id, world: seen(), error: { code: isKnown ? error.code : 'INTERNAL', message } })
+    self.postMessage({ id, world: snapshot(), error: { code: isKnown ? error.code : 'INTERNAL', message } })
   }
 }
 
@@ -59,7 +59,7 @@ async function execute(request: PlayRequest, show: (world: World) => void): Prom
     case 'get':
       return toJson((await objects?.get(key))?.value ?? null)
     case 'split':
-      world.partition(world.nodes.slice(0, FEW))
+      world.partition(world.nodes.slice(0, MINORITY_SIZE))
       isSplit = true
       return undefined
     case 'heal':
@@ -73,7 +73,7 @@ async function execute(request: PlayRequest, show: (world: World) => void): Prom
     case 'pass':
       for (let step = 0; step < STEPS; step++) {
         await world.advance((request.ms ?? 0) / STEPS)
-        show(seen())
+        show(snapshot())
       }
       return undefined
   }
@@ -87,7 +87,7 @@ async function putObject(world: TestNetwork, code: string): Promise<void> {
   const first = world.nodes[0] as TestNode
   key = 'object'
   if (!isOrdered) return void (await first.put(key, { code }))
-  const few = world.nodes.slice(0, FEW).map(({ id }) => id)
+  const few = world.nodes.slice(0, MINORITY_SIZE).map(({ id }) => id)
   for (let at = 0; at < KEYS; at++) {
     key = `object ${at}`
     await first.ordered.put(key, { code })
@@ -96,7 +96,7 @@ async function putObject(world: TestNetwork, code: string): Promise<void> {
   }
 }
 
-function seen(): World {
+function snapshot(): World {
   if (network === undefined) return { ms: 0, isSplit, isOrdered, nodes: [] }
   const copies = new Map(
     (isOrdered ? network.ordered : network).replicas(key).map(({ node, versions }) => [node, versions])
@@ -108,7 +108,7 @@ function seen(): World {
     nodes: network.nodes.map(({ id, isReachable }, at) => ({
       id,
       isUp: isReachable,
-      isCutOff: isSplit && at < FEW,
+      isCutOff: isSplit && at < MINORITY_SIZE,
       versions: (copies.get(id) ?? []).flatMap(({ version, state }) =>
         state === undefined ? [] : [{ version, state: toJson(state) }]
       )

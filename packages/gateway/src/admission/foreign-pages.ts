@@ -28,7 +28,7 @@ import { GatewayError } from '../errors/errors.ts'
 import type { RouteDescription } from '../routes/description.ts'
 import { type IsProxy, normalizeHost } from './proxies.ts'
 
-interface Trusted {
+interface TrustedSites {
   /** Host names that clients may use, besides those of this machine; each may have a port, or be a URL. */
   readonly names: readonly string[]
   /** The origins whose pages are served, such as https://app.example; `*` for all. */
@@ -49,7 +49,7 @@ export type CheckPage = (
   setHeader: SetHeader
 ) => Answer | undefined
 
-export function pageChecker({ names, origins, hasTokens, isProxy }: Trusted): CheckPage {
+export function pageChecker({ names, origins, hasTokens, isProxy }: TrustedSites): CheckPage {
   const allowed = new Set(origins)
   const known = new Set(['localhost', ...names.map(nameInOption)])
   // A name that cannot be parsed, such as an empty one, allows nothing.

@@ -3,11 +3,11 @@
 //
 //   accepted ──▶ lobby ── has a token, if tokens are required, and a seat is available ──▶ seated
 //
-// Seats (`--http-connections`). Requests for objects need a seat. If all are taken, a new client gets the seat of a connection that has
-// been idle for a second, or else one from the source with the most seats. Failing that, it gets CONNECTIONS_FULL. Requests that monitor
-// or operate the node are served in the lobby, so they get through while the node is busy.
+// Seats (`--http-connections`) are the slots for clients. Requests for objects need a seat. If all are taken, a new client gets the seat of
+// a connection that has been idle for a second, or else one from the source with the most seats. Failing that, it gets CONNECTIONS_FULL.
+// Requests that monitor or operate the node are served in the lobby, so they get through while the node is busy.
 //
-// The lobby. When it is full, the source with the most connections in it loses its oldest one.
+// The lobby holds connections without a seat. When it is full, the source with the most connections in it loses its oldest one.
 //
 // Memory. Requests and unread answers are charged to their source. Near the limit, further requests from that source are refused. Above
 // the limit, the source that holds the most loses its largest connection.
@@ -210,7 +210,8 @@ export class Connections {
 
   /**
    * Charges the body of a response until it has been sent.
-   * @returns what to send. A long text is encoded here, because Node.js would keep both the text and its bytes until the client has read them.
+   * @returns what to send. A long text is encoded here, because Node.js would keep both the text and its bytes until the client has read
+   * them.
    */
   holdFor(response: ServerResponse, text: string): string | Buffer {
     if (text.length < GATEWAY_LIMITS.unchargedBytes) return text

@@ -1,5 +1,5 @@
-// Limits strangers: connections that have not yet presented a token to a gateway that requires one. Each gets a few seconds and a few
-// kilobytes for the TLS handshake and the headers together.
+// Limits unauthenticated connections ("strangers"): those that have not yet presented a token to a gateway that requires one. Each gets a
+// few seconds and a few kilobytes for the TLS handshake and the headers together.
 //
 // The token of a get comes after its URL, which may hold a payload of 64 KiB, so strangers share a small reserve beyond their allowance.
 // Node.js does not report reads during a TLS handshake, so the sockets of strangers are also polled.

@@ -87,7 +87,7 @@ const LAST_HOUR: RouteDescription = {
   example: 'http://127.0.0.1:7070/v1/figures'
 }
 
-/** What the gateway itself can tell operators. */
+/** The gateway's own monitoring data. */
 export interface Monitoring {
   readonly metrics: Metrics
   readonly hour: LastHour

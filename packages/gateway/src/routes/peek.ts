@@ -22,7 +22,7 @@ export async function peek(
   // A proof is for handlers, and would not cover the pins that are added here.
   { pin, proof: _, ...asked }: GetOptions
 ): Promise<GetResult | Withheld> {
-  // These gets have no effect. With the id, they would take the place of the GET that the client sends with it next.
+  // These gets have no effect. They drop the idempotency key, or the client's next GET with that key would count as their retry.
   const { idempotencyKey: _id, elapsedMs: _elapsed, ...options } = asked
   const getPinned = (hash: string) => node.get(key, { ...options, pin: hash }).catch(ignoreMismatch)
   const plain = pin === undefined ? await getPinned(NO_CODE_PIN) : undefined

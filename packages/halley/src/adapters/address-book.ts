@@ -6,9 +6,9 @@ import { type Storage, StorageError } from '@halley/storage'
 const ADDRESSES_KEY = new TextEncoder().encode('addresses')
 const PORTS_KEY = new TextEncoder().encode('ports')
 
-/** Nodes in the book, at most. One that is still up is enough to join. */
+/** The maximum number of nodes in the book. One that is still up is enough to join. */
 const NODES = 32
-/** Addresses of each node, at most. A machine may be in several networks. */
+/** The maximum number of addresses per node. A machine may be in several networks. */
 const ADDRESSES = 8
 
 export class AddressBook {
@@ -30,7 +30,7 @@ export class AddressBook {
     return this.#nodes
   }
 
-  /** The ports that this node last listened on. Undefined if there is none yet. */
+  /** The ports that this node last listened on. Undefined before its first start. */
   get ports(): number[] | undefined {
     const ports = this.#read(PORTS_KEY).filter((port) => typeof port === 'number')
     return ports.length === 0 ? undefined : ports

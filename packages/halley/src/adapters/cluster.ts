@@ -85,8 +85,9 @@ export async function clusterOptions({
 }
 
 /**
- * A node that has never shared its id made it up itself, whichever version it ran then. If it was told to join others, it did so only
- * because they were out of reach, and their cluster has a founder already.
+ * Determines which node may create the groups of ordered objects. A node that has never shared its cluster id generated it itself,
+ * whichever version it ran then. If it was told to join others, it generated an id only because they were out of reach, and their cluster
+ * has a founder already.
  */
 export function beginningsOf(
   { id, maker, isShared }: StoredCluster,
@@ -97,7 +98,7 @@ export function beginningsOf(
   return { founder: id === undefined || isJoining ? undefined : self, isAlone: true }
 }
 
-/** A copy of a database may be older than the founding of ordered objects, so its node must not found them again. */
+/** A copy of a database may be older than the groups of ordered objects, so its node must not create them again. */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
   const { maker, ...kept } = read(storage) ?? {}
   if (maker === self)
@@ -126,7 +127,7 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
   if (name !== undefined && !isName(name))
     throw invalid(`the name of a cluster has 1 to ${NAME_CHARACTERS} characters on one line`)
   // Untyped JavaScript programs may pass a single secret instead of a list.
-  const texts = [secrets].flat().map(bareSecret)
+  const texts = [secrets].flat().map(normalizeSecret)
   if (texts.includes('')) throw invalid('the secret is empty')
   if (texts.length > MAX_SECRETS) throw invalid(`${texts.length} secrets; at most ${MAX_SECRETS} are allowed`)
   if (secretOptional && texts.length === 0) throw invalid('a secret that is optional has to be given, too')
@@ -134,7 +135,7 @@ export function clusterSettings({ cluster, secrets = [], secretOptional = false 
 }
 
 /** Normalizes a secret, so that it does not depend on the editor that saved it: no byte order mark, and no white space around it. */
-function bareSecret(secret: string): string {
+function normalizeSecret(secret: string): string {
   return secret.replace(/\r\n?/g, '\n').trim().normalize()
 }
 

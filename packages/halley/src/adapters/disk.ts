@@ -151,7 +151,9 @@ export function readUptime(storage: Storage): UptimeRecord | undefined {
   return whole?.seenAt === uptime.seenAt ? whole : uptime
 }
 
-/** Executes `storage.remember`. A refusal is ignored: a disk that refuses this refuses requests as well, which report it. */
+/**
+ * Executes `storage.remember`. A refusal is ignored: a disk that refuses this write also refuses those of requests, which report the error.
+ */
 export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
   const value = new Uint8Array(16)
   const view = new DataView(value.buffer)

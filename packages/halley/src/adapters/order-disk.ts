@@ -1,12 +1,13 @@
-// The disk of ordered objects (packages/order/src/disk). Their keys lie among the node's own notes, behind a prefix. Earlier versions ignore
-// notes that they do not know but keep them, so a node can be rolled back and upgraded again without losing its seats.
+// The storage adapter for ordered objects (packages/order/src/disk). Their keys are stored under a prefix in the `meta` space. Earlier
+// versions keep unknown keys there, so a node can be rolled back and upgraded again without losing its seats (its memberships of Raft
+// groups).
 import { type Effect, type Input, type OrderChange, type OrderDisk, withoutSeats } from '@halley/node'
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 
 const PREFIX = 'order/'
 
-/** How the core expects a value whose checksum is wrong. */
+/** The value that tells the core that a checksum is wrong. */
 const DAMAGED = new Uint8Array(0)
 
 /** Entries that a scan reads at a time. Most scans want only the first few. */
@@ -59,19 +60,19 @@ export async function writeOrder(
     await storage.write(changes.map(changeOf))
     return { type: 'order.written' }
   } catch (error) {
-    // The watch over the disk reports why (health/disk-health.ts).
+    // health/disk-health.ts reports the cause.
     if (error instanceof StorageError) return { type: 'order.unwritten' }
     throw error
   }
 }
 
-/** Whether the node knows of a founding, or has anything else of ordered objects. */
+/** Whether the node stores any data of ordered objects, if only the record that their groups were created. */
 export function hasOrder(storage: Storage): boolean {
   for (const _ of orderDisk(storage).scan({ after: '', before: '\xff' })) return true
   return false
 }
 
-/** Takes the seats from a database that is a backup or a copy. Returns how many there were. */
+/** Removes the seats from a database that is a backup or a copy. Returns how many there were. */
 export async function dropSeats(storage: Storage): Promise<number> {
   const changes = withoutSeats(orderDisk(storage))
   await storage.write(changes.map(changeOf))

@@ -22,13 +22,13 @@ export function outcomeOf(outcome: Finished | Failed, invocation: Invocation): O
   const costs = loading === undefined ? { micros } : { micros, loading }
   if (!outcome.ok) return { ok: false, failure: failureOf(outcome.error), usage, ...costs }
   try {
-    return { ...yieldedBy(outcome, usage, invocation), ...costs }
+    return { ...encodeSuccess(outcome, usage, invocation), ...costs }
   } catch (error) {
     return { ...refused(error, usage), ...costs }
   }
 }
 
-function yieldedBy(outcome: Finished, usage: Usage, given: Invocation): Succeeded {
+function encodeSuccess(outcome: Finished, usage: Usage, given: Invocation): Succeeded {
   // The sandbox has checked the node's limits. The answer to a write travels in a field that does not grow with them.
   const replyBytes = given.event === 'get' ? PLAIN_VALUE_BYTES : VALUE_BYTES
   const { decision, stateChanged, localChanged, handlers, reply, actions } = outcome

@@ -54,7 +54,7 @@ export class GetCache {
   #bytes = 0
 
   /**
-   * @param found is called for each get that the cache answers
+   * @param found called for each get that the cache answers
    * @param max size in bytes
    */
   constructor(found: () => void = () => undefined, max = MAX_BYTES) {

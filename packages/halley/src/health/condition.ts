@@ -14,7 +14,7 @@ const LONGEST_WAIT_MS = 3_600_000
 
 export class DebouncedCondition {
   readonly #afterMs: Millis
-  readonly #calmMs: Millis
+  readonly #clearMs: Millis
   #waitMs: Millis
   #since: Millis | undefined
   #overSince: Millis | undefined
@@ -25,12 +25,12 @@ export class DebouncedCondition {
 
   /**
    * @param afterMs it begins when it has held for this long
-   * @param calmMs it is over when it has not held for this long; longer if it has returned
+   * @param clearMs it is over when it has not held for this long; longer if it has returned
    */
-  constructor(afterMs: Millis, calmMs: Millis) {
+  constructor(afterMs: Millis, clearMs: Millis) {
     this.#afterMs = afterMs
-    this.#calmMs = calmMs
-    this.#waitMs = calmMs
+    this.#clearMs = clearMs
+    this.#waitMs = clearMs
   }
 
   /** Whether it has begun, and is not over. */
@@ -51,7 +51,7 @@ export class DebouncedCondition {
     const isFlapping = now - this.#endedAt < LONGEST_WAIT_MS
     this.#waitMs = isFlapping
       ? Math.min(LONGEST_WAIT_MS, Math.max(FIRST_WAIT_MS, 2 * this.#waitMs))
-      : this.#calmMs
+      : this.#clearMs
     this.#isReported = true
     return 'begins'
   }

@@ -12,7 +12,7 @@ const NOTICE_ID = 0
 const PEERS = 4_096
 
 /** A full disk may still take a small write. So a stored copy ends a refusal only after this time. */
-const DOUBT_MS = 10_000
+const MIN_REFUSAL_MS = 10_000
 
 /** By the code of the storage error, or of the failure. */
 const CAUSES = new Map([
@@ -50,7 +50,7 @@ export class Refusals {
     if (message.type === 'failed') this.#refused(from, message.failure, message.id === NOTICE_ID)
     if (message.type !== 'stored') return undefined
     const refusal = this.#peers.peek(from)
-    if (refusal !== undefined && this.#now() - refusal.at > DOUBT_MS) this.#peers.delete(from)
+    if (refusal !== undefined && this.#now() - refusal.at > MIN_REFUSAL_MS) this.#peers.delete(from)
     return undefined
   }
 

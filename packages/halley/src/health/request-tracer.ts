@@ -1,11 +1,11 @@
-// Request tracing. If a client asks for a trace, its request is "followed": each node that the request touches logs a line with its id.
+// Request tracing. If a client asks for a trace, each node that the request touches logs a line with its id.
 //
 //   client ──► this node ──traced, request──► coordinator ──traced, write──► replica
 //                 │                              │                              │
 //          request 7f: put "k"            request 7f: put "k"            request 7f: write "k"
 //
-// The cores know nothing of it. An effect belongs to the request whose input has caused it, and an answer to the request whose effect it
-// answers. If requests wait for each other at a busy object, one may get the lines of another.
+// The cores are unaware of tracing. An effect belongs to the request whose input has caused it, and an answer to the request whose effect
+// it answers. If requests wait for each other at a busy object, one may get the lines of another.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -29,7 +29,7 @@ export interface RequestName {
   readonly isTraced: boolean
 }
 
-/** RPCs of followed requests that are remembered. An answer that is overtaken by this many other RPCs is not logged. */
+/** RPCs of traced requests that are remembered. An answer that is overtaken by this many other RPCs is not logged. */
 const MAX_TRACKED_RPCS = 1_000
 
 /**
@@ -61,7 +61,7 @@ interface TracedRpc {
 
 export class RequestTracer {
   readonly #log: (event: UntimedEvent) => void
-  /** Inputs that belong to followed requests, until the node takes them. */
+  /** Inputs that belong to traced requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
   /** RPCs that this node has sent for such requests, by node and id. */
   readonly #asked = new LruMap<string, string>(MAX_TRACKED_RPCS)
@@ -77,12 +77,12 @@ export class RequestTracer {
 
   // ── clients of this node ──
 
-  /** A client sends a request. Returns whether it is followed. */
+  /** A client sends a request. Returns whether it is traced. */
   begins({ isTraced }: RequestName): boolean {
     return isTraced && this.#traced.take(steadyNow())
   }
 
-  /** The client's request is answered. @param isFollowed as `begins` said */
+  /** The client's request is answered. @param isFollowed the result of `begins` */
   ended(
     { id }: RequestName,
     isFollowed: boolean,
@@ -98,12 +98,12 @@ export class RequestTracer {
 
   // ── inputs of this node ──
 
-  /** The input belongs to this followed request. */
+  /** The input belongs to this traced request. */
   add(input: Input, request: string): void {
     this.#inputs.set(input, request)
   }
 
-  /** The request that the input belongs to, if it is followed. */
+  /** The request that the input belongs to, if it is traced. */
   take(input: Input): string | undefined {
     if (this.#inputs.size === 0) return undefined
     const request = this.#inputs.get(input)
@@ -113,7 +113,7 @@ export class RequestTracer {
 
   // ── messages ──
 
-  /** A message arrived. Returns the request that it belongs to, if it is followed. */
+  /** A message arrived. Returns the request that it belongs to, if it is traced. */
   received(from: NodeId, message: Message): string | undefined {
     if (message.type === 'traced') {
       const since = steadyNow()
@@ -131,7 +131,7 @@ export class RequestTracer {
   /**
    * A message is sent.
    *
-   * @param request the followed request that it belongs to, if there is one
+   * @param request the traced request that it belongs to, if there is one
    * @param forms the other node's protocol level
    * @returns the message that has to go before it, if any
    */

@@ -26,7 +26,7 @@ import {
   type Phase,
   type Settings
 } from './settings.ts'
-import { fieldsCalled, valueCalled } from './words.ts'
+import { fieldsForSynonym, valueForSynonym } from './synonyms.ts'
 
 export interface Experiment {
   readonly title: string
@@ -156,7 +156,7 @@ class Reader {
   readonly #on: Place
   readonly #lines = new LineCounter()
   /** Given values, with the reason why no variant so far uses them. Undefined once a variant does. */
-  readonly #idle = new Map<LayerValue, string | undefined>()
+  readonly #unused = new Map<LayerValue, string | undefined>()
   /** Fields with invalid values. The fields that depend on them cannot be checked. */
   readonly #broken = new Set<string>()
   /** The parsed document, for resolving YAML aliases. */
@@ -199,7 +199,7 @@ class Reader {
       ...variant,
       settings: this.#settle(variant.layers, phases)
     }))
-    for (const [{ line }, text] of this.#idle) if (text !== undefined) this.#fault(line, text)
+    for (const [{ line }, text] of this.#unused) if (text !== undefined) this.#fault(line, text)
     const [source, about] = [this.#text(sections.get('source')), this.#text(sections.get('about'))]
     return {
       title:
@@ -317,7 +317,7 @@ class Reader {
     const prefix = childrenOf(fields, group).length > 0 ? group : around
     const name = path.slice(prefix.length)
     const allowed = [...childrenOf(fields, prefix), ...(prefix === '' ? others : [])]
-    const called = fieldsCalled(name).filter(
+    const called = fieldsForSynonym(name).filter(
       (one) => childrenOf(fields, `${one}.`).length > 0 || fields.has(one) || others.includes(one)
     )
     const here = called.filter((one) => one.startsWith(prefix) && !one.slice(prefix.length).includes('.'))
@@ -345,7 +345,7 @@ class Reader {
     if (written.trim() === '') return refuse('empty', '')
     const outcome = field.read(written)
     if ('wrong' in outcome) {
-      const intended = valueCalled(path, written)
+      const intended = valueForSynonym(path, written)
       if (/^[^,]+(?:, [^,]+)+$/.test(written)) return refuse(`'${written}'`, several)
       return refuse(`'${written}'`, intended === undefined ? outcome.wrong : `did you mean ${intended}?`)
     }
@@ -500,9 +500,9 @@ class Reader {
       const [other = '', ...intended] = only ?? []
       const chosen = values.get(other) ?? around.get(other)?.value ?? ALL.get(other)?.fallback.value
       if (only === undefined || intended.includes(String(chosen)) || this.#broken.has(other))
-        this.#idle.set(given, undefined)
-      else if (!this.#idle.has(given))
-        this.#idle.set(
+        this.#unused.set(given, undefined)
+      else if (!this.#unused.has(given))
+        this.#unused.set(
           given,
           `${path} has no meaning with ${other}: ${chosen}; it belongs to ${joinWithOr(intended)}`
         )

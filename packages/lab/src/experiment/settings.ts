@@ -12,7 +12,7 @@ import {
   readTime,
   showTime
 } from './quantities.ts'
-import { joined } from './words.ts'
+import { normalizeWord } from './synonyms.ts'
 
 export interface Field<T> {
   /** One sentence for the manual. */
@@ -106,7 +106,7 @@ function counts(text: string, more?: More<readonly number[]>): Field<readonly nu
 /** How often something is done. */
 function interval(value: number, text: string, more?: More<number>): Field<number> {
   const read = (written: string): Outcome<number> =>
-    joined(written) === 'never' ? { value: 0 } : readTime(written)
+    normalizeWord(written) === 'never' ? { value: 0 } : readTime(written)
   const show = (ms: number): string => (ms === 0 ? 'never' : showTime(ms))
   const bounds = [0, 365 * DAYS, 'or never'] as const
   return quantity(read, 'a time such as 30 min', show)(value, bounds, text, more) as Field<number>
@@ -119,7 +119,7 @@ function choice<const T extends string>(
   more?: More<T>
 ): Field<T> {
   const read = (written: string): Outcome<T> => {
-    const found = values.find((one) => joined(one) === joined(written))
+    const found = values.find((one) => normalizeWord(one) === normalizeWord(written))
     return found === undefined ? { wrong: '' } : { value: found }
   }
   return field<T>(text, joinWithOr(values), read, value, more)

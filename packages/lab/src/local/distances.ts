@@ -66,8 +66,8 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
   const between = (from: string | undefined, to: string | undefined): number =>
     from === undefined || to === undefined ? 0 : distances.delayMs(from, to)
   const ways = { there: () => between(self, peer()), back: () => between(peer(), self) }
-  const there = new Way(ways.there, isSilent)
-  const back = new Way(ways.back, isSilent)
+  const there = new DelayLine(ways.there, isSilent)
+  const back = new DelayLine(ways.back, isSilent)
   const count = (from: string | undefined, to: string | undefined, bytes: number): void => {
     if (from !== undefined && to !== undefined) distances.count(from, to, bytes)
   }
@@ -96,7 +96,7 @@ function delay(socket: Socket, self: string, peer: () => string | undefined, dis
 }
 
 /** One direction of a connection: a delay line that preserves order. */
-class Way {
+class DelayLine {
   readonly #delayMs: () => number
   readonly #isSilent: () => boolean
   readonly #under: { readonly at: number; readonly arrive: () => void }[] = []

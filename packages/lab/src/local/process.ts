@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createPrng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
-import { createLatency, type Latency, resending } from '../overlay/latency.ts'
+import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
 import { addLatency } from './distances.ts'
 import { identityOf } from './identities.ts'
 import type { Outcome, RealNode, Request } from './node.ts'
@@ -157,7 +157,7 @@ function delayMs(from: string, to: string): number {
   if (!isPartitioned || a === undefined || b === undefined) return 0
   const roundTrip = latency.roundTrip(a.number, b.number)
   const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
-  return usual + resending(settings.loss, roundTrip, jitter)
+  return usual + retransmitDelay(settings.loss, roundTrip, jitter)
 }
 
 function trafficOf(id: string) {

@@ -67,7 +67,7 @@ class Run {
   /** When each node came online, or when measuring began if that is later. */
   readonly #since = new Map<number, number>()
   /** Each node's pending join or leave. A node does one at a time. */
-  readonly #moves = new Map<number, Promise<void>>()
+  readonly #transitions = new Map<number, Promise<void>>()
   /** Work in progress: requests in flight and starting nodes. */
   readonly #open = new Set<Promise<void>>()
   readonly #failed = new AbortController()
@@ -105,7 +105,7 @@ class Run {
     for (const act of this.#script.acts()) {
       await this.#until(act.at)
       this.#recorder.progress(act.at / lasts)
-      this.#begun(this.#execute(act))
+      this.#inBackground(this.#execute(act))
     }
     await this.#until(lasts)
     await Promise.all(this.#open)
@@ -175,7 +175,7 @@ class Run {
   }
 
   /** Runs work in the background. A failure ends the run. */
-  #begun(work: Promise<void>): void {
+  #inBackground(work: Promise<void>): void {
     const open = work
       .catch((error) => this.#failed.abort(error))
       .finally(() => {
@@ -196,17 +196,17 @@ class Run {
           this.#before.set(node, await this.#processes.of('accountOf', node))
         return
       case 'come':
-        return this.#move(act.node, () => this.#arrive(act.node))
+        return this.#transition(act.node, () => this.#arrive(act.node))
       case 'leave':
-        return this.#move(act.node, () => this.#leave(act.node))
+        return this.#transition(act.node, () => this.#leave(act.node))
       case 'ask':
         return this.#ask(act)
     }
   }
 
-  #move(node: number, act: () => Promise<void>): Promise<void> {
-    const move = (this.#moves.get(node) ?? Promise.resolve()).then(act)
-    this.#moves.set(node, move)
+  #transition(node: number, act: () => Promise<void>): Promise<void> {
+    const move = (this.#transitions.get(node) ?? Promise.resolve()).then(act)
+    this.#transitions.set(node, move)
     return move
   }
 

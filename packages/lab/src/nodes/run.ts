@@ -21,7 +21,7 @@ import {
 } from '@halley/model'
 import { emptyWorld, type TraceEvent, type World } from '@halley/simulator'
 import type { Phase, Settings } from '../experiment/settings.ts'
-import { createLatency, type Latency, resending } from '../overlay/latency.ts'
+import { createLatency, type Latency, retransmitDelay } from '../overlay/latency.ts'
 import { sharesByXor } from '../overlay/shares.ts'
 import { BITS } from '../overlay/space.ts'
 import type { LookupRow, Recorder, Runner } from '../rows.ts'
@@ -30,7 +30,7 @@ import { contentOf, payloadOf, Users } from '../users.ts'
 import { addressOf, type Programs, startPrograms } from './programs.ts'
 
 /** How long the network settles after the nodes have joined, and again after the objects are stored. */
-const REST_MS = 60_000
+const SETTLE_MS = 60_000
 const JOIN_EVERY_MS = 1
 const STORE_EVERY_MS = 10
 /** Attempts for each initial put, because messages may be lost. */
@@ -139,7 +139,7 @@ class Run {
     const between = (from: NodeId, to: NodeId): number => {
       const roundTrip = this.#latency.roundTrip(numberOf(from), numberOf(to))
       const usual = (roundTrip / 2) * (1 + settings.latency.jitter * (2 * jitter.next() - 1))
-      return usual + resending(loss, roundTrip, losses)
+      return usual + retransmitDelay(loss, roundTrip, losses)
     }
     this.#world = emptyWorld({
       seed: `lab ${seed}`,
@@ -169,13 +169,13 @@ class Run {
   async execute(): Promise<void> {
     await this.#begin()
     for (const act of this.#script.acts()) {
-      await this.#pass(this.#beganAt + act.at)
+      await this.#advanceTime(this.#beganAt + act.at)
       this.#recorder.progress(act.at / this.#script.lasts)
       this.#execute(act)
     }
-    await this.#pass(this.#beganAt + this.#script.lasts)
+    await this.#advanceTime(this.#beganAt + this.#script.lasts)
     // Let measured requests finish, even after the end of the run.
-    while (this.#open > 0) await this.#pass(this.#world.agenda.now + STEP_MS)
+    while (this.#open > 0) await this.#advanceTime(this.#world.agenda.now + STEP_MS)
     const shares = this.#shares()
     for (const node of [...this.#online].sort((a, b) => a - b)) this.#report(node, shares.get(nameOf(node)))
     this.#recorder.progress(1)
@@ -191,25 +191,25 @@ class Run {
     const isHidden = (node: number): boolean => this.#script.isHidden(node)
     for (const node of [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]) {
       this.#arrive(node)
-      await this.#pass(agenda.now + JOIN_EVERY_MS)
+      await this.#advanceTime(agenda.now + JOIN_EVERY_MS)
     }
-    await this.#pass(agenda.now + REST_MS)
+    await this.#advanceTime(agenda.now + SETTLE_MS)
     let missing = Array.from({ length: objects }, (_, object) => object)
     for (let tries = 0; missing.length > 0; tries++) {
       if (tries === TRIES)
         throw new Error(`${missing.length} of ${objects} objects could not be stored before the run`)
       for (const object of missing) {
         this.#ask('put', first[object % first.length] as number, object, false)
-        await this.#pass(agenda.now + STORE_EVERY_MS)
+        await this.#advanceTime(agenda.now + STORE_EVERY_MS)
       }
-      await this.#pass(agenda.now + REST_MS)
+      await this.#advanceTime(agenda.now + SETTLE_MS)
       missing = missing.filter((object) => this.#users.putsOf(keyOf(object)) === 0)
     }
     this.#beganAt = agenda.now
   }
 
   /** Advances virtual time. It is paused while handlers run, so that results do not depend on the machine's speed. */
-  async #pass(until: number): Promise<void> {
+  async #advanceTime(until: number): Promise<void> {
     const { agenda } = this.#world
     const programs = this.#programs
     while (agenda.now < until || programs?.isAsked) {

@@ -115,17 +115,17 @@ function meanOf({ size, rtt }: Matrix, prng: Prng): number {
 
 /** The regions: their position in milliseconds of light in fibre, how wide they are, and the cumulative share of sites. */
 const REGIONS = [
-  { x: 0, y: 0, upTo: 0.4, wide: 30 },
-  { x: 95, y: 20, upTo: 0.75, wide: 12 },
-  { x: 200, y: -10, upTo: 0.95, wide: 30 },
-  { x: 40, y: -110, upTo: 1, wide: 15 }
+  { x: 0, y: 0, upTo: 0.4, width: 30 },
+  { x: 95, y: 20, upTo: 0.75, width: 12 },
+  { x: 200, y: -10, upTo: 0.95, width: 30 },
+  { x: 40, y: -110, upTo: 1, width: 15 }
 ] as const
 
 function generateSites(size: number, prng: Prng): Matrix {
   const places = Array.from({ length: size }, () => {
     const drawn = prng.next()
     const region = REGIONS.find(({ upTo }) => drawn < upTo) ?? REGIONS[0]
-    return { x: region.x + region.wide * normal(prng), y: region.y + region.wide * normal(prng) }
+    return { x: region.x + region.width * normal(prng), y: region.y + region.width * normal(prng) }
   })
   const rtt = new Float32Array(size * size)
   for (const [from, a] of places.entries())
@@ -139,7 +139,7 @@ function generateSites(size: number, prng: Prng): Matrix {
 }
 
 /** The extra delay from TCP retransmissions of lost packets. The first comes after a round trip plus 200 ms, and each later one doubles. */
-export function resending(loss: number, roundTrip: number, prng: Prng): number {
+export function retransmitDelay(loss: number, roundTrip: number, prng: Prng): number {
   let ms = 0
   if (loss > 0) for (let timeoutMs = roundTrip + 200; prng.chance(loss); timeoutMs *= 2) ms += timeoutMs
   return ms

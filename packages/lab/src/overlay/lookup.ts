@@ -51,21 +51,21 @@ export class Shortlist {
     return at < this.size && this.distances[at] === distance
   }
 
-  /** The next candidate to ask: the nearest that was not asked, if it is among the `wide` nearest that have not failed; or -1. */
-  next(wide: number): number {
+  /** The next candidate to ask: the nearest that was not asked, if it is among the `width` nearest that have not failed; or -1. */
+  next(width: number): number {
     let alive = 0
     for (let at = 0; at < this.size; at++) {
       const state = (this.marks[at] as number) & STATE
       if (state === NEW) return at
-      if (state !== FAILED && ++alive >= wide) return -1
+      if (state !== FAILED && ++alive >= width) return -1
     }
     return -1
   }
 
-  /** Whether the `wide` nearest that have not failed have all answered. */
-  isSettled(wide: number): boolean {
+  /** Whether the `width` nearest that have not failed have all answered. */
+  isSettled(width: number): boolean {
     let alive = 0
-    for (let at = 0; at < this.size && alive < wide; at++) {
+    for (let at = 0; at < this.size && alive < width; at++) {
       const state = (this.marks[at] as number) & STATE
       if (state === NEW || state === ASKED) return false
       if (state === ANSWERED) alive++
@@ -136,7 +136,7 @@ export class Lookup {
   requests = 0
   timeouts = 0
   /** How many of the nearest nodes have to answer. */
-  wide = 0
+  width = 0
   /** The distances of the farthest and the nearest node responsible for the key. */
   farthest = 0
   nearest = 0
@@ -239,9 +239,9 @@ export class Lookup {
   /** Whether the nearest nodes that any path has heard of have all answered. Those that failed do not count. */
   isSettled(): boolean {
     const { paths } = this
-    if (paths.length === 1) return (paths[0] as Shortlist).isSettled(this.wide)
+    if (paths.length === 1) return (paths[0] as Shortlist).isSettled(this.width)
     const places = paths.map(() => 0)
-    for (let alive = 0; alive < this.wide; ) {
+    for (let alive = 0; alive < this.width; ) {
       let nearest = -1
       let min = Number.POSITIVE_INFINITY
       for (let path = 0; path < paths.length; path++) {

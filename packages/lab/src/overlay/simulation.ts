@@ -45,7 +45,7 @@ const PUT = 11 // the object
 
 /** The purposes of requests that are not part of a lookup. */
 const PING = -1
-const NEWS = -2
+const NEIGHBOURS = -2
 const REPAIR = -3
 
 /** The interval between the joins of the initial nodes. */
@@ -113,7 +113,7 @@ export class Simulation {
   >
   readonly #directory = new Directory()
   /** Nodes that are online and reachable, and therefore responsible for keys. */
-  readonly #living = new Positions()
+  readonly #reachable = new Positions()
   /** For the ring: the membership list that all nodes share. */
   readonly #known = new Positions()
   readonly #adversaries = new Positions()
@@ -131,10 +131,10 @@ export class Simulation {
   readonly #received: number[] = []
   readonly #stored: number[] = []
   /** When each node last looked something up in each of its buckets. */
-  readonly #lookedAt: Float64Array[] = []
+  readonly #lastLookupAt: Float64Array[] = []
   /** When each node next refreshes its buckets, asks its neighbours, and looks up its fingers. Queued events with other times are stale. */
   readonly #refreshAt: number[] = []
-  readonly #newsAt: number[] = []
+  readonly #stabilizeAt: number[] = []
   readonly #fingersAt: number[] = []
   /** The nodes with which the run begins. */
   readonly #first: number[] = []
@@ -269,7 +269,7 @@ export class Simulation {
       case PUT:
         return this.#put(argument)
       default:
-        return this.#hearOf(argument)
+        return this.#applyMembershipChange(argument)
     }
   }
 
@@ -290,7 +290,7 @@ export class Simulation {
     this.#isAdverse.push(beside !== undefined || ids.chance(this.#settings.adversaries.share))
     this.#leavesAt.push(Number.POSITIVE_INFINITY)
     this.#refreshAt.push(-1)
-    this.#newsAt.push(-1)
+    this.#stabilizeAt.push(-1)
     this.#fingersAt.push(-1)
     this.#served.push(0)
     this.#sent.push(0)
@@ -298,7 +298,7 @@ export class Simulation {
     this.#stored.push(0)
     this.#gossipBefore.push(0)
     this.#since.push(0)
-    this.#lookedAt.push(NEVER)
+    this.#lastLookupAt.push(NEVER)
     this.#places.push(-1)
     this.#hasJoined.push(false)
     this.#latency.add()
@@ -367,7 +367,7 @@ export class Simulation {
     const living = first
       .filter((node) => this.#answersForKeys(node))
       .map((node) => this.#positions[node] as number)
-    this.#living.replace(Int32Array.from(living).sort())
+    this.#reachable.replace(Int32Array.from(living).sort())
     this.#known.replace(all.list.slice())
     for (const node of first) {
       this.#enter(node)
@@ -379,10 +379,10 @@ export class Simulation {
       if (this.#xor !== undefined && overlay.refresh > 0) {
         const looked = new Float64Array(BITS)
         for (let bucket = 0; bucket < BITS; bucket++) looked[bucket] = -overlay.refresh * upkeep.next()
-        this.#lookedAt[node] = looked
+        this.#lastLookupAt[node] = looked
         this.#planRefresh(node, 0)
       }
-      if (!this.#isRing) this.#planNews(node, upkeep.next(), upkeep.next())
+      if (!this.#isRing) this.#planStabilization(node, upkeep.next(), upkeep.next())
     }
     return end
   }
@@ -404,7 +404,7 @@ export class Simulation {
   /** The node is part of the overlay from this moment on. */
   #admit(node: number): void {
     this.#hasJoined[node] = true
-    if (this.#answersForKeys(node)) this.#living.add(this.#positions[node] as number)
+    if (this.#answersForKeys(node)) this.#reachable.add(this.#positions[node] as number)
   }
 
   #arrive(node: number): void {
@@ -422,8 +422,8 @@ export class Simulation {
     this.#join(node)
   }
 
-  /** @param isForGood whether it leaves without a replacement */
-  #leave(node: number, isForGood = false): void {
+  /** @param isPermanent whether it leaves without a replacement */
+  #leave(node: number, isPermanent = false): void {
     const position = this.#positions[node] as number
     if (this.#isMeasuring) this.#report(node, Math.min(this.#queue.now, this.#endsAt))
     this.#isOnline[node] = false
@@ -435,18 +435,18 @@ export class Simulation {
       this.#online[place] = last
       this.#places[last] = place
     }
-    this.#living.remove(position)
+    this.#reachable.remove(position)
     this.#adversaries.remove(position)
     if (this.#isRing) {
       if (this.#known.has(position)) this.#gone++
       this.#queue.add(this.#queue.now + this.#settings.overlay.spread, KNOWN, node)
     }
     const isSame = this.#phase.churn.identity === 'same'
-    if (!isSame || isForGood) {
+    if (!isSame || isPermanent) {
       this.#tables.drop(node)
       this.#stored[node] = 0
     }
-    if (isForGood) return
+    if (isPermanent) return
     this.#served[node] = 0
     this.#sent[node] = 0
     this.#received[node] = 0
@@ -471,7 +471,7 @@ export class Simulation {
   }
 
   /** A node's join or leave has reached all nodes of the ring. */
-  #hearOf(node: number): void {
+  #applyMembershipChange(node: number): void {
     const position = this.#positions[node] as number
     const isListed = this.#settings.nat.listed || !this.#isHidden[node]
     if (!isListed) return
@@ -551,12 +551,12 @@ export class Simulation {
     if (this.#seen !== undefined) return this.#lookUp(this.#seen.from, this.#seen.key, 'measured')
     // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, where] = [work.next(), work.next()]
-    const from = this.#honest(who)
+    const from = this.#randomHonestNode(who)
     if (from < 0) return
-    const isNode = workload.targets === 'nodes' && this.#living.size > 0
+    const isNode = workload.targets === 'nodes' && this.#reachable.size > 0
     const object = this.#choose(where)
     const key = isNode
-      ? (this.#living.list[Math.floor(where * this.#living.size)] as number)
+      ? (this.#reachable.list[Math.floor(where * this.#reachable.size)] as number)
       : (this.#objects[object]?.key ?? Math.floor(where * SPACE))
     this.#lookUp(from, key, measured ? 'measured' : 'unmeasured', {
       object: this.#objects.length > 0 ? object : -1
@@ -569,12 +569,12 @@ export class Simulation {
     // The first republish is at a random time, so that objects are not all republished at once.
     if (republish > 0)
       this.#queue.add(now < 0 ? republish * this.#random.objects.next() : now + republish, PUT, object)
-    const from = this.#honest(this.#random.objects.next())
+    const from = this.#randomHonestNode(this.#random.objects.next())
     if (from >= 0) this.#lookUp(from, (this.#objects[object] as { key: number }).key, 'put', { object })
   }
 
   /** A node that is part of the overlay and no adversary; -1 if there is none. */
-  #honest(share: number): number {
+  #randomHonestNode(share: number): number {
     const size = this.#online.length
     const begin = Math.floor(share * size)
     for (let step = 0; step < size; step++) {
@@ -603,15 +603,15 @@ export class Simulation {
     const isWork = purpose === 'measured' || purpose === 'unmeasured'
     // How many of the nearest nodes must answer. Pastry keeps alternatives, because the nearest node reached may not have the key in its
     // leaf set. A put needs one node per replica. A join or refresh needs k nodes, and the siblings.
-    lookup.wide = this.#isCircle
+    lookup.width = this.#isCircle
       ? 1
       : isWork
         ? Math.max(overlay.answers, this.#metric === 'number' && overlay.end === 'reached' ? ALTERNATIVES : 1)
         : Math.max(overlay.k, overlay.siblings, purpose === 'put' ? overlay.replicas : 1)
     const own = this.#positions[from] as number
-    const looked = this.#lookedAt[from] as Float64Array
+    const looked = this.#lastLookupAt[from] as Float64Array
     if (looked !== NEVER && key !== own) looked[Math.floor(sharedBits(own, key) / overlay.b)] = now
-    this.#aim(lookup, isWork || this.#isCircle)
+    this.#setTargets(lookup, isWork || this.#isCircle)
     if (purpose === 'measured') {
       lookup.number = this.#measured++
       this.#open++
@@ -622,7 +622,7 @@ export class Simulation {
     }
     if (isWork && overlay.routing === 'recursive') return this.#forward(lookup)
     const found = this.#found
-    const known = this.#isCircle ? CANDIDATES : Math.max(lookup.wide, overlay.k)
+    const known = this.#isCircle ? CANDIDATES : Math.max(lookup.width, overlay.k)
     let size = this.#tables.nearest(from, key, known, found)
     if (contact >= 0) found[size++] = contact
     const paths = lookup.paths.length
@@ -681,12 +681,12 @@ export class Simulation {
   }
 
   /** Determines the nodes responsible for the key. There are none if the lookup is meant to find all nearby nodes. */
-  #aim(lookup: Lookup, isForOne: boolean): void {
+  #setTargets(lookup: Lookup, isForOne: boolean): void {
     lookup.farthest = -1
     lookup.nearest = -1
     lookup.owner = -1
     if (!isForOne || lookup.object >= 0) return
-    const { list, size } = this.#living
+    const { list, size } = this.#reachable
     const { replicas } = this.#settings.overlay
     const found = this.#found
     const many = this.#nearest(list, size, lookup.key, this.#isCircle ? 1 : replicas, found)
@@ -709,19 +709,19 @@ export class Simulation {
     return this.#settings.overlay.end === 'reached' && this.#phase.workload.success !== 'all'
   }
 
-  /** Sends the next requests of a path, or ends it. @param news how many nodes the last answer has added */
-  #continuePath(lookup: Lookup, number: number, news = 0): void {
+  /** Sends the next requests of a path, or ends it. @param added how many nodes the last answer has added */
+  #continuePath(lookup: Lookup, number: number, added = 0): void {
     const { alpha, parallel } = this.#settings.overlay
     const path = lookup.paths[number] as Shortlist
-    const more = path.running + Math.min(news, alpha)
+    const more = path.running + Math.min(added, alpha)
     const max =
       parallel === 'loose' ? Math.max(alpha, more) : parallel === 'first' && path.running > 0 ? more : alpha
     if (!path.isOpen) return
     if (this.#settings.overlay.end === 'together' && lookup.isSettled()) return this.#end(lookup)
     if (parallel === 'rounds' && path.running > 0) return
-    if (!path.isSettled(lookup.wide)) {
+    if (!path.isSettled(lookup.width)) {
       while (path.running < max) {
-        const at = path.next(Math.max(lookup.wide, alpha))
+        const at = path.next(Math.max(lookup.width, alpha))
         if (at < 0) break
         const depth = path.ask(at)
         const position = lookup.positionAt(path.distances[at] as number)
@@ -800,7 +800,7 @@ export class Simulation {
     return this.#nearest(list, size, key, count, this.#found)
   }
 
-  /** @param path the index of the lookup's path, or PING, NEWS or REPAIR outside a lookup */
+  /** @param path the index of the lookup's path, or PING, NEIGHBOURS or REPAIR outside a lookup */
   #ask(
     lookup: Lookup | undefined,
     path: number,
@@ -900,7 +900,7 @@ export class Simulation {
       this.#estimates?.learn(from, to, request.trip)
       this.#noteContact(from, position)
     }
-    if (path === NEWS) this.#takeNews(from, to)
+    if (path === NEIGHBOURS) this.#onStabilizeReply(from, to)
     if (path === REPAIR) this.#takeContacts(from, to, request.newcomer, ALTERNATIVES)
   }
 
@@ -937,13 +937,13 @@ export class Simulation {
     const found = this.#found
     const own = this.#positions[from] as number
     const best = path.size === 0 ? SPACE : (path.distances[0] as number)
-    let [news, nearer] = [0, 0]
+    let [added, nearer] = [0, 0]
     for (let at = 0; at < size; at++) {
       const named = found[at] as number
       if (named === own) continue
       const away = lookup.distanceOf(named)
       if (!path.isOpen || !lookup.addCandidate(number, away, depth + 1)) continue
-      news++
+      added++
       if (away < best) nearer++
     }
     this.#recordStep(lookup, to, now - sentAt, size, nearer)
@@ -951,7 +951,7 @@ export class Simulation {
     if (this.#isAdverse[to] && this.#settings.adversaries.answer === 'forged') this.#endPath(lookup, path)
     else if (lookup.hops >= 0 && this.#endsWhenReached(lookup)) this.#end(lookup)
     else if (now - lookup.startedAt > this.#phase.workload.timeout) this.#end(lookup)
-    else this.#continuePath(lookup, number, news)
+    else this.#continuePath(lookup, number, added)
   }
 
   #onTimeout(number: number): void {
@@ -968,7 +968,7 @@ export class Simulation {
       if (isGone && this.#metric === 'number') this.#repair(from, position)
       if (where === PING) this.#tables.noteContact(from, newcomer, this.#queue.now)
     }
-    if (where === NEWS) this.#askNeighbour(from)
+    if (where === NEIGHBOURS) this.#askNeighbour(from)
     if (lookup === undefined || !lookup.isRunning || lookup.generation !== generation) return
     lookup.timeouts++
     this.#recordStep(lookup, to, undefined, 0, 0)
@@ -1069,7 +1069,7 @@ export class Simulation {
         })
     }
     const isRight = { any: found > 0, nearest: hasNearest, all: found === wanted }[workload.success]
-    const ms = now - lookup.startedAt + this.#lastWay(lookup, isPassedOn)
+    const ms = now - lookup.startedAt + this.#finalHopMs(lookup, isPassedOn)
     const ok = isRight && ms <= workload.timeout
     const error = ms > workload.timeout ? 'TIMEOUT' : lookup.requests === 0 ? 'NO_CONTACTS' : 'NOT_FOUND'
     this.#recorder.lookup({
@@ -1094,7 +1094,7 @@ export class Simulation {
    * The milliseconds to add after a lookup ends, depending on what the experiment measures. A recursive lookup ends at the destination,
    * which still has to reply. After an iterative lookup, the message still has to be sent.
    */
-  #lastWay({ at, from, answerer }: Lookup, isPassedOn: boolean): number {
+  #finalHopMs({ at, from, answerer }: Lookup, isPassedOn: boolean): number {
     const other = isPassedOn ? at : answerer
     const { until } = this.#phase.workload
     const ways = isPassedOn ? { answer: 1, arrival: 0, reply: 1 } : { answer: 0, arrival: 1, reply: 2 }
@@ -1123,7 +1123,7 @@ export class Simulation {
 
   #wantedNow(lookup: Lookup): number[] {
     const found = this.#found
-    const { list, size } = this.#living
+    const { list, size } = this.#reachable
     const { replicas } = this.#settings.overlay
     const held = this.#objects[lookup.object]?.holders.filter((node) => this.#isOnline[node])
     const positions =
@@ -1146,7 +1146,7 @@ export class Simulation {
       this.#received[node] = (this.#received[node] as number) + bytes
       return
     }
-    const { list, size } = this.#living
+    const { list, size } = this.#reachable
     const own = this.#positions[node] as number
     const contact = size === 0 ? own : (list[this.#random.upkeep.below(size)] as number)
     if (size === 0) this.#begin(node)
@@ -1166,16 +1166,16 @@ export class Simulation {
   /** Admits a node, and starts its periodic maintenance. */
   #begin(node: number): void {
     this.#admit(node)
-    if (this.#isCircle) return this.#planNews(node, 0, 0)
+    if (this.#isCircle) return this.#planStabilization(node, 0, 0)
     const { now } = this.#queue
     const { refresh } = this.#settings.overlay
     const looked = new Float64Array(BITS).fill(now)
-    this.#lookedAt[node] = refresh > 0 ? looked : NEVER
+    this.#lastLookupAt[node] = refresh > 0 ? looked : NEVER
     // Kademlia, section 2.3: the node refreshes all buckets further away than its nearest neighbour.
     for (let bucket = this.#deepest(node); bucket >= 0; bucket--)
       this.#lookUp(node, this.#keyIn(node, bucket), 'refresh')
     if (refresh > 0) this.#planRefresh(node, now)
-    this.#planNews(node, 1, 0)
+    this.#planStabilization(node, 1, 0)
   }
 
   /** The bucket of the nearest contact. */
@@ -1199,7 +1199,7 @@ export class Simulation {
   }
 
   #planRefresh(node: number, now: number): void {
-    const looked = this.#lookedAt[node] as Float64Array
+    const looked = this.#lastLookupAt[node] as Float64Array
     let oldest = now
     for (let bucket = this.#deepest(node); bucket >= 0; bucket--)
       oldest = Math.min(oldest, looked[bucket] as number)
@@ -1211,7 +1211,7 @@ export class Simulation {
   #refresh(node: number): void {
     const { now } = this.#queue
     if (this.#refreshAt[node] !== now || !this.#isOnline[node] || this.#isFrozen) return
-    const looked = this.#lookedAt[node] as Float64Array
+    const looked = this.#lastLookupAt[node] as Float64Array
     const since = now - this.#settings.overlay.refresh
     for (let bucket = this.#deepest(node); bucket >= 0; bucket--)
       if ((looked[bucket] as number) <= since) this.#lookUp(node, this.#keyIn(node, bucket), 'refresh')
@@ -1219,21 +1219,21 @@ export class Simulation {
   }
 
   /** Schedules a node's next stabilisation and finger refresh, after the given fractions of their intervals. */
-  #planNews(node: number, news: number, fingers: number): void {
+  #planStabilization(node: number, added: number, fingers: number): void {
     const { stabilize, fixFingers, siblings } = this.#settings.overlay
     const { now } = this.#queue
-    this.#newsAt[node] = now + news * stabilize
+    this.#stabilizeAt[node] = now + added * stabilize
     if (stabilize > 0 && (this.#isCircle || siblings > 0))
-      this.#queue.add(now + news * stabilize, STABILIZE, node)
+      this.#queue.add(now + added * stabilize, STABILIZE, node)
     this.#fingersAt[node] = now + fingers * fixFingers
     if (fixFingers > 0 && this.#isCircle) this.#queue.add(now + fingers * fixFingers, FINGERS, node)
   }
 
   #stabilize(node: number): void {
     const { now } = this.#queue
-    if (this.#newsAt[node] !== now || !this.#isOnline[node] || this.#isFrozen) return
+    if (this.#stabilizeAt[node] !== now || !this.#isOnline[node] || this.#isFrozen) return
     this.#askNeighbour(node)
-    this.#newsAt[node] = now + this.#settings.overlay.stabilize
+    this.#stabilizeAt[node] = now + this.#settings.overlay.stabilize
     this.#queue.add(now + this.#settings.overlay.stabilize, STABILIZE, node)
   }
 
@@ -1244,7 +1244,7 @@ export class Simulation {
     const size = this.#chord === undefined ? this.#tables.nearest(node, own, siblings, this.#found) : 0
     const drawn = size === 0 ? -1 : (this.#found[this.#random.upkeep.below(size)] as number)
     const neighbour = this.#chord?.successor(node) ?? drawn
-    if (neighbour >= 0) this.#ask(undefined, NEWS, 0, node, neighbour)
+    if (neighbour >= 0) this.#ask(undefined, NEIGHBOURS, 0, node, neighbour)
     // All its contacts have left, so it joins again.
     else this.#join(node)
   }
@@ -1265,7 +1265,7 @@ export class Simulation {
       if (this.#isOnline[this.#directory.find(contact)]) this.#noteContact(node, contact)
   }
 
-  #takeNews(node: number, neighbour: number): void {
+  #onStabilizeReply(node: number, neighbour: number): void {
     const isThere = (position: number): boolean => this.#isOnline[this.#directory.find(position)] === true
     if (this.#chord !== undefined) {
       this.#chord.checkPredecessor(neighbour, isThere)
@@ -1339,7 +1339,7 @@ export class Simulation {
   /** How many of the nodes nearest to this one it knows. */
   #countNear(node: number): number {
     const { k, siblings } = this.#settings.overlay
-    const { list, size } = this.#living
+    const { list, size } = this.#reachable
     const own = this.#positions[node] as number
     const contacts = this.#tables.contacts(node)
     const isKnown = (position: number): boolean =>
@@ -1363,7 +1363,7 @@ export class Simulation {
           const contact = this.#directory.find(position)
           known[contact] = (known[contact] as number) + 1
         }
-    const { list, size } = this.#living
+    const { list, size } = this.#reachable
     const living = list.subarray(0, size)
     const { replicas } = this.#settings.overlay
     const shares =

@@ -10,16 +10,16 @@ const MAX_LINES = 8
 const MAX_BARS = 4
 
 /** An axis is logarithmic if its largest value exceeds its smallest by more than this factor. */
-const WIDE = 40
+const LOG_SCALE_RATIO = 40
 
 /** The metrics plotted against the swept field, unless the experiment names its own. */
-const USUAL = ['latency.p50', 'hops.mean', 'success', 'requests.mean']
+const DEFAULT_METRICS = ['latency.p50', 'hops.mean', 'success', 'requests.mean']
 
 export function figuresOf({ experiment, variants }: Pick<Study, 'experiment' | 'variants'>): Figure[] {
   const named = [...new Set([...experiment.expect.map(({ metric }) => metric), ...experiment.measure])]
-  const varied = variants.length < 2 ? [] : (named.length > 0 ? named : USUAL).slice(0, 6)
+  const varied = variants.length < 2 ? [] : (named.length > 0 ? named : DEFAULT_METRICS).slice(0, 6)
   return [
-    ...varied.flatMap((metric) => againstVaried(variants, metric)),
+    ...varied.flatMap((metric) => againstSweep(variants, metric)),
     ...lifetimes(variants),
     ...latency(variants),
     ...hops(variants),
@@ -30,7 +30,7 @@ export function figuresOf({ experiment, variants }: Pick<Study, 'experiment' | '
 }
 
 /** A metric against the swept field with the most values, or by variant if no field has numbers. */
-function againstVaried(variants: readonly Variant[], metric: string): Figure[] {
+function againstSweep(variants: readonly Variant[], metric: string): Figure[] {
   const isShare = unitOf(metric) === '%'
   const estimates = variants.map((variant) => estimateOf(variant, metric))
   const largest = Math.max(...estimates.map((one) => Math.abs(one?.mean ?? 0)))
@@ -98,7 +98,7 @@ function sweptAxis(variants: readonly Variant[]): XAxis | undefined {
   const [widest] = candidates.sort((one, other) => other.values.length - one.values.length)
   if (widest === undefined) return undefined
   const { path, unit, values } = widest
-  const isWide = Math.min(...values) > 0 && Math.max(...values) / Math.min(...values) >= WIDE
+  const isWide = Math.min(...values) > 0 && Math.max(...values) / Math.min(...values) >= LOG_SCALE_RATIO
   // A variant's name contains only the end of the path: `k=20`, or `nat.share=20%`.
   const isValue = (word: string) => word.includes('=') && `.${path}`.endsWith(`.${word.split('=')[0]}`)
   return {
@@ -113,7 +113,7 @@ function sweptAxis(variants: readonly Variant[]): XAxis | undefined {
 }
 
 /** At most `max` variants, evenly spaced from the first to the last. */
-function chosen(variants: readonly Variant[], max: number): readonly Variant[] {
+function sampleEvenly(variants: readonly Variant[], max: number): readonly Variant[] {
   if (variants.length <= max) return variants
   return Array.from(
     { length: max },
@@ -125,7 +125,7 @@ type Curve = 'latency' | 'lifetime' | 'load' | 'hops' | 'stale' | 'success'
 
 /** One curve per variant, averaged point by point over its seeds. Intervals are omitted if there are too many lines to tell them apart. */
 function curves(variants: readonly Variant[], curve: Curve, max = MAX_LINES): Series[] {
-  return chosen(variants, max).flatMap(({ name, results }) => {
+  return sampleEvenly(variants, max).flatMap(({ name, results }) => {
     const all = results.map((one) => one.curves[curve]).filter((one) => one.length > 0)
     const points = Array.from({ length: Math.max(0, ...all.map((one) => one.length)) }, (_, x) => {
       // A missing hop count means a share of 0. Other curves have no value there.
@@ -151,7 +151,9 @@ function distribution(series: readonly Series[]): Series[] {
 
 function scaleOf(series: readonly Series[]): 'linear' | 'log' {
   const values = series.flatMap(({ points }) => points.slice(5).map(({ x }) => x))
-  return Math.min(...values) > 0 && Math.max(...values) / Math.min(...values) > WIDE ? 'log' : 'linear'
+  return Math.min(...values) > 0 && Math.max(...values) / Math.min(...values) > LOG_SCALE_RATIO
+    ? 'log'
+    : 'linear'
 }
 
 const TO_99 = 'The slowest 1 % are left out.'

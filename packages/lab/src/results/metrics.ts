@@ -4,7 +4,7 @@
 //   hops.share3          the share of the lookups with 3 hops, and likewise for other counts
 //   success              a share, which takes no statistic
 //   put.latency.p99      the same for one kind of request only: lookup, get or put
-import { metricCalled } from '../experiment/words.ts'
+import { metricForSynonym } from '../experiment/synonyms.ts'
 import type { LookupRow, NodeRow } from '../rows.ts'
 import { deviation, mean, quantile } from './statistics.ts'
 
@@ -166,7 +166,7 @@ export function metricFault(name: string): string | undefined {
   const isKnown = Object.hasOwn(OF_LOOKUPS, quantity) || (Object.hasOwn(OF_NODES, quantity) && bare === name)
   const isCounted = COUNTED.includes(quantity)
   if (isKnown && STATISTIC.test(statistic) && (isCounted || !statistic.startsWith('share'))) return undefined
-  const intended = metricCalled(name)
+  const intended = metricForSynonym(name)
   if (intended !== undefined && intended !== name && metricFault(intended) === undefined)
     return `there is no metric ${name}; did you mean ${intended}?`
   if (isKnown)
@@ -239,7 +239,7 @@ export class Tally {
   readonly #lookups: LookupColumns[] = KINDS.map(() => new LookupColumns())
   readonly #nodes = Object.fromEntries(Object.keys(OF_NODES).map((name) => [name, [] as number[]]))
   /** The online time of each node whose rates are known. */
-  readonly #stays: number[] = []
+  readonly #onlineTimes: number[] = []
   readonly #entries: number[] = []
   readonly #stale: number[] = []
 
@@ -253,7 +253,7 @@ export class Tally {
       for (const one of typeof value === 'number' ? [value] : value)
         if (Number.isFinite(one)) this.#nodes[name]?.push(one)
     }
-    if (row.ms) this.#stays.push(row.ms)
+    if (row.ms) this.#onlineTimes.push(row.ms)
     for (const [bucket, count] of row.entries.entries()) {
       this.#entries[bucket] = (this.#entries[bucket] ?? 0) + count
       this.#stale[bucket] = (this.#stale[bucket] ?? 0) + (row.stale[bucket] ?? 0)
@@ -292,7 +292,7 @@ export class Tally {
     }
     if (RATES.includes(quantity) && statistic === 'mean') {
       const rates = this.#nodes[quantity] ?? []
-      return sum(rates.map((rate, at) => rate * (this.#stays[at] as number))) / sum(this.#stays)
+      return sum(rates.map((rate, at) => rate * (this.#onlineTimes[at] as number))) / sum(this.#onlineTimes)
     }
     const key = kind === undefined ? quantity : `${kind}.${quantity}`
     const numbers = sorted.get(key) ?? this.#sorted(columns, quantity)

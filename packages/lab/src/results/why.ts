@@ -117,7 +117,7 @@ export function explainLookup({ number, row, steps, wanted, isOneEnough }: Looku
     ...(shownSteps.length > 0 ? ['The answers to its requests, timed from its start:', ...shownSteps] : []),
     ...(omitted > 0 ? [`  ${plural(omitted, 'more request')}.`] : []),
     ...(shownSteps.length > 0 ? [''] : []),
-    ...truth(wanted, steps, isOneEnough && ok)
+    ...explainMisses(wanted, steps, isOneEnough && ok)
   ].join('\n')
 }
 
@@ -132,7 +132,7 @@ function sentence({ to, id, ms, named, nearer }: StepRow): string {
 }
 
 /** What the lookup should have found, and why it did not. */
-function truth(wanted: readonly WantedRow[], steps: readonly StepRow[], isEnough: boolean): string[] {
+function explainMisses(wanted: readonly WantedRow[], steps: readonly StepRow[], isEnough: boolean): string[] {
   if (wanted.length === 0) return []
   const missed = wanted.filter(({ found }) => !found)
   const nearest = `Truly nearest to the key: ${plural(wanted.length, 'node')}.`

@@ -4,7 +4,7 @@
 // included. Two nodes alone cannot tell which of them is wrong, and no single peer can make a node doubt its clock.
 //
 // Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set back is noticed at once. If it jumps
-// forwards, the machine may have slept, while the monotonic clock was paused. Then everything heard from peers before is forgotten.
+// forwards, the machine may have slept, while the monotonic clock was paused. Then all earlier samples are discarded.
 import type { Millis, NodeId } from '@halley/model'
 
 /** Clocks that differ by less than this agree. Most machines are right to the second, and some are never corrected. */
@@ -15,12 +15,12 @@ export class PeerClocks {
   readonly #ahead = new Map<NodeId, Millis>()
   /** The same for the clock that most nodes agree on. Undefined if there is none. */
   #agreed: Millis | undefined
-  /** The same for this node's own wall clock, when it was last looked at. */
+  /** The same for this node's own wall clock, when it was last read. */
   #own = Number.POSITIVE_INFINITY
 
-  /** The peer's wall clock showed `shows` when this node's monotonic clock showed `now`. */
-  heard(peer: NodeId, shows: Millis, now: Millis): void {
-    this.#ahead.set(peer, shows - now)
+  /** The peer's wall clock showed `peerWall` when this node's monotonic clock showed `now`. */
+  heard(peer: NodeId, peerWall: Millis, now: Millis): void {
+    this.#ahead.set(peer, peerWall - now)
     this.#agree()
   }
 

@@ -8,7 +8,7 @@
 //
 //   - No sample pulls much harder than the median of the last ones. So no peer can throw the node far, whatever coordinate it claims, and
 //     however long it delays its answer.
-//   - No peer is believed to be more certain than PEER_ERROR.
+//   - A peer's reported error counts as at least PEER_ERROR.
 //   - Two nodes with the same coordinate move apart in a random direction.
 //   - The step is large while the node is uncertain, and small later (section 3.4 shows why).
 //
@@ -21,14 +21,17 @@ import {
   roundCoordinate
 } from '@halley/model'
 
-/** The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is certain. */
+/**
+ * The share of the spring's pull by which a sample moves the node, before it is weighted: while the node is uncertain, and when it is
+ * certain.
+ */
 const MAX_STEP = 0.5
 const MIN_STEP = 0.25
 
 /** The weight of the latest sample in the smoothed error, before it is weighted (the paper's c_e). */
 const ERROR_SHARE = 0.25
 
-/** The smallest error that a peer is believed to have. */
+/** The lower bound on a peer's reported error. */
 const PEER_ERROR = 0.05
 
 /** A sample pulls at most MAX_PULL times as hard as the median of the last PULLS samples. */
@@ -38,7 +41,10 @@ const PULLS = 32
 /** The lowest height, in milliseconds. A height of zero could never grow, because it grows in proportion. */
 const MIN_HEIGHT = 0.1
 
-/** The shortest round trip, in milliseconds. The clock that the cores are given counts in milliseconds, so this is half of its smallest step. */
+/**
+ * The shortest round trip, in milliseconds. The clock that the cores are given counts in milliseconds, so this is half of its smallest
+ * step.
+ */
 const MIN_SAMPLE = 0.5
 
 export class Coordinates {
@@ -86,7 +92,7 @@ export class Coordinates {
   #move(away: readonly number[], flat: number, expected: number, by: number): void {
     if (flat === 0) return this.#moveApart(by)
     for (let at = 0; at < COORDINATE_DIMENSIONS; at++)
-      this.#vector[at] = confined((this.#vector[at] as number) + (by * (away[at] as number)) / expected)
+      this.#vector[at] = clamp((this.#vector[at] as number) + (by * (away[at] as number)) / expected)
     // The heights of both ends add up, because every message goes down at one end and up at the other.
     const height = this.#height + (by * (expected - flat)) / expected
     this.#height = Math.min(Math.max(height, MIN_HEIGHT), COORDINATE_MS)
@@ -98,7 +104,7 @@ export class Coordinates {
     const length = Math.sqrt(drawn.reduce((sum, part) => sum + part * part, 0))
     if (length === 0) return
     for (let at = 0; at < COORDINATE_DIMENSIONS; at++)
-      this.#vector[at] = confined((this.#vector[at] as number) + (by * (drawn[at] as number)) / length)
+      this.#vector[at] = clamp((this.#vector[at] as number) + (by * (drawn[at] as number)) / length)
   }
 
   #limited(pull: number): number {
@@ -110,6 +116,6 @@ export class Coordinates {
   }
 }
 
-function confined(part: number): number {
+function clamp(part: number): number {
   return Math.min(Math.max(part, -COORDINATE_MS), COORDINATE_MS)
 }

@@ -18,14 +18,14 @@ export class PeerVersions {
     return this.#met.get(node)
   }
 
-  /** The latest form that all of these nodes read. A node that was not met may run the first release. */
+  /** The latest form that all of these nodes read. A node that has not connected yet may run the first release. */
   formsOf(nodes: readonly NodeId[]): number {
     return Math.min(...nodes.map((node) => (this.of(node) ?? FIRST_RELEASE).forms))
   }
 
   /**
-   * Whether the node is known not to read the form. This is for forms that do no harm where they are not read. With `formsOf`, a node that
-   * was not met since the start, perhaps because it is down, would keep the others from using them.
+   * Whether the node is known not to read the form. This is for forms that are harmless to a node that cannot read them. With `formsOf`, a
+   * node that was not met since the start, perhaps because it is down, would keep the others from using them.
    */
   lacks(node: NodeId, form: number): boolean {
     return (this.of(node)?.forms ?? form) < form

@@ -3,7 +3,7 @@
 //   storing ──► telling ──► moving ──► gone
 //
 //   storing   The node records on its disk that it is leaving.
-//   telling   Another member hears of it, and the node records that, too.
+//   telling   Another member learns of it, and the node records that, too.
 //   moving    The node hands its copies over to their homes.
 //   gone      It holds nothing any more.
 //

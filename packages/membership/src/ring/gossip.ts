@@ -59,7 +59,7 @@ export function isGossip({ type }: Message): boolean {
   return TYPES.has(type)
 }
 
-/** Most connected nodes that are remembered as possible outsiders. */
+/** The maximum number of connected nodes that are remembered as possible outsiders. */
 const MAX_CONNECTED = 64
 
 export class Gossip {
@@ -67,7 +67,7 @@ export class Gossip {
   #seeds: readonly NodeId[] = []
   readonly #connected = new Set<NodeId>()
   /** Outsiders that were connected and have not been asked since. */
-  readonly #unmet = new Set<NodeId>()
+  readonly #unasked = new Set<NodeId>()
   #dueAt: Millis | undefined
   #rounds = 0
   /** The gossip message of the last round, if it was not answered. */
@@ -83,8 +83,8 @@ export class Gossip {
     this.#dueAt = now
   }
 
-  /** There is news that others should hear soon. */
-  hurry(now: Millis): void {
+  /** Brings the next round forward, because a member record has changed. */
+  gossipSoon(now: Millis): void {
     if (this.#dueAt !== undefined) this.#dueAt = now
   }
 
@@ -92,13 +92,13 @@ export class Gossip {
   connected(peer: NodeId, now: Millis): void {
     if (this.#connected.size < MAX_CONNECTED) this.#connected.add(peer)
     if (!this.#connected.has(peer) || this.#isJoined(peer)) return
-    this.#unmet.add(peer)
-    this.hurry(now)
+    this.#unasked.add(peer)
+    this.gossipSoon(now)
   }
 
   lost(peer: NodeId): void {
     this.#connected.delete(peer)
-    this.#unmet.delete(peer)
+    this.#unasked.delete(peer)
   }
 
   receive(from: NodeId, message: Message): void {
@@ -115,9 +115,9 @@ export class Gossip {
   tick(now: Millis): void {
     if (this.#dueAt === undefined || now < this.#dueAt) return
     const { options, prng } = this.#init
-    const partner = this.#nextUnmet() ?? this.#choosePartner()
+    const partner = this.#nextUnasked() ?? this.#choosePartner()
     // The answer of the last partner has to come before the next one is asked.
-    const everyMs = this.#unmet.size > 0 ? options.gossipEveryMs / 8 : options.gossipEveryMs
+    const everyMs = this.#unasked.size > 0 ? options.gossipEveryMs / 8 : options.gossipEveryMs
     this.#dueAt = now + Math.ceil(everyMs * (0.75 + prng.next() / 2))
     if (partner !== undefined) this.#ask(partner)
   }
@@ -141,7 +141,7 @@ export class Gossip {
       id: message.id,
       partitions,
       digest: members.digest(),
-      members: this.#lackingAt(message.digest)
+      members: this.#differingFrom(message.digest)
     })
   }
 
@@ -151,13 +151,13 @@ export class Gossip {
     const { self, partitions, members, learn, agreed } = this.#init
     learn(message.members)
     if (members.agreesOn(self, message.digest)) agreed(from)
-    const lacking = this.#lackingAt(message.digest)
+    const lacking = this.#differingFrom(message.digest)
     if (lacking.length > 0)
       this.#send(from, { type: 'members', id: message.id, partitions, members: lacking })
   }
 
   /** Members of the groups that differ from the other node's. If one message cannot hold them all, it begins with a random one. */
-  #lackingAt(digest: Uint8Array): Member[] {
+  #differingFrom(digest: Uint8Array): Member[] {
     const differing = this.#init.members.differing(digest)
     if (differing.length <= GOSSIP_MEMBERS) return differing
     const first = this.#init.prng.below(differing.length)
@@ -175,9 +175,9 @@ export class Gossip {
     this.#init.send(to, message)
   }
 
-  #nextUnmet(): NodeId | undefined {
-    for (const peer of this.#unmet) {
-      this.#unmet.delete(peer)
+  #nextUnasked(): NodeId | undefined {
+    for (const peer of this.#unasked) {
+      this.#unasked.delete(peer)
       if (!this.#isJoined(peer)) return peer
     }
     return undefined

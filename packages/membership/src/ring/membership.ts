@@ -1,4 +1,4 @@
-// Ring membership at one node. The node joins, hears of other members, keeps what it heard on its disk, and leaves (departure.ts).
+// Ring membership at one node. The node joins, learns of other members by gossip, stores their records, and leaves (departure.ts).
 //
 //   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is rebuilt ──► `moved`
 //
@@ -144,7 +144,7 @@ export class Membership {
     this.#now = now
     this.#isStoring = false
     if (this.#hasChanged) return this.#store()
-    if (!this.#isOwnDurable) this.#gossip.hurry(now)
+    if (!this.#isOwnDurable) this.#gossip.gossipSoon(now)
     this.#isOwnDurable = true
     for (const id of this.#removals.splice(0)) this.#init.emit({ type: 'membership.departed', id })
     this.#departure.stored()
@@ -213,7 +213,7 @@ export class Membership {
 
   // ── for operators ──
 
-  /** All members ever heard of, including those that have left. */
+  /** All known members, including those that have left. */
   get members(): readonly Member[] {
     return this.#members.all()
   }
@@ -274,11 +274,11 @@ export class Membership {
 
   #makeRing(): void {
     if (this.ring.make(this.#members.joined())) this.#init.emit({ type: 'moved' })
-    this.#gossip.hurry(this.#now)
+    this.#gossip.gossipSoon(this.#now)
   }
 
   #onDeparture(effect: DepartureEffect): void {
-    if (effect.type === 'tell') this.#gossip.hurry(this.#now)
+    if (effect.type === 'tell') this.#gossip.gossipSoon(this.#now)
     else this.#init.emit(effect)
   }
 

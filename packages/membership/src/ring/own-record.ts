@@ -10,7 +10,7 @@ import type { Failure, Member, Membership, NodeId } from '@halley/model'
 
 export type RingStatus = 'new' | 'joined' | 'leaving' | 'left'
 
-/** The node's standing in the ring, according to its disk. */
+/** The node's status in the ring, according to its disk. */
 export function ringStatusOf(membership: Membership | undefined, self: NodeId): RingStatus {
   const status = membership?.members.find(({ id }) => id === self)?.status ?? 'new'
   return status === 'left' && membership?.announced !== true ? 'leaving' : status
@@ -36,14 +36,14 @@ export function ownRecord(
   return isSameProfile(known, profile) ? known : { ...joined, stamp: known.stamp + 1 }
 }
 
-/** The record of a member that has left. It says no more than that. */
+/** The record of a member that has left. It carries only that status. */
 export function leftRecord({ id, stamp, weight }: Member): Member {
   return { id, status: 'left', stamp: stamp + 1, weight, addresses: [] }
 }
 
 /**
- * The node has received a record of itself that is newer than its own, perhaps from a time that its disk has lost. Returns a still newer
- * record that restates its profile. Undefined if an operator has removed the node: a removal stands.
+ * The node has received a record of itself that is newer than its own, perhaps because its disk was restored from a backup. Returns a still
+ * newer record that restates its profile. Undefined if an operator has removed the node: a removal stands.
  */
 export function correctedRecord(own: Member, received: Member): Member | undefined {
   return received.status === 'left' ? undefined : { ...own, stamp: received.stamp + 1 }

@@ -6,7 +6,7 @@
 // So each node wins partitions in proportion to its weight. A node that joins takes over exactly the partitions for which it bids lower. If
 // a node leaves, its partitions go to the next lowest bidders. Nothing else moves.
 //
-// If all u were independent, the shares of the nodes would differ by chance. So each node spreads its u evenly. Over all Q partitions, u
+// If all u were independent, the nodes' shares would vary randomly. So each node spreads its u evenly. Over all Q partitions, u
 // falls once into each of the Q intervals of width 1/Q. The node's own permutation of the partitions decides the order, and a hash decides
 // the position within the interval. That halves the differences.
 import { type NodeId, sha256 } from '@halley/model'

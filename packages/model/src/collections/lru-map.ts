@@ -7,7 +7,7 @@ export class LruMap<K, V> {
    * µs in a map of 10,000. It is replaced from time to time, because an old iterator keeps old tables of the map in memory.
    */
   #oldest: Iterator<[K, V]>
-  /** How many entries were added or used since the iterator was made. */
+  /** How many entries were added or used since the iterator was created. */
   #moved = 0
 
   constructor(max: number) {

@@ -54,7 +54,7 @@ const NAME_OVERHEAD = 3
 /** For the times and flags of a timer. They take less than a third of this. */
 const TIMER_OVERHEAD = 80
 
-/** For the dot, times, quorum, life and lengths of a sibling, about 60 bytes, and for the index and the database. */
+/** For the dot, times, quorum, incarnation and lengths of a sibling, about 60 bytes, and for the index and the database. */
 const SIBLING_OVERHEAD = 256
 
 /** For the flags and lengths of code, and for its hash, which is only in memory. */

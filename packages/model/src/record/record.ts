@@ -46,8 +46,8 @@ export interface Content {
   /** The object's own (N, R, W), if it chose them. */
   readonly quorum?: Quorum
   /**
-   * The id of the object's life (its incarnation), which lasts from its creation to its deletion or expiry: 16 hex digits. Replica-local
-   * state belongs to one life, so a later object with the same key does not see it.
+   * The id of the object's incarnation, which lasts from its creation to its deletion or expiry: 16 hex digits. Replica-local
+   * state belongs to one incarnation, so a later object with the same key does not see it.
    */
   readonly born: string
   /** The node whose client put the version. Disk space and the cost of handlers are charged to it. */
@@ -217,7 +217,7 @@ export function dotsOfEquals(siblings: readonly Sibling[], sibling: Sibling): re
 
 /**
  * The groups of versions that the object's onMerge may merge, each with at least two versions. Only versions with the same code are in one
- * group: it is not clear which of two codes should judge the other's state. Groups and versions are in the order of the dots.
+ * group: with different code, it is not clear whose onMerge should run. Groups and versions are in the order of the dots.
  */
 export function mergeGroups(versions: readonly Sibling[]): readonly (readonly Sibling[])[] {
   if (versions.length < 2) return []

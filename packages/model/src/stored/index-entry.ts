@@ -20,7 +20,7 @@ export interface IndexMark {
   readonly epoch: number
   /** When the last version was deleted or expires, in seconds since 1970; 0 if a version never expires. */
   readonly goneAt: number
-  /** The copy has concurrent versions that onMerge should merge; see `isApart`. */
+  /** The copy has concurrent versions that onMerge should merge; see `needsMerge`. */
   readonly apart?: true
   /** How much disk space the copy takes, for each owner. */
   readonly held: readonly OwnerBytes[]

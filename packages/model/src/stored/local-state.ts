@@ -1,7 +1,7 @@
-// The stored form of replica-local state (`local` in handlers). It includes the life (incarnation) of the object that the state belongs to,
+// The stored form of replica-local state (`local` in handlers). It includes the incarnation of the object that the state belongs to,
 // and which timer ticks this replica has run.
 //
-//   life (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
+//   incarnation (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
 //   was due (8 bytes) · the encoded state, or nothing if no handler has set one
 import type { Millis } from '../time.ts'
 import type { EncodedValue } from '../values/value.ts'
@@ -20,14 +20,14 @@ export function packLocal(born: string, local: EncodedValue | null, ticks: Ticks
   return Buffer.concat(local === null ? parts : [...parts, local])
 }
 
-/** The state, or null if it does not belong to one of these lives. Siblings that were created concurrently have different lives. */
+/** The state, or null if it does not belong to one of these incarnations. Siblings that were created concurrently have different ones. */
 export function unpackLocal(incarnations: readonly string[], packed: Uint8Array | null): EncodedValue | null {
   if (packed === null || !belongs(incarnations, packed)) return null
   const { end } = readTicks(packed)
   return end < packed.length ? packed.subarray(end) : null
 }
 
-/** The ticks that have run, if they belong to one of these lives. */
+/** The ticks that have run, if they belong to one of these incarnations. */
 export function unpackTicks(incarnations: readonly string[], packed: Uint8Array | null): Ticks {
   return packed === null || !belongs(incarnations, packed) ? NO_TICKS : readTicks(packed).ticks
 }

@@ -1,7 +1,7 @@
 // Encodes and decodes records, messages, the membership and contexts (docs/wire.md). The other files in this folder do the work for each
 // part.
 //
-// The bytes to decode may come from a damaged disk or from strangers. So a decoder checks the size first, then every part, and throws a
+// The bytes to decode may come from a damaged disk or from hostile peers. So a decoder checks the size first, then every part, and throws a
 // ModelError with the code for what it was decoding. Its result shares no memory with the bytes.
 import { crc32 } from 'node:zlib'
 import { ModelError, type ModelErrorCode } from '../errors.ts'

@@ -19,7 +19,7 @@ import { type Reader, WireError } from './reader.ts'
 import { TextCache } from './text-cache.ts'
 import type { Writer } from './writer.ts'
 
-/** A result that is not complete yet, so that optional parts can be added. */
+/** A mutable version of a type, so that a decoder can add optional fields. */
 export type Draft<T> = { -readonly [P in keyof T]: T[P] }
 
 export const ACTOR_DIGITS = 16

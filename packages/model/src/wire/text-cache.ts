@@ -1,5 +1,5 @@
 // Caches for texts that are decoded repeatedly: node ids, keys, actors. Looking a text up by its bytes is faster than decoding it.
-// Each cache has a fixed size. A new text replaces an old one, so messages from strangers can only make the cache useless, not larger.
+// Each cache has a fixed size. A new text replaces an old one, so hostile messages can only make the cache useless, not larger.
 
 /** Longer texts are not cached. In bytes. */
 const MAX_CACHED_BYTES = 64

@@ -358,7 +358,7 @@ export class Gate {
   ): void {
     const mismatch = this.#reportMismatch(connection, clash, own, other)
     // A refusal counts as the verdict of this node's cluster only if it comes from a trusted peer that this node dialled. Dialling alone is
-    // not enough: a stranger can get itself dialled through the overlay.
+    // not enough: an attacker can get itself dialled through the overlay.
     const isOurs = own.isFree || (other !== undefined && isSameCluster(own, other))
     const isFromTrustedPeer = connection.direction === 'outbound' && this.#isTrusted(mismatch.peer)
     if (isOurs && isFromTrustedPeer && !this.#hasParticipant) this.#refusal = mismatch

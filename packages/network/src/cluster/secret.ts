@@ -2,7 +2,7 @@
 //
 // A proof is an HMAC over the handshake's transcript: the peer ids, which the encrypted connection has verified, and both greetings with
 // their random nonces. So it cannot be replayed on another connection or to another node, or be reflected. The dialler sends its proof
-// first, so a stranger who dials a node gets nothing against which to guess secrets offline.
+// first, so an attacker who dials a node gets nothing against which to guess secrets offline.
 import { createHmac, scryptSync, timingSafeEqual } from 'node:crypto'
 
 /** The maximum number of secrets of one node. It needs more than one while the secret is being rotated. */

@@ -1,7 +1,7 @@
 // The libp2p host that Halley runs on: which modules it consists of, and every setting that differs from libp2p's defaults.
 //
-// A host contacts nobody on its own: there are no public bootstrap nodes and relays. It dials only the addresses that the operator names and
-// those of the nodes that it meets there, and uses mDNS only if the operator asks for it.
+// A host contacts nobody on its own: there are no public bootstrap nodes and relays. It dials only the addresses that the operator names
+// and those of the nodes that it meets there, and uses mDNS only if the operator asks for it.
 import { noise } from '@chainsafe/libp2p-noise'
 import { bootstrap } from '@libp2p/bootstrap'
 import { type Identify, type IdentifyPush, identify, identifyPush } from '@libp2p/identify'
@@ -82,7 +82,7 @@ const PUSH_MS = 50
 const KAD_STREAMS = 64
 /** Streams of a connection besides the relayed ones, of which there may be one for each connection of the node. */
 const OTHER_STREAMS = 2 * KAD_STREAMS
-/** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a stranger has named. */
+/** libp2p tries only 100 dials at a time. The redialer alone may have 256 that hang, at addresses that a hostile peer has named. */
 const PARALLEL_DIALS = 512
 /** A ping has 32 bytes, and a stream of its own. */
 const PING_BYTES = 4_096
@@ -179,7 +179,7 @@ export async function createHost(settings: HostSettings): Promise<Host> {
         validators: { pk: refuseRecord }
       })
     },
-    // The default would tell strangers the versions of libp2p and Node.
+    // The default would tell anybody the versions of libp2p and Node.
     nodeInfo: { userAgent: settings.agent }
   })
   limitPings(host.services.ping)

@@ -37,7 +37,7 @@ export class Lanes {
     return (isLarge ? this.#large : this.#small).send(to, whole)
   }
 
-  /** A frame that this node has sent to itself arrives. */
+  /** Delivers a frame that this node has sent to itself. */
   onFrame(from: NodeId, frame: Uint8Array): void {
     this.#small.onFrame(from, frame)
   }

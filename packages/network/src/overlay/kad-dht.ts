@@ -125,7 +125,7 @@ export function checkMessages(dht: KadDHT): void {
   }
 }
 
-/** Stops kad-dht from storing what strangers send. It has no limit for provider records, and no option to refuse them. */
+/** Stops kad-dht from storing what peers send. It has no limit for provider records, and no option to refuse them. */
 export function refuseRecords(dht: KadDHT): void {
   const { handlers } = internalsOf(dht).rpc
   for (const message of ['ADD_PROVIDER', 'PUT_VALUE']) delete handlers[message]

@@ -20,12 +20,12 @@ export class LookupProgress {
   }
 
   /** Another node has named this one, or the lookup asks it. */
-  heardOf(node: NodeId): void {
+  discovered(node: NodeId): void {
     if (node !== this.#self) this.#known.add(node)
   }
 
   answered(node: NodeId): void {
-    this.heardOf(node)
+    this.discovered(node)
     this.#answered.add(node)
   }
 

@@ -36,7 +36,7 @@ const LOOKUPS_PER_CALL = 4
 const MAX_WAITING = 1_000
 
 /** This many nodes must agree that there is no unknown node in a stale region. */
-const WITNESSES = 3
+const CONFIRMATIONS = 3
 /** Unreachable nodes that other nodes still return: how many are remembered, and for how many refresh intervals. */
 const MAX_UNREACHABLE = 1_000
 const UNREACHABLE_REFRESHES = 2
@@ -97,10 +97,10 @@ export class Overlay {
   async closest(key: string, count: number): Promise<NodeId[]> {
     const position = keyPosition(key)
     const exact = Math.min(count, EXACT)
-    const knowledge = this.#knowledge(position, exact)
+    const freshness = this.#freshness(position, exact)
     // If only non-Halley peers are connected, kad-dht would wait for a usable node until its timeout.
-    if (knowledge !== 'fresh' && this.#contact.connected().length > 0) {
-      if (knowledge === 'none') await this.#lookupUntilKnown(key, position, exact)
+    if (freshness !== 'fresh' && this.#contact.connected().length > 0) {
+      if (freshness === 'none') await this.#lookupUntilKnown(key, position, exact)
       // One lookup renews a region for all its keys, so a few in the background are enough.
       else if (this.#lookups.size < BACKGROUND_LOOKUPS) void this.#lookupNear(key, position, exact)
     }
@@ -146,7 +146,7 @@ export class Overlay {
     for (let left = LOOKUPS_PER_CALL; left > 0; left--) {
       const wasFresh = this.#regions.isFresh(position, this.#nowMs())
       const wasMade = await this.#lookupNear(key, position, exact)
-      if ((wasMade && !wasFresh) || this.#knowledge(position, exact) !== 'none') return
+      if ((wasMade && !wasFresh) || this.#freshness(position, exact) !== 'none') return
     }
   }
 
@@ -159,12 +159,12 @@ export class Overlay {
     return this.#lookup(
       target.bytes,
       target.position,
-      () => this.#knowledge(position, exact) !== 'fresh' && !isDone()
+      () => this.#freshness(position, exact) !== 'fresh' && !isDone()
     )
   }
 
-  #knowledge(position: Uint8Array, count: number): Freshness {
-    return this.#regions.knowledge(
+  #freshness(position: Uint8Array, count: number): Freshness {
+    return this.#regions.freshness(
       position,
       count,
       (bits) => this.#roster.countWithin(position, bits),
@@ -182,25 +182,25 @@ export class Overlay {
     let lookup = this.#lookups.get(name)
     if (lookup === undefined) {
       if (this.#lookups.size >= MAX_WAITING) return Promise.resolve(false)
-      lookup = this.#awaitTurn()
+      lookup = this.#acquireSlot()
         .then(async () => {
           if (!isNeeded()) return false
-          if (isFull || !(await this.#inTime((signal) => this.#isUnchanged(key, position, signal))))
-            await this.#inTime((signal) => this.#fullLookup(key, position, signal))
+          if (isFull || !(await this.#withTimeout((signal) => this.#isUnchanged(key, position, signal))))
+            await this.#withTimeout((signal) => this.#fullLookup(key, position, signal))
           return true
         })
         .catch((error: unknown) => {
           this.#libp2p.logger.forComponent('halley:overlay')('lookup failed - %e', error)
           return true
         })
-        .finally(() => this.#endTurn(name))
+        .finally(() => this.#releaseSlot(name))
       this.#lookups.set(name, lookup)
     }
     return lookup
   }
 
   // Not `AbortSignal.any`: Node.js never frees such a signal if it has a timeout and is combined once more, as in `#fullLookup`.
-  async #inTime<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const limit = new AbortController()
     const abort = (): void => limit.abort()
     if (this.#stopping.signal.aborted) abort()
@@ -214,15 +214,15 @@ export class Overlay {
     }
   }
 
-  // Whether the nodes nearest to the position (the witnesses) know of no node near it that this node does not know. Then the region is as
-  // well known as after a lookup. A new node makes itself known to all nodes of its region, so one witness has to be in the region.
+  // Whether the nodes nearest to the position know of no node near it that this node does not know. Then the region is as
+  // well known as after a lookup. A new node makes itself known to all nodes of its region, so one of those asked has to be in the region.
   async #isUnchanged(key: Uint8Array, position: Uint8Array, signal: AbortSignal): Promise<boolean> {
     const { self } = this.#roster
     const near = this.#roster.nearest(position, BUCKET_SIZE + 1).filter((id) => id !== self)
     near.splice(BUCKET_SIZE)
-    const witnesses = near.filter((id) => this.#isConnected(id)).slice(0, WITNESSES)
+    const witnesses = near.filter((id) => this.#isConnected(id)).slice(0, CONFIRMATIONS)
     const bits = knownBits(position, near)
-    if (bits === 0 || witnesses.length < WITNESSES) return false
+    if (bits === 0 || witnesses.length < CONFIRMATIONS) return false
     if (sharedPrefixBits(position, nodePosition(witnesses[0]!)) < bits) return false
     const answers = await Promise.all(witnesses.map((peer) => this.#ask(peer, key, signal)))
     const farthest = nodePosition(near[BUCKET_SIZE / 2 - 1]!)
@@ -245,11 +245,11 @@ export class Overlay {
       return id
     }
     for await (const event of this.#dht.getClosestPeers(key, { ...WITHOUT_DELAY, signal })) {
-      if (event.name === 'SEND_QUERY') progress.heardOf(idOf(event.to))
+      if (event.name === 'SEND_QUERY') progress.discovered(idOf(event.to))
       if (event.name === 'QUERY_ERROR') progress.failed(idOf(event.from))
       if (event.name !== 'PEER_RESPONSE') continue
       progress.answered(idOf(event.from))
-      for (const { id } of event.closer) progress.heardOf(idOf(id))
+      for (const { id } of event.closer) progress.discovered(idOf(id))
       if (progress.isOver()) break
     }
     const near = progress.nearest()
@@ -289,7 +289,7 @@ export class Overlay {
     return at !== undefined && this.#nowMs() - at < UNREACHABLE_REFRESHES * this.#tuning.refreshMs
   }
 
-  #awaitTurn(): Promise<void> {
+  #acquireSlot(): Promise<void> {
     if (this.#active < MAX_LOOKUPS) {
       this.#active++
       return Promise.resolve()
@@ -297,7 +297,7 @@ export class Overlay {
     return new Promise((resolve) => this.#waiting.push(resolve))
   }
 
-  #endTurn(name: string): void {
+  #releaseSlot(name: string): void {
     this.#lookups.delete(name)
     const next = this.#waiting.shift()
     if (next === undefined) this.#active--

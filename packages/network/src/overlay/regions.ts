@@ -82,7 +82,7 @@ export class Regions {
    * Whether the `count` nodes nearest to `position` are known.
    * @param countWithin how many known nodes share `bits` bits with the position
    */
-  knowledge(
+  freshness(
     position: Uint8Array,
     count: number,
     countWithin: (bits: number) => number,

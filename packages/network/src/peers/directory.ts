@@ -71,7 +71,7 @@ export class Directory {
       room -= name.length + 1
       return room >= 0
     }
-    // libp2p stores all that the peer has said, which may be 80 KB.
+    // libp2p stores everything that the peer reports, which may be 80 KB.
     await this.#libp2p.peerStore.patch(peerId, {
       ...(addresses.length > 0 ? { addresses } : {}),
       ...(protocols.length > 0 ? { protocols: protocols.filter(fits) } : {}),

@@ -11,7 +11,7 @@ import { hangUp } from '../faults.ts'
 import type { NodeId } from '../port.ts'
 import { MOVED_PROTOCOL } from '../protocol.ts'
 import { OwnNetworks } from './own-networks.ts'
-import { isBehind } from './relayed-transport.ts'
+import { isViaRelay } from './relayed-transport.ts'
 
 /** How often this machine's addresses are checked for a change. */
 const POLL_MS = 2_000
@@ -98,7 +98,7 @@ export class Moves {
     const { remotePeer } = connection
     // If the peer is a relay, the peers behind it are unreachable too.
     for (const { remotePeer: peer, remoteAddr } of this.#libp2p.getConnections())
-      if (peer.equals(remotePeer) || isBehind(remoteAddr, remotePeer)) {
+      if (peer.equals(remotePeer) || isViaRelay(remoteAddr, remotePeer)) {
         this.#toNotify.add(peer.toString())
         if (ms < BUSY_MS) this.#onGivenUp(peer.toString())
       }

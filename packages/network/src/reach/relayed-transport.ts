@@ -25,7 +25,7 @@ export function isRelayed(address: Multiaddr | string): boolean {
 }
 
 /** Whether the address leads through this relay. */
-export function isBehind(address: Multiaddr, relay: PeerId): boolean {
+export function isViaRelay(address: Multiaddr, relay: PeerId): boolean {
   return address.toString().includes(`/p2p/${relay.toString()}${CIRCUIT}`)
 }
 
@@ -137,7 +137,7 @@ class RelayedTransport implements Transport {
 
   /** A relay does not dial its clients through itself. */
   dialFilter(addresses: Multiaddr[]): Multiaddr[] {
-    return addresses.filter((address) => isRelayed(address) && !isBehind(address, this.#components.peerId))
+    return addresses.filter((address) => isRelayed(address) && !isViaRelay(address, this.#components.peerId))
   }
 }
 

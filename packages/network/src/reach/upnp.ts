@@ -149,7 +149,7 @@ export class Upnp {
     }
   }
 
-  /** A mapping that the router does not answer about stays noted, and is tried again at the stop. */
+  /** If the router does not answer, the mapping stays on the list, and removal is retried at shutdown. */
   async #remove(isUnwanted: (mapping: Mapping) => boolean): Promise<void> {
     const remove = async ([name, mapping]: [string, Mapping]): Promise<void> => {
       if (mapping.isConfirmed || !(await isForeign(mapping)))

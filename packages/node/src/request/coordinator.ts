@@ -46,13 +46,13 @@ export interface CoordinatorInit extends PermissionLink {
   readonly firstUp: (list: readonly NodeId[]) => NodeId | undefined
   /** Reports a failed assertion. */
   readonly broken: (message: string) => void
-  /** A request has come by a way that no origin has counted. */
+  /** Reports a way (plan.ts) that the request's origin does not report itself. */
   readonly took: (way: Way) => void
   /** Answers this node's own origin. */
   readonly answer: (client: number, response: ClientResponse) => void
 }
 
-/** The share of the room for peers' requests that one peer may use. */
+/** The share of the capacity for peers' requests that one peer may use. */
 const SHARE_OF_ONE_PEER = 0.75
 
 /** Writes that are remembered, so that a duplicated message is noticed. */

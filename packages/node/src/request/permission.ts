@@ -1,7 +1,7 @@
 // Permission to write: the origin grants it once per request, and the coordinator asks for it before a write that must not happen twice.
 //
 // An origin that gets no answer asks the next coordinator, so two coordinators may work on the same request. For a plain put that is
-// harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would do harm if
+// harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would be harmful if
 // they were made twice or late, so the objects core asks for permission (objects/src/next-step.ts) before:
 //
 //   - a write that supersedes versions which the client has not seen, such as a delete without a context
@@ -84,7 +84,7 @@ export interface PermissionsInit {
 }
 
 /** The turn of a peer's request. */
-interface Open {
+interface OpenRequest {
   readonly key: Key
   readonly hint: Hint
   /** How often this node had been paused when it asked. Absent if it has not asked. */
@@ -95,7 +95,7 @@ interface Open {
 
 export class Permissions {
   readonly #init: PermissionsInit
-  readonly #open = new TransitMap<number, Open>()
+  readonly #open = new TransitMap<number, OpenRequest>()
   #pauses = 0
 
   constructor(init: PermissionsInit) {
@@ -106,7 +106,7 @@ export class Permissions {
   begun(turn: number, request: ClientRequest): void {
     const { hints, isIdle } = this.#init
     const { op, key } = request
-    const open: Open = { key, hint: `${op} needs permission`, isNeeded: false }
+    const open: OpenRequest = { key, hint: `${op} needs permission`, isNeeded: false }
     this.#open.set(turn, open)
     // A request with conditions may still be redirected to another coordinator.
     if (!('conditions' in request) && hints.has(key, open.hint) && isIdle(key)) this.#ask(turn, open)
@@ -147,13 +147,13 @@ export class Permissions {
     this.#pauses++
   }
 
-  #ask(turn: number, open: Open): void {
+  #ask(turn: number, open: OpenRequest): void {
     open.askedAfter = this.#pauses
     this.#init.ask(turn)
   }
 
   // Permission from before a pause is void: the client may have given up since.
-  #decide(turn: number, { granted, isNeeded, askedAfter }: Open): void {
+  #decide(turn: number, { granted, isNeeded, askedAfter }: OpenRequest): void {
     if (isNeeded && granted !== undefined) this.#init.onDecision(turn, granted && askedAfter === this.#pauses)
   }
 }

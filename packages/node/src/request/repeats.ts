@@ -1,5 +1,5 @@
-// Gives a request with an id at most one effect. A client that has lost an answer sends its request again, through any node. The
-// coordinator recognizes the id:
+// Makes requests with an id idempotent: each takes effect at most once. A client that has lost an answer sends its request again, through
+// any node. The coordinator recognizes the id:
 //
 //   the id is                     the request
 //   remembered                    gets the first answer; if it is another request with that id, it is refused
@@ -55,7 +55,7 @@ export interface RepeatsInit {
 }
 
 /** An attempt at a request with an id. */
-interface Open {
+interface OpenRequest {
   readonly turn: number
   readonly request: ClientRequest
   readonly caller: Caller
@@ -64,7 +64,7 @@ interface Open {
   /** For a retry: when its first attempt was sent. */
   readonly firstSentAt: Millis | undefined
   /** Later attempts that wait for this one. */
-  readonly waiting: Open[]
+  readonly waiting: OpenRequest[]
   effect?: 'write' | 'call'
   /** For a get in doubt: whether its handler has tried to do more than answer. */
   doubt?: 'reads' | 'acts'
@@ -84,7 +84,7 @@ const SKEW_MS = 60_000
 /** After a pause, the node receives its whole backlog within this time. */
 export const BACKLOG_MS = 5_000
 
-/** Names that this node has written under. It takes a new one whenever it drops a copy. */
+/** Actors that this node has written as. It takes a new one whenever it drops a copy. */
 const OWN_ACTORS = 1_024
 
 /** Failures of a write that has stored nothing. */
@@ -94,8 +94,8 @@ export class Repeats {
   readonly counts = new Counts(REPEAT_COUNTS)
   readonly #init: RepeatsInit
   readonly #answers: RememberedAnswers
-  readonly #byTurn = new TransitMap<number, Open>()
-  readonly #byName = new TransitMap<string, Open>()
+  readonly #byTurn = new TransitMap<number, OpenRequest>()
+  readonly #byName = new TransitMap<string, OpenRequest>()
   readonly #ownActors = new LruMap<Actor, true>(OWN_ACTORS)
   /** This node knows of all attempts that were first sent after this time. */
   #completeSince: Millis = Number.NEGATIVE_INFINITY
@@ -128,7 +128,7 @@ export class Repeats {
     this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
   }
 
-  #admit(open: Open, now: Millis): void {
+  #admit(open: OpenRequest, now: Millis): void {
     const { turn, request, caller, names } = open
     const { run, answer, hold } = this.#init
     for (const name of names) {
@@ -226,7 +226,10 @@ export function aged(caller: Caller, ms: Millis): Caller {
 }
 
 /** Whether later attempts get this response. Otherwise nothing has happened, and they are carried out. */
-function isFinal({ request, effect, firstSentAt, sawOtherWriter }: Open, response: ClientResponse): boolean {
+function isFinal(
+  { request, effect, firstSentAt, sawOtherWriter }: OpenRequest,
+  response: ClientResponse
+): boolean {
   if (effect === 'call') return true
   const code = response.ok ? '' : response.failure.code
   const isRetry = firstSentAt !== undefined

@@ -28,7 +28,7 @@ export class Refusals {
   }
 
   /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
-  again(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
+  cached(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (this.#recent.size === 0 || (request.op === 'get' && request.source)) return undefined
     const refusal = this.#recent.get(nameOf(request.op, request.key))
     if (refusal === undefined || (request.op !== 'get' && caller.id === refusal.owner)) return undefined

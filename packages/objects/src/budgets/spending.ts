@@ -242,7 +242,7 @@ function line({ spent, allowed, penalty, waitMs }: AccountSummary): BudgetUsage[
   return { spent: Math.round(spent), allowed: Math.round(allowed), penalty, waitMs }
 }
 
-// Rounded up for the same reason as in `reportedUsage` (step.ts): exact figures would reveal the number of steps.
+// Rounded up for the same reason as in `reportedUsage` (step.ts): exact numbers would reveal the number of steps.
 function inMillis({ spent, ...rest }: BudgetUsage['cpuMicros']): BudgetUsage['cpuMicros'] {
   return { spent: Math.ceil(spent / MICROS_PER_MS) * MICROS_PER_MS, ...rest }
 }

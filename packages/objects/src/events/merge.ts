@@ -79,7 +79,7 @@ function invokeMerge(ctx: EventContext, group: Group): Step {
   })
 }
 
-// The state comes from onMerge, the times are the latest ones, the timers are united, and all else is the latest version's. So every
+// The state comes from onMerge, the times are the latest ones, the timers are merged, and all else is the latest version's. So every
 // coordinator gets the same result from the same versions.
 function mergedVersion(versions: Group, outcome: Outcome): Sibling | undefined {
   if (!outcome.ok) return undefined

@@ -42,7 +42,7 @@ function faultOf(nodes: Value, neighbors: readonly NodeId[]): string | undefined
   return stranger && `the node ${stranger.slice(0, 128)}, which is not one of the neighbors`
 }
 
-/** The returned value. Nothing means: no nodes. */
+/** The returned value. Returning nothing chooses no nodes. */
 function returned({ reply }: Succeeded): Value {
   return (reply === undefined ? null : decodeValue(reply, 'what selectReplicas returned')) ?? []
 }

@@ -87,7 +87,7 @@ export class QuorumWrite {
     this.#updatePhase()
   }
 
-  /** The request's time is up: no further fallback is asked, but those who were may still answer. */
+  /** The request's time is up: no further fallback is asked, but those already asked may still answer. */
   stopAsking(): void {
     this.#fallbacks.drop()
   }

@@ -17,15 +17,15 @@ const HEDGE_BURST = 10
  * rate-limited.
  */
 export class Hedging {
-  readonly #leastMs: Millis
+  readonly #minMs: Millis
   readonly #recent: Millis[] = []
   #answers = 0
   #p95: Millis | undefined
   #allowance = HEDGE_BURST
 
-  /** @param leastMs an answer that takes no longer than this is never late */
-  constructor(leastMs: Millis) {
-    this.#leastMs = leastMs
+  /** @param minMs an answer that takes no longer than this is never late */
+  constructor(minMs: Millis) {
+    this.#minMs = minMs
   }
 
   /** An answer took `ms`. */
@@ -40,7 +40,7 @@ export class Hedging {
   /** A request begins. Returns the delay after which to hedge it, or undefined until there are enough answers to estimate one. */
   begin(): Millis | undefined {
     this.#allowance = Math.min(HEDGE_BURST, this.#allowance + 1 / REQUESTS_PER_HEDGE)
-    return this.#p95 === undefined ? undefined : Math.max(this.#leastMs, this.#p95)
+    return this.#p95 === undefined ? undefined : Math.max(this.#minMs, this.#p95)
   }
 
   /** Whether one more request may be hedged now. If so, the hedge is charged to the rate limit. */

@@ -1,8 +1,8 @@
 // Coalesces the quorum reads of watchers' gets. After a write, each watcher of an object may need a get of its own (node/watchers.ts), and
 // all of them want the same record.
 //
-// A shared read may have begun just before a write that the watcher was told of. That is harmless: the watcher sees by the context that it
-// lacks the write, and gets the object again. Other requests do not share reads, because a client has to see its own writes.
+// A shared read may have begun just before a write that the watcher was notified of. That is harmless: the watcher sees from the context
+// that it lacks the write, and gets the object again. Other requests do not share reads, because a client has to see its own writes.
 import { type Key, LruMap, type Millis, type ReadObject } from '@halley/model'
 import type { ReplicationEffect } from '../effects.ts'
 

@@ -55,7 +55,7 @@ export interface HintsState {
   readonly copies: number
   /** Homes that they are for. */
   readonly homes: number
-  /** The limits: hints in all, and for one home. */
+  /** The limits: hints in total, and for one home. */
   readonly allowed: { readonly copies: number; readonly copiesOfOneHome: number }
   /** The homes with the most copies, MAX_SHOWN of them. */
   readonly kept: readonly (Omit<HomeHints, 'since'> & {

@@ -1,23 +1,23 @@
 // The table of hints: which copies this node keeps for homes that were down, and which of them are being sent. A hint says: "this copy is
 // kept for that home" (hinted handoff: Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the copies.
 //
-// The number of hints is limited, in all and for each home. So a home that never comes back cannot use up the room of the others.
+// The number of hints is limited, in total and for each home. So a home that never comes back cannot crowd out the others.
 import type { Key, Millis, NodeId } from '@halley/model'
 
 /** One attempt to hand a copy over. */
 export interface Delivery {
   readonly home: NodeId
   readonly key: Key
-  /** Numbers the attempts, so that a late answer to an earlier one is not taken for an answer to this one. */
+  /** Numbers the attempts, so that a late answer to an earlier one is not mistaken for an answer to this one. */
   readonly attempt: number
 }
 
 export interface HintsOptions {
-  /** Hinted copies on their way to one home at a time: handoff must not drown the requests of a node just back. */
+  /** The limit on hinted copies in flight to one home, so that handoff does not overload a node that has just returned. */
   readonly handoffsAtOnce: number
   /** Milliseconds after which a copy that did not arrive is sent again to a home that is up. */
   readonly handoffRetryMs: number
-  /** Hints kept at most, for all homes together; beyond it, hinted copies are refused. */
+  /** The limit on hints for all homes together. Further hinted copies are refused. */
   readonly hintsAtMost: number
   /** Hints kept for one home at most. */
   readonly hintsOfOneHomeAtMost: number

@@ -117,7 +117,7 @@ export class ExtraCopies {
   }
 
   /**
-   * The event that gave copies to these nodes is over. Those whose copies differ from the object are sent it. A deletion is sent to all
+   * The event that gave copies to these nodes is over. The object is sent to those whose copies differ. A deletion is sent to all
    * nodes that are known to hold a copy.
    *
    * @param sent gets the number of bytes sent to all of them together

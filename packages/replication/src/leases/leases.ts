@@ -3,7 +3,7 @@
 // (repair/leftovers.ts). Otherwise a leased copy is a normal copy: writes are merged into it, and reads are answered from it.
 //
 //   asked ──► leased ──► asked again ──► … ──► leaseMs without renewal ──► a leftover
-//               └──► its copy outgrows the room: at once
+//               └──► its copy exceeds the limit: at once
 //
 // The copy of a deleted object is dropped as well. If the object is put again meanwhile, the lease holds for the new copy.
 //
@@ -28,11 +28,11 @@ import {
 import type { ReplicationCounts } from '../counts.ts'
 
 export interface LeasesOptions {
-  /** Milliseconds for which a copy is kept at most for an object that chose this node, since it last asked. This node asks for as long. */
+  /** The longest lease, in milliseconds, that this node grants for an extra copy. It requests leases of the same length. */
   readonly leaseMs: number
-  /** Copies kept at most for objects that chose this node; one other node may ask for a quarter of them. */
+  /** The limit on leased copies at this node. One requester may use a quarter of it. */
   readonly leasesAtMost: number
-  /** Bytes that copies for objects that chose this node take together at most. */
+  /** The limit on the total bytes of leased copies at this node. */
   readonly leaseBytes: number
 }
 

@@ -22,7 +22,7 @@ import type { PreferenceLists } from '../preference-lists.ts'
 import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
-/** The node notes on its disk that it is running: this often, or more often if the grace time is short. */
+/** The node writes an uptime record to its disk this often, or more often if the grace time is short. */
 const NOTE_EVERY_MS = 3_600_000
 const NOTES_IN_GRACE = 16
 
@@ -44,8 +44,8 @@ export interface AbsenceInit {
 }
 
 /**
- * Detects that this node was away. The node periodically notes on its disk that it is running. After a start, the last note tells how long
- * it was away. The same holds after the clock has jumped: the machine slept, or the process was paused. The note also says when the node
+ * Detects that this node was away. The node periodically writes an uptime record to its disk. After a start, the last record tells how long
+ * it was away. The same holds after the clock has jumped: the machine slept, or the process was paused. The record also says when the node
  * last heard from another one, and whether its copies are still in doubt, so that a restart hides neither.
  *
  * A paused process receives its backlog when it resumes, however old the messages are. That may include a copy of an object
@@ -63,7 +63,7 @@ export class Absence {
   #noteAt: Millis | undefined
   /** When the node resumed after a pause, by the monotonic clock. */
   #resumedAt = Number.NEGATIVE_INFINITY
-  /** The node knows its neighbours. Before that there is nothing worth a note. */
+  /** The node knows its neighbours. No uptime record is written before that. */
   #isPlaced = false
 
   constructor(init: AbsenceInit) {
@@ -81,7 +81,7 @@ export class Absence {
     this.running(now, wall)
   }
 
-  /** The node is running. To be called before any input is looked at. */
+  /** The node is running. Call this before each input is processed. */
   running(now: Millis, wall: Millis): void {
     const { graceMs, resumed, emit } = this.#init
     const seenAt = this.#seenAt ?? wall
@@ -234,8 +234,8 @@ export class Quarantine {
     const { doubt } = this.#init.absence
     if (doubt === undefined || isEmptyRecord(record) || this.#trusted.get(key) === true) return false
     if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
-    // Uptime notes are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the absence,
-    // too.
+    // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the
+    // absence, too.
     const before = doubt.since + this.#init.graceMs / 2
     return endOfLife(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < before)
   }

@@ -39,7 +39,7 @@ export interface Change {
   readonly hint?: NodeId
   /** That home has the copy now: its hint is dropped. */
   readonly unhint?: NodeId
-  /** Drop the copy, if its record is still this one and no other write is in flight. Comes without any other part. */
+  /** Drop the copy, if its record is still this one and no other write is in flight. It is never combined with the other fields. */
   readonly forget?: ObjectRecord
 }
 

@@ -175,7 +175,7 @@ export class Replica {
     this.#proceed(entry)
   }
 
-  /** The disk could not read the key. All that wait for it are refused; the next request tries again. */
+  /** The disk could not read the key. All waiting reads and writes are refused; the next request tries again. */
   unloaded(key: Key, failure: Failure): void {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.durable !== undefined) return

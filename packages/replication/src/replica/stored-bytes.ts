@@ -18,9 +18,9 @@ import type { ReplicationCounts } from '../counts.ts'
 import type { Change, Copy } from './copy.ts'
 
 export interface StorageOptions {
-  /** Bytes that the objects of one owner may take up at this node; what would make them more is refused. */
+  /** Bytes that the objects of one owner may take up at this node. Writes beyond that are refused. */
   readonly ownerStorageBytes: number
-  /** Bytes that all objects may take up at this node; what would make them more is refused. */
+  /** Bytes that all objects may take up at this node. Writes beyond that are refused. */
   readonly storageBytes: number
 }
 
@@ -34,7 +34,7 @@ export interface StorageState {
   readonly ownersFull: number
 }
 
-/** By how many bytes a change lets the copies of each owner grow; negative where they shrink. */
+/** How many bytes a change adds for each owner; negative where they shrink. */
 export type Growth = ReadonlyMap<OwnerMark, number>
 
 export const NO_GROWTH: Growth = new Map()

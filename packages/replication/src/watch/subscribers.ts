@@ -5,7 +5,7 @@
 //
 // The node that coordinated a change sends its copy along, so that the subscriber need not read the object. Others need not send it again.
 //
-// A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is made up for by the next
+// A subscriber renews its watch long before it ends. So nothing here has to be durable, and a lost notice is repaired by the next
 // renewal. When the table is full, a new subscription evicts one from the node that has the most, so no node can keep the others out. If
 // that node is the subscriber itself, it gets an answer but no subscription, and learns of changes when it asks again.
 import {

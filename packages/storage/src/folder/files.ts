@@ -49,7 +49,7 @@ function notAFolder(folder: string, cause?: unknown): StorageError {
   return new StorageError('NOT_A_FOLDER', `${folder} is not a folder`, {}, cause)
 }
 
-/** Renames a file within its folder. Resolves when that is durable. @param rename the system's own; tests replace it */
+/** Renames a file within its folder. Resolves when that is durable. @param rename replaces `fs.renameSync` in tests */
 export async function renameFile(
   from: string,
   to: string,

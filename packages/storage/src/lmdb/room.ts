@@ -8,7 +8,7 @@
 //   | pages of the database, some of them free | tail: zeros, space for commits | ← end of the file
 //                                              ^ lastPage + 1
 //
-// A commit is made if the tail has space for the most pages that it can take (`maxPages`). As long as the disk has space, the tail is
+// A commit proceeds if the tail has space for the most pages that it can take (`maxPages`). As long as the disk has space, the tail is
 // longer than that by SPARE_PAGES. When the disk is full, these spare pages are used for commits that probably need none of them: those
 // that only remove keys, and those for which the database has free pages. So an operator can delete objects on a full disk.
 //
@@ -43,7 +43,7 @@ export interface WriteSize {
   readonly overflowPages: number
 }
 
-/** The demand of no changes. @param pageBytes the size of a page in the database */
+/** The size of an empty write. @param pageBytes the size of a page in the database */
 export function emptyWriteSize(pageBytes: number): WriteSize {
   return { pageBytes, changes: 0, leafBytes: 0, overflowPages: 0 }
 }
@@ -54,7 +54,7 @@ export function emptyWriteSize(pageBytes: number): WriteSize {
 const OVERHEAD_PAGES = 64
 
 /** The same for each of many small commits that follow each other. */
-const PIECE_OVERHEAD_PAGES = 16
+const BATCH_OVERHEAD_PAGES = 16
 
 /** The reserve at the end of the tail, for removals on a full disk. */
 const SPARE_PAGES = 256
@@ -126,7 +126,7 @@ export class SpaceReserve {
    */
   async reserve(demand: WriteSize, measure: () => DatabaseSize): Promise<boolean> {
     this.#measured ??= measure()
-    const needed = this.#measured.lastPage + 1 + pagesOfPieces(demand, this.#measured) + SPARE_PAGES
+    const needed = this.#measured.lastPage + 1 + maxPagesOfBatches(demand, this.#measured) + SPARE_PAGES
     if (this.#pages >= needed) return true
     await this.#extend(needed, this.#measured)
     return this.#pages >= needed
@@ -202,13 +202,13 @@ function maxPages(demand: WriteSize, { usedPages, depth }: DatabaseSize): { own:
  * The most pages for changes that are written in several commits. They come in key order, in at most two runs (the generations of
  * log/pending.ts). So no page is copied more than twice, except where one commit ends and the next one begins.
  */
-function pagesOfPieces(demand: WriteSize, { branchPages, depth, usedPages }: DatabaseSize): number {
+function maxPagesOfBatches(demand: WriteSize, { branchPages, depth, usedPages }: DatabaseSize): number {
   const bytes = demand.leafBytes + demand.overflowPages * demand.pageBytes
   const pieces = 1 + Math.ceil(demand.changes / CHECKPOINT_CHANGES) + Math.ceil(bytes / CHECKPOINT_BYTES)
   const added = newPages(demand)
   const leaves = Math.min(demand.changes, 2 * (usedPages + added))
   const branches = Math.min(demand.changes * depth, 2 * (branchPages + Math.ceil(added / 16)))
-  const borders = pieces * (2 * depth + PIECE_OVERHEAD_PAGES)
+  const borders = pieces * (2 * depth + BATCH_OVERHEAD_PAGES)
   const own = leaves + branches + borders + added
   return own + OVERHEAD_PAGES + Math.ceil(own / 128)
 }

@@ -21,7 +21,7 @@ const CHANGE_HEAD_BYTES = 7
 
 export interface Frame {
   readonly sequence: number
-  /** Without the bytes that fill up its last block. */
+  /** Excludes the padding of its last block. */
   readonly length: number
   readonly content: Uint8Array
 }

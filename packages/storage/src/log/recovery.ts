@@ -3,7 +3,7 @@
 // The database has a note about its log: the salt of the log, the number of the last frame that the database has, and whether the log is
 // open or closed. Two rules make sure that the folder can be opened whenever the process ended:
 //
-//   - Beginning a log: the file is made as `halley.log.new`, the database notes its salt, and then the file is renamed to `halley.log`.
+//   - Beginning a log: the file is created as `halley.log.new`, the database notes its salt, and then the file is renamed to `halley.log`.
 //   - Ending a log: all frames are written to the database, the database notes that the log is closed, and then the file is removed.
 //     A refused frame that reached the disk anyway is discarded with the log.
 //
@@ -98,7 +98,7 @@ async function replay(base: LmdbEngine, file: string, salt: Uint8Array, applied:
   return last
 }
 
-/** The changes in pieces, each for one commit to the database. */
+/** The changes in batches, each for one commit to the database. */
 export function* commitBatches(generation: Generation): Generator<Change[]> {
   let piece: Change[] = []
   let bytes = 0

@@ -137,7 +137,7 @@ const STATISTICS: Readonly<Record<string, string>> = {
 }
 
 /** The metric for a synonym: `stretch.mean` for `RDP`, `latency.p50` for `latency.median`. */
-export function metricCalled(word: string): string | undefined {
+export function metricForSynonym(word: string): string | undefined {
   const whole = Object.keys(METRICS).find((name) => isIn(METRICS[name], word))
   if (whole !== undefined) return whole
   const [, quantity = '', statistic = ''] = /^(.+)[._ ](.+)$/.exec(word) ?? []
@@ -149,12 +149,12 @@ export function metricCalled(word: string): string | undefined {
 }
 
 /** The fields or sections for a synonym. */
-export function fieldsCalled(word: string): string[] {
+export function fieldsForSynonym(word: string): string[] {
   return Object.keys(OTHER_FIELDS).filter((path) => isIn(OTHER_FIELDS[path], word))
 }
 
 /** A field's value for a synonym. */
-export function valueCalled(path: string, word: string): string | undefined {
+export function valueForSynonym(path: string, word: string): string | undefined {
   const values = OTHER_VALUES[path] ?? {}
   return Object.keys(values).find((value) => isIn(values[value], word))
 }
@@ -164,10 +164,10 @@ function isIn(words = '', word: string): boolean {
 }
 
 /** `log-normal`, `Log normal` and `lognormal` are one word. */
-export function joined(word: string): string {
+export function normalizeWord(word: string): string {
   return word.toLowerCase().replace(/[-_ ]/g, '')
 }
 
 function plain(word: string): string {
-  return joined(word).replace(/(?<=...)(?:interval|period|s)$/, '')
+  return normalizeWord(word).replace(/(?<=...)(?:interval|period|s)$/, '')
 }
