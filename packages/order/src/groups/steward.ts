@@ -155,7 +155,7 @@ export class Steward {
     else if (wanted.every(isReady) && isMajority({ voters: wanted }, (seat) => this.#answers(seat))) {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
-    }
+    } else if (this.#isRetiring) this.#makeWay()
     this.#calmSince = now()
     leader.rouse()
   }
@@ -225,6 +225,12 @@ export class Steward {
     const { leader, options, era } = this.#init
     const { voters } = leader.members
     if (voters.length >= Math.min(2, options.quorum.n) || era > 0) leader.append([], { voters })
+  }
+
+  /** The others have no majority without this member, and it cannot give a newcomer a sound snapshot. Another leader can. */
+  #makeWay(): void {
+    const successor = this.#others.find((seat) => this.stateOf(seat) === 'current')
+    if (successor !== undefined) this.#init.leader.handOver(successor)
   }
 
   #spread(first: Seat): void {

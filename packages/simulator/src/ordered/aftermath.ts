@@ -37,8 +37,12 @@ export class Aftermath {
     this.#prng = createPrng(`${plan.seed}/aftermath`)
   }
 
-  /** @param isWatched says what a watcher has yet to see */
+  /**
+   * Nothing has to hold if the record of the founding is damaged at every node: only a backup helps then.
+   * @param isWatched says what a watcher has yet to see
+   */
   run(isWatched: () => string | undefined): Violation[] {
+    if (this.#live.every(({ disk }) => disk.order.read('F')?.length === 0)) return []
     const stages: [string, () => string | undefined][] = [
       ['serving', () => this.#within(SERVING_MS, () => this.#unserved())],
       ['served', () => this.#unanswered()],

@@ -20,6 +20,9 @@ import type { OrderedWay } from './ways.ts'
 /** Faults last until the clients are done, or for this long. */
 const FAULTS_MS = 20_000
 
+/** Longer than a leader takes to step down without a majority. */
+const NOTICING_MS = 2_500
+
 /** @param world its first nodes have just started */
 export function runOrdered(plan: Plan, world: World): { violations: Violation[]; ways: OrderedWay[] } {
   const { agenda, trace } = world
@@ -58,6 +61,8 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
+  // A link stays blocked by a message that was delayed before, and a leader needs a moment to notice a lost seat.
+  agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
   agenda.run(Number.POSITIVE_INFINITY, areDone)
   const unwell = new Aftermath(plan, world, faults, history).run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {

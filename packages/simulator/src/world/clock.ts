@@ -19,6 +19,8 @@ const STEADY_MS = 1_000_000_000
 export class Clock {
   #options: ClockOptions
   #suspendedMs: Millis = 0
+  /** The world's time at which the last suspension ends. */
+  #resumesAt: Millis = 0
 
   constructor(options: ClockOptions) {
     this.#options = options
@@ -33,9 +35,11 @@ export class Clock {
     this.#options = { ...this.#options, offsetMs: this.#options.offsetMs + byMs }
   }
 
-  /** Suspends the machine from now on. Its monotonic clock stops for this time, as on Linux. */
-  suspend(forMs: Millis): void {
-    this.#suspendedMs += forMs
+  /** Suspends the machine. Its monotonic clock stops for this time, as on Linux, and does not go back if suspensions overlap. */
+  suspend(worldMs: Millis, forMs: Millis): void {
+    const from = Math.max(worldMs, this.#resumesAt)
+    this.#resumesAt = Math.max(from, worldMs + forMs)
+    this.#suspendedMs += this.#resumesAt - from
   }
 
   /** The wall clock's reading, in whole milliseconds since the epoch. */
@@ -45,7 +49,8 @@ export class Clock {
 
   /** The monotonic clock's reading, in whole milliseconds. */
   steady(worldMs: Millis): Millis {
-    return Math.floor(STEADY_MS + (worldMs - this.#suspendedMs) * (1 + this.#options.drift))
+    const runMs = Math.max(worldMs, this.#resumesAt) - this.#suspendedMs
+    return Math.floor(STEADY_MS + runMs * (1 + this.#options.drift))
   }
 
   /** The world's time at which the monotonic clock has reached `at`. It is rounded up, so that nothing happens too early. */

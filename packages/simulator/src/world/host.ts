@@ -205,7 +205,7 @@ export class Host {
   /** Suspends the machine: the node is stalled, and its monotonic clock stops. */
   suspend(ms: Millis): void {
     if (!this.isUp) return
-    this.#init.clock.suspend(ms)
+    this.#init.clock.suspend(this.#init.agenda.now, ms)
     this.stall(ms)
   }
 

@@ -81,6 +81,11 @@ export class Links {
     this.#deliver = deliver
   }
 
+  /** When the links that keep the order have delivered all that was sent so far. */
+  get drainedAt(): Millis {
+    return Math.max(0, ...[...this.#links.values()].flatMap((to) => [...to.values()].map(({ last }) => last)))
+  }
+
   send(from: NodeId, to: NodeId, message: Message): void {
     this.#trace.add(from, { type: 'sent', to, message })
     const { duplication } = this.options
