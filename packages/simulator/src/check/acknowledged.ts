@@ -4,7 +4,7 @@
 // has superseded it. Only two kinds of writes may supersede it, since a client that never saw a version cannot have meant to replace it:
 //
 // - a put or delete whose context covers it;
-// - a delete without a context that had not finished when the put began.
+// - a delete without a context that had not finished when the put began. That includes a first attempt which its retry has overtaken.
 //
 // A loss is excused if W of the nodes that held the write have died or lost their copies. With W = 1, it is also excused if its only holder
 // was away for longer than tombstones are kept (sleepers.ts).
@@ -12,7 +12,8 @@ import type { Dot, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'
 import { Holders } from './holders.ts'
-import { type Checker, type Operation, type Story, successOf, type Violation } from './story.ts'
+import { overtaken } from './once.ts'
+import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { TagHistory, tagOf } from './tags.ts'
 import { EVER_MS, forgetsWithin, knows, nameOf } from './versions.ts'
 
@@ -40,6 +41,7 @@ class WriteSafety {
   readonly tags: TagHistory
   readonly #story: Story
   readonly #plan: Plan
+  readonly #overtaken: readonly Operation[]
   readonly #safe = new Map<string, boolean>()
   /** All operations of a key. Any of them may have superseded another one. */
   readonly #writes = new Map<string, Operation[]>()
@@ -47,6 +49,7 @@ class WriteSafety {
   constructor(story: Story, plan: Plan) {
     this.#story = story
     this.#plan = plan
+    this.#overtaken = overtaken(story)
     this.tags = new TagHistory(story)
     for (const operation of story.operations) {
       const { key } = operation.request
@@ -102,6 +105,8 @@ class WriteSafety {
   // A failed delete may still take effect at any time. A successful one takes effect before its answer, and only once: even if it reached
   // two coordinators, only one of them had permission to delete without a context.
   #mayFollow(by: Operation, write: Operation): boolean {
-    return successOf(by) === undefined || (by.answers[0]?.at ?? 0) >= write.askedAt
+    if (successOf(by) === undefined) return true
+    const attempts = [by, ...this.#overtaken.filter(({ id }) => id === by.id)]
+    return attempts.some((attempt) => endOf(attempt) >= write.askedAt)
   }
 }

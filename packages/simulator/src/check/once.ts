@@ -7,7 +7,7 @@ import { decodeValue, type Millis, type NodeId, type ObjectRecord } from '@halle
 import { LEDGER } from '../plan/draw/retries.ts'
 import type { Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
-import { type Checker, type Operation, type Story, successOf, type Violation } from './story.ts'
+import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf } from './tags.ts'
 import { clocksApart, nameOf } from './versions.ts'
 
@@ -21,7 +21,7 @@ export function overtaken({ byCall, starts }: Story): Operation[] {
   const attempts = [...byCall.values()].filter(({ id }) => id !== undefined)
   return attempts.filter((first) => {
     if (first.isRetry) return false
-    const endedAt = first.answers[0]?.at ?? first.crashedAt ?? Number.POSITIVE_INFINITY
+    const endedAt = endOf(first)
     const servedBy = successOf(first)?.coordinator
     return attempts.some(
       (retry) =>

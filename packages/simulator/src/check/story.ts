@@ -213,6 +213,11 @@ function joinAttempts(attempts: Iterable<Operation>): Operation[] {
   return [...calls.values()]
 }
 
+/** When the request was answered, or its node crashed. */
+export function endOf({ answers, crashedAt }: Operation): Millis {
+  return answers[0]?.at ?? crashedAt ?? Number.POSITIVE_INFINITY
+}
+
 /** The first answer, if it reports success. */
 export function successOf({ answers }: Operation): (ClientResponse & { ok: true }) | undefined {
   const [first] = answers
