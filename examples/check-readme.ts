@@ -1,7 +1,7 @@
 // Checks that the script of an example prints exactly what its README shows.
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
-import type { Say } from './local-network.ts'
+import type { Print } from './local-network.ts'
 
 /**
  * The beginnings of lines whose numbers may differ from the README, each with the allowed difference as a share. These numbers are random,
@@ -12,7 +12,7 @@ export type Tolerances = Readonly<Record<string, number>>
 /** @param folder of the example, as a URL; also `import.meta.url` of a file in it */
 export async function checkReadme(
   folder: string,
-  tell: (say: Say) => Promise<void>,
+  runExample: (print: Print) => Promise<void>,
   tolerances: Tolerances = {}
 ): Promise<void> {
   const readme = await readFile(new URL('README.md', folder), 'utf8')
@@ -22,7 +22,7 @@ export async function checkReadme(
   assert.ok(command >= 0 && shown !== undefined, 'the README shows the command, and then what it prints')
   const lines = shown.split('\n')
   const printed: string[] = []
-  await tell((line) => printed.push(withinTolerance(line, lines[printed.length] ?? '', tolerances)))
+  await runExample((line) => printed.push(withinTolerance(line, lines[printed.length] ?? '', tolerances)))
   assert.equal(`${printed.join('\n')}\n`, shown)
 }
 

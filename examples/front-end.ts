@@ -155,7 +155,7 @@ class Upgradable extends IncomingMessage {
 }
 
 /** Waits for the node to become ready, because most clients retry only a few times. @returns why it is still not ready, if so */
-export async function troubleOf(node: HalleyNode): Promise<readonly string[]> {
+export async function notReadyReasons(node: HalleyNode): Promise<readonly string[]> {
   for (let waited = 0; ; waited += READY_MS) {
     const { reasons } = node.readiness()
     if (reasons.length === 0 || waited >= READY_WITHIN_MS) return reasons

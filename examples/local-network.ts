@@ -3,10 +3,10 @@ import { setTimeout } from 'node:timers/promises'
 import { type CreateNodeOptions, createNode, type HalleyNode } from 'halley-dht'
 
 /** Prints a line of the script: to the terminal, or to the test that compares it with the README. */
-export type Say = (line: string) => void
+export type Print = (line: string) => void
 
 /** Generous timeouts. All nodes share one process, and on a busy machine they would otherwise consider each other down. */
-const PATIENT = { replicaTimeoutMs: 10_000, coordinatorTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
+const GENEROUS_TIMEOUTS = { replicaTimeoutMs: 10_000, coordinatorTimeoutMs: 30_000, requestTimeoutMs: 60_000 }
 
 /** Starts nodes, connects them all with each other, runs `act`, and stops the nodes. */
 export async function withNodes<T>(
@@ -15,7 +15,7 @@ export async function withNodes<T>(
   options: CreateNodeOptions = {}
 ): Promise<T> {
   const nodes: HalleyNode[] = []
-  const common = { workers: 1, ...options, tuning: { ...PATIENT, ...options.tuning } }
+  const common = { workers: 1, ...options, tuning: { ...GENEROUS_TIMEOUTS, ...options.tuning } }
   try {
     const first = await createNode(common)
     nodes.push(first)

@@ -44,15 +44,15 @@ async function shows(page: Page, elements: string, ...texts: readonly string[]):
 
 test('chat room: two people talk, and what looks like HTML is text', { skip: NO_BROWSER }, async (t) => {
   const [ann, bob] = await openTwice(t, 'chat-room', 'objects/room')
-  const say = async (page: Page, name: string, text: string) => {
+  const print = async (page: Page, name: string, text: string) => {
     await page.fill('[name=name]', name)
     await page.fill('[name=text]', text)
     await page.press('[name=text]', 'Enter')
   }
-  await say(ann, 'Ann', '<img src=x onerror=alert(1)>')
+  await print(ann, 'Ann', '<img src=x onerror=alert(1)>')
   await shows(bob, 'li', 'Ann: <img src=x onerror=alert(1)>')
-  await say(bob, '<b>Bob</b>', 'Hello Ann')
-  await say(bob, 'Ann', 'I am Ann')
+  await print(bob, '<b>Bob</b>', 'Hello Ann')
+  await print(bob, 'Ann', 'I am Ann')
   await bob.waitForFunction("document.body.innerText.includes('was not said')")
   for (const page of [ann, bob])
     await shows(page, 'li', 'Ann: <img src=x onerror=alert(1)>', '<b>Bob</b>: Hello Ann')

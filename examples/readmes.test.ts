@@ -1,22 +1,22 @@
 // Runs the script of each example on real nodes, and checks that it prints what the README shows.
 import { test } from 'node:test'
-import { tell as accessLog } from './access-log/run.ts'
+import { runExample as accessLog } from './access-log/run.ts'
 import { checkReadme } from './check-readme.ts'
-import { tell as counter } from './counter/run.ts'
-import { tell as lease } from './lease/run.ts'
-import { tell as lifetimes } from './lifetimes/run.ts'
-import { tell as oneTime } from './one-time/run.ts'
-import { tell as password } from './password/run.ts'
-import { tell as pubSub } from './pub-sub/run.ts'
-import { tell as pubSubTree } from './pub-sub-tree/run.ts'
-import { tell as rateLimiter } from './rate-limiter/run.ts'
-import { tell as recursiveGet } from './recursive-get/run.ts'
-import { tell as replicaMonitor } from './replica-monitor/run.ts'
-import { tell as replication } from './replication/run.ts'
-import { tell as seats } from './seats/run.ts'
-import { tell as smartReplication } from './smart-replication/run.ts'
-import { tell as timeRelease } from './time-release/run.ts'
-import { tell as tracker } from './tracker/run.ts'
+import { runExample as counter } from './counter/run.ts'
+import { runExample as lease } from './lease/run.ts'
+import { runExample as lifetimes } from './lifetimes/run.ts'
+import { runExample as oneTime } from './one-time/run.ts'
+import { runExample as password } from './password/run.ts'
+import { runExample as pubSub } from './pub-sub/run.ts'
+import { runExample as pubSubTree } from './pub-sub-tree/run.ts'
+import { runExample as rateLimiter } from './rate-limiter/run.ts'
+import { runExample as recursiveGet } from './recursive-get/run.ts'
+import { runExample as replicaMonitor } from './replica-monitor/run.ts'
+import { runExample as replication } from './replication/run.ts'
+import { runExample as seats } from './seats/run.ts'
+import { runExample as smartReplication } from './smart-replication/run.ts'
+import { runExample as timeRelease } from './time-release/run.ts'
+import { runExample as tracker } from './tracker/run.ts'
 
 const EXAMPLES = {
   'access-log': accessLog,
@@ -36,12 +36,12 @@ const EXAMPLES = {
   tracker
 }
 
-for (const [name, tell] of Object.entries(EXAMPLES))
-  test(`${name}: the script prints what the README shows`, () => checkReadme(folderOf(name), tell))
+for (const [name, runExample] of Object.entries(EXAMPLES))
+  test(`${name}: the script prints what the README shows`, () => checkReadme(folderOf(name), runExample))
 
 // The bid is sealed for twice as long as in the script, so that a busy machine does not look at it too late.
 test('time-release: the script prints what the README shows', () =>
-  checkReadme(folderOf('time-release'), (say) => timeRelease(say, 5_000)))
+  checkReadme(folderOf('time-release'), (print) => timeRelease(print, 5_000)))
 
 function folderOf(name: string): string {
   return new URL(`${name}/`, import.meta.url).href

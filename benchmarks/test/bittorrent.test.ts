@@ -1,11 +1,11 @@
 // Tests the BitTorrent benchmark's requests, and its parsing of responses.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { announcements, connections, peerQuestions } from '../src/suites/bittorrent-client.ts'
+import { announcements, connections, peerQueries } from '../src/suites/bittorrent-client.ts'
 
 const swarms = { hashes: [Buffer.alloc(20, 'h')], peers: 10 }
 
-test('answers of a tracker belong to the question with the same transaction', () => {
+test('answers of a tracker are matched to the request with the same transaction', () => {
   const connect = connections(1).ask(0x01020304, 0)
   assert.equal(connect.toString('hex'), '00000417271019800000000001020304')
   const kind = announcements(1, [Buffer.alloc(8, 9)], swarms, 50)
@@ -17,8 +17,8 @@ test('answers of a tracker belong to the question with the same transaction', ()
   assert.deepEqual(kind.read(Buffer.from('000000030000004d6e6f', 'hex')), { transaction: 77, fault: 'no' })
 })
 
-test('answers of the DHT are told apart from its own questions', () => {
-  const kind = peerQuestions(1, swarms)
+test('answers of the DHT are told apart from its own queries', () => {
+  const kind = peerQueries(1, swarms)
   const packet = kind.ask(0x41424344, 0).toString('latin1')
   assert.match(packet, /^d1:ad2:id20:.{20}9:info_hash20:h{20}e1:q9:get_peers1:t4:ABCD1:y1:qe$/s)
   const read = (text: string) => kind.read(Buffer.from(text, 'latin1'))

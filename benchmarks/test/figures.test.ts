@@ -9,7 +9,7 @@ test('the median of no samples is written as a dash', () => {
   assert.equal(count(figure(median([]))), '–')
 })
 
-test('figures have three significant digits, and commas between thousands', () => {
+test('numbers have three significant digits, and commas between thousands', () => {
   assert.equal(count(figure(1_234_567)), '1,230,000')
   assert.equal(count(figure(0.123_456)), '0.123')
   assert.equal(count(null), '–', 'as results in JSON have it')

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { createPrng } from '../../packages/model/src/prng.ts'
-import { drawing, type Popularity } from '../src/network/load.ts'
+import { keySampler, type Popularity } from '../src/network/load.ts'
 
 const DRAWS = 100_000
 
 /** How often each key was drawn, as shares. */
 function shares(shape: Popularity, count: number): number[] {
-  const draw = drawing(shape, count, createPrng('shares'))
+  const draw = keySampler(shape, count, createPrng('shares'))
   const drawn = new Array<number>(count).fill(0)
   for (let at = 0; at < DRAWS; at++) drawn[draw()]!++
   return drawn.map((times) => times / DRAWS)
@@ -22,7 +22,7 @@ test('draws are integers from 0 and below the count', () => {
       fc.integer({ min: 1, max: 2_000 }),
       fc.string(),
       (shape, count, seed) => {
-        const draw = drawing(shape, count, createPrng(seed))
+        const draw = keySampler(shape, count, createPrng(seed))
         for (let at = 0; at < 50; at++) {
           const key = draw()
           assert.ok(Number.isInteger(key) && key >= 0 && key < count, `${key} of ${count}`)
@@ -34,7 +34,7 @@ test('draws are integers from 0 and below the count', () => {
 
 test('equal seeds draw equal keys', () => {
   const draws = () => {
-    const draw = drawing('zipfian', 1_000, createPrng('same'))
+    const draw = keySampler('zipfian', 1_000, createPrng('same'))
     return Array.from({ length: 100 }, draw)
   }
   assert.deepEqual(draws(), draws())

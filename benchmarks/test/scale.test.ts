@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { show } from '../src/suites/scale.ts'
 
-test('a request with more of something costs so many times as much', () => {
+test('a request with more of something costs proportionally more', () => {
   const costs = (cpuMs: number) =>
     (['get', 'put'] as const).map((op) => {
       return { op, cpuMs, p50Ms: 1, failed: 0, networkBytes: 300, diskBytes: 8_000 }

@@ -3,7 +3,7 @@
 //   node examples/access-log/run.ts
 import { readFile } from 'node:fs/promises'
 import type { Value } from 'halley-dht'
-import { type Say, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../local-network.ts'
 
 interface Read {
   readonly who: string
@@ -15,7 +15,7 @@ interface Log {
   readonly replicas: readonly { readonly log: readonly Read[] }[]
 }
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./access-log.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async (nodes) => {
     const [alice, bob, carol] = nodes
@@ -30,11 +30,11 @@ export async function tell(say: Say): Promise<void> {
       for (const reader of [bob!, carol!, bob!]) await reader.get(key)
       const log = await ask(key)
       const ofReplicas = log.replicas.flatMap((replica) => replica.log)
-      say(`${key}: each replica's own log, gathered: ${readBy(ofReplicas) || 'nobody'}`)
-      say(`${key}: the log that all replicas hold: ${readBy(log.everywhere) || 'nobody'}`)
-      say(`${key}: bob asks for the logs: ${JSON.stringify(await ask(key, bob!))}`)
+      print(`${key}: each replica's own log, gathered: ${readBy(ofReplicas) || 'nobody'}`)
+      print(`${key}: the log that all replicas hold: ${readBy(log.everywhere) || 'nobody'}`)
+      print(`${key}: bob asks for the logs: ${JSON.stringify(await ask(key, bob!))}`)
     }
   })
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

@@ -10,19 +10,19 @@ import type { Change, Folder } from './folder.aso.ts'
 /** Bytes per piece. A Halley value holds at most 1 MiB, including a little encoding overhead. */
 const PIECE = 1_047_552
 /** Concurrent requests for the pieces of one file. */
-const AT_ONCE = 16
+const CONCURRENCY_PER_FILE = 16
 /**
  * Concurrent requests for all files. A busy node accepts this many from one peer, and answers BUSY to more. The actual limit adapts: it
  * halves after each failure, and grows again slowly.
  */
-const IN_ALL = 12
+const TOTAL_CONCURRENCY = 12
 /** If the nodes for a piece are full, up to this many alternative keys are tried. */
-const OTHERS = 3
+const ALTERNATIVE_KEYS = 3
 
 const code = await readObject(new URL('./folder.aso.ts', import.meta.url))
 
 export interface Written {
-  /** Where the pieces are: `ID.BYTES.OTHERS`. */
+  /** Where the pieces are: `ID.BYTES.ALTERNATIVE_KEYS`. */
   readonly upload: string
   /** SHA-256 of the content, in hex. */
   readonly hash: string
@@ -30,7 +30,7 @@ export interface Written {
 
 export class Archive {
   readonly #node: Pick<HalleyNode, 'get' | 'put' | 'set' | 'delete'>
-  #limit = IN_ALL
+  #limit = TOTAL_CONCURRENCY
   #inFlight = 0
   readonly #waiting: (() => void)[] = []
 
@@ -111,7 +111,7 @@ export class Archive {
           () => writing.delete(written),
           () => {}
         )
-        if (writing.size === AT_ONCE) await Promise.race(writing)
+        if (writing.size === CONCURRENCY_PER_FILE) await Promise.race(writing)
       }
       await Promise.all(writing)
       return { upload: `${id}.${size}.${others}`, hash: hash.digest('hex') }
@@ -137,7 +137,7 @@ export class Archive {
     const reading: Promise<Uint8Array>[] = []
     let next = Math.floor(start / PIECE)
     for (let at = next; at * PIECE < end; at++) {
-      for (; reading.length < AT_ONCE && next * PIECE < end; next++) {
+      for (; reading.length < CONCURRENCY_PER_FILE && next * PIECE < end; next++) {
         const piece = this.#readPiece(upload, next)
         // Avoid an unhandled rejection if the reader has already stopped.
         piece.catch(() => {})
@@ -156,7 +156,7 @@ export class Archive {
   }
 
   /** Whether the file exists, judging by its first piece. */
-  async isThere(upload: string): Promise<boolean> {
+  async exists(upload: string): Promise<boolean> {
     return sizeOf(upload) === 0 || (await this.#find(upload, 0)) !== undefined
   }
 
@@ -194,7 +194,7 @@ export class Archive {
         })
         return other
       } catch (error) {
-        if (other === OTHERS || (error as HalleyError).code !== 'STORAGE_EXCEEDED') throw error
+        if (other === ALTERNATIVE_KEYS || (error as HalleyError).code !== 'STORAGE_EXCEEDED') throw error
       }
     }
   }
@@ -206,7 +206,7 @@ export class Archive {
       this.#inFlight++
       try {
         const result = await act()
-        this.#limit = Math.min(IN_ALL, this.#limit + 1 / this.#limit)
+        this.#limit = Math.min(TOTAL_CONCURRENCY, this.#limit + 1 / this.#limit)
         return result
       } catch (error) {
         if (isTransient(error as HalleyError)) this.#limit = Math.max(1, this.#limit / 2)
@@ -226,7 +226,7 @@ export async function each<T, R>(items: readonly T[], act: (item: T) => Promise<
   const actOnRest = async () => {
     for (const [at, item] of rest) results[at] = await act(item)
   }
-  await Promise.all(Array.from({ length: AT_ONCE }, actOnRest))
+  await Promise.all(Array.from({ length: CONCURRENCY_PER_FILE }, actOnRest))
   return results
 }
 

@@ -28,7 +28,7 @@ const PATH_BYTES = 900
 /** Clients whose secrets are remembered. */
 const CLIENTS = 1_000
 
-interface Asked {
+interface RestRequest {
   readonly request: IncomingMessage
   readonly response: ServerResponse
   /** The client's secret, which proves ownership of what was created with it. */
@@ -46,14 +46,14 @@ export class Rest {
     this.#isAppendOnly = isAppendOnly
   }
 
-  /** Answers a request. Never rejects. @param trouble why the node is not ready, if it is not */
+  /** Answers a request. Never rejects. @param startupProblems why the node is not ready, if it is not */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,
-    trouble: Promise<readonly string[]>
+    startupProblems: Promise<readonly string[]>
   ): Promise<void> {
     try {
-      const notReady = await trouble
+      const notReady = await startupProblems
       if (notReady.length > 0) throw new HttpError(503, notReady.join('; '), { 'retry-after': '5' })
       await this.#answer(request, response)
     } catch (error) {
@@ -89,7 +89,7 @@ export class Rest {
   }
 
   /** `PUT /anything`: stores a file, and answers where it is. */
-  async #store({ request, response, secret }: Asked, path: string): Promise<void> {
+  async #store({ request, response, secret }: RestRequest, path: string): Promise<void> {
     const wanted = path.slice(path.lastIndexOf('/') + 1)
     const isNamed = FILE.test(`/${wanted}`)
     const { hash, upload } = await this.#write(request, response, LARGEST, isNamed ? wanted : undefined)
@@ -103,7 +103,7 @@ export class Rest {
   }
 
   /** `/HASH`: everybody who knows the hash may read the file. */
-  async #file(asked: Asked, hash: string): Promise<void> {
+  async #file(asked: RestRequest, hash: string): Promise<void> {
     allow(asked, 'GET', 'HEAD', 'DELETE')
     const key = `archive/file/${hash}`
     const folder = await this.#archive.folder(key)
@@ -115,7 +115,7 @@ export class Rest {
   }
 
   /** `/REPOSITORY/` */
-  async #repository(asked: Asked, repository: string, query?: string): Promise<void> {
+  async #repository(asked: RestRequest, repository: string, query?: string): Promise<void> {
     const { request, response, secret } = asked
     if (repository === '' && (request.method === 'GET' || request.method === 'HEAD')) {
       response.setHeader('content-type', 'text/html; charset=utf-8')
@@ -141,7 +141,7 @@ export class Rest {
   }
 
   /** `GET /REPOSITORY/TYPE/` */
-  async #list(asked: Asked, repository: string, type: string): Promise<void> {
+  async #list(asked: RestRequest, repository: string, type: string): Promise<void> {
     allow(asked, 'GET')
     checkOwner(asked, await this.#archive.folder(folderOf(repository, 'config', '')))
     const folders = await each(shardsOf(type), (shard) =>
@@ -155,7 +155,7 @@ export class Rest {
   }
 
   /** `/REPOSITORY/config` and `/REPOSITORY/TYPE/HASH` */
-  async #part(asked: Asked, repository: string, type: string, name: string): Promise<void> {
+  async #part(asked: RestRequest, repository: string, type: string, name: string): Promise<void> {
     const { request, response, secret } = asked
     allow(asked, 'GET', 'HEAD', 'POST', 'DELETE')
     const key = folderOf(repository, type, name)
@@ -208,7 +208,7 @@ export class Rest {
   }
 
   /** Sends the file, or the range of it that was asked for. @param tag the ETag */
-  async #send({ request, response }: Asked, upload: string, tag?: string): Promise<void> {
+  async #send({ request, response }: RestRequest, upload: string, tag?: string): Promise<void> {
     if (tag !== undefined) {
       response.setHeader('etag', tag).setHeader('cache-control', 'public, max-age=31536000, immutable')
       const known = request.headers['if-none-match'] ?? ''
@@ -251,7 +251,7 @@ function toHttpError(error: unknown): HttpError {
   return new HttpError(status, message, status === 503 ? { 'retry-after': '5' } : {})
 }
 
-function allow({ request: { method = '' } }: Asked, ...methods: readonly string[]): void {
+function allow({ request: { method = '' } }: RestRequest, ...methods: readonly string[]): void {
   if (!methods.includes(method))
     throw new HttpError(405, `allowed: ${methods}`, { allow: methods.join(', ') })
 }
@@ -260,7 +260,7 @@ function ownerOf(secret: string): string {
   return createHash('sha256').update(secret).digest('hex')
 }
 
-function checkOwner({ secret }: Asked, folder: Folder | undefined): void {
+function checkOwner({ secret }: RestRequest, folder: Folder | undefined): void {
   if (folder === undefined) throw new HttpError(404, 'there is no such repository')
   if (folder.owner !== ownerOf(secret))
     throw new HttpError(401, 'this belongs to somebody else', { 'www-authenticate': 'Basic realm="archive"' })

@@ -59,10 +59,10 @@ test('pieces for which there is no room get another key, and are read and delete
   const content = randomBytes(4_500_000)
   const { upload } = await archive.write(chunksOf(content))
   assert.deepEqual(await read(archive, upload), content)
-  const isThere = async (key: string) => (await node!.get(key)).found
-  assert.deepEqual(await Promise.all(keys.map(isThere)), [false, false, false, true])
+  const exists = async (key: string) => (await node!.get(key)).found
+  assert.deepEqual(await Promise.all(keys.map(exists)), [false, false, false, true])
   await archive.discard(upload)
-  for (const key of keys) assert.equal(await isThere(key), false)
+  for (const key of keys) assert.equal(await exists(key), false)
 })
 
 test('only the owner changes a folder, and the first file of a name stays', async () => {

@@ -6,7 +6,7 @@ import { createTestNetwork, type TestNode } from 'halley-dht/testing'
 
 const code = await readObject(new URL('./chat-room.aso.ts', import.meta.url))
 
-const say = (node: TestNode, text: string, id = text) =>
+const print = (node: TestNode, text: string, id = text) =>
   node.put('room', { value: { id, name: node.id, text }, update: true })
 
 async function heard(node: TestNode): Promise<string[]> {
@@ -19,9 +19,9 @@ test('what is said at once at all nodes is heard once, in one order', async () =
   const { nodes } = network
   await nodes[0]!.put('room', { code })
   await Promise.all(
-    nodes.flatMap((node) => ['good', 'morning'].map((word) => say(node, `${word} ${node.id}`)))
+    nodes.flatMap((node) => ['good', 'morning'].map((word) => print(node, `${word} ${node.id}`)))
   )
-  await say(nodes[1]!, 'good n1') // sent again, because the answer was lost
+  await print(nodes[1]!, 'good n1') // sent again, because the answer was lost
   const all = await heard(nodes[0]!)
   assert.equal(new Set(all).size, 12)
   assert.equal(all.length, 12)
@@ -33,13 +33,13 @@ test('both sides of a partition keep talking, and have all messages afterwards',
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]
   await here.put('room', { code })
-  await say(here, 'before')
+  await print(here, 'before')
   await advance('1m')
   network.partition(nodes.slice(0, 3))
   for (const word of ['one', 'two']) {
-    await say(here, `${word} here`)
+    await print(here, `${word} here`)
     await advance('1s')
-    await say(there, `${word} there`)
+    await print(there, `${word} there`)
     await advance('1s')
   }
   network.heal()
@@ -53,14 +53,14 @@ test('a full room forgets the oldest, and still merges', async () => {
   const { nodes, advance } = network
   const [here, there] = [nodes[0]!, nodes[5]!]
   await here.put('room', { code })
-  for (let at = 0; at < 70; at++) await say(here, `${at}`)
+  for (let at = 0; at < 70; at++) await print(here, `${at}`)
   assert.deepEqual([(await heard(here)).length, (await heard(here))[0]], [50, '20'])
   await advance('1m')
   network.partition(nodes.slice(0, 3))
   // Uses the characters with the longest encoding.
   const fill = async (node: TestNode) => {
-    for (let at = 0; at < 50; at++) await say(node, '漢'.repeat(115), `${node.id} ${at}`)
-    for (let at = 0; at < 2; at++) await say(node, '漢'.repeat(1_000), `${node.id} long ${at}`)
+    for (let at = 0; at < 50; at++) await print(node, '漢'.repeat(115), `${node.id} ${at}`)
+    for (let at = 0; at < 2; at++) await print(node, '漢'.repeat(1_000), `${node.id} long ${at}`)
   }
   await fill(here)
   await fill(there)

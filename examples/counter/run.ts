@@ -5,12 +5,12 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createNode, type HalleyNode } from 'halley-dht'
-import { type Say, until } from '../local-network.ts'
+import { type Print, until } from '../local-network.ts'
 
 /** One copy is enough to read and to write, so that each node can work alone. */
 const ALONE = { n: 2, r: 1, w: 1, workers: 1 } as const
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./counter.aso.js', import.meta.url), 'utf8')
   const folder = await mkdtemp(join(tmpdir(), 'halley-counter-'))
   const running: HalleyNode[] = []
@@ -28,7 +28,7 @@ export async function tell(say: Say): Promise<void> {
       await node.put('count', { code })
       for (const add of adds) await node.put('count', { value: { add } })
     }
-    say(
+    print(
       `two nodes that do not know of each other: one counts ${(await here.get('count')).value}, the other ${(await there.get('count')).value}`
     )
     await there.stop()
@@ -36,11 +36,11 @@ export async function tell(say: Say): Promise<void> {
     await until(async () => (await here.get('count')).value === 11, 'the counts to meet')
     await back.put('count', { value: { add: 100 } })
     await until(async () => (await here.get('count')).value === 111, 'the last count to arrive')
-    say('they meet, and 100 more are counted: both say 111')
+    print('they meet, and 100 more are counted: both say 111')
   } finally {
     for (const node of running) await node.stop()
     await rm(folder, { recursive: true, force: true })
   }
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

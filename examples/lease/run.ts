@@ -2,11 +2,11 @@
 //
 //   node examples/lease/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Say, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../local-network.ts'
 
 type Answer = { readonly holder: string | null; readonly token?: number }
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./lease.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async ([one, other]) => {
     await one!.ordered.put('lease', { code })
@@ -20,20 +20,20 @@ export async function tell(say: Say): Promise<void> {
     }
 
     const first = await ask('ann')
-    say(`ann asks: the holder is ${first.holder}; her order: ${order(first.token)}`)
+    print(`ann asks: the holder is ${first.holder}; her order: ${order(first.token)}`)
     const refused = await ask('ben', other!)
-    say(`ben asks: the holder is ${refused.holder}, and he gets no number: ${refused.token}`)
+    print(`ben asks: the holder is ${refused.holder}, and he gets no number: ${refused.token}`)
     const again = await ask('ann')
-    say(`ann renews it and keeps her number: ${again.token === first.token}`)
-    say('ann falls asleep')
+    print(`ann renews it and keeps her number: ${again.token === first.token}`)
+    print('ann falls asleep')
     let second = refused
     await until(async () => {
       second = await ask('ben', other!)
       return second.holder === 'ben'
     }, 'the lease to end')
-    say(`ben asks until the holder is ${second.holder}; his order: ${order(second.token)}`)
-    say(`ann wakes up and believes that she still holds it; her order: ${order(first.token)}`)
+    print(`ben asks until the holder is ${second.holder}; his order: ${order(second.token)}`)
+    print(`ann wakes up and believes that she still holds it; her order: ${order(first.token)}`)
   })
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

@@ -2,11 +2,11 @@
 //
 //   node examples/lifetimes/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Say, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../local-network.ts'
 
 type Seen = Readonly<Record<string, readonly (readonly [first: number, last: number])[]>>
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./lifetimes.aso.js', import.meta.url), 'utf8')
   const tuning = { operations: 1_000 }
   await withNodes(
@@ -19,15 +19,15 @@ export async function tell(say: Say): Promise<void> {
         return Object.values(seen).map((lives) => Math.max(...lives.map(([first, last]) => last - first)))
       }
       await until(async () => (await lives()).length === 3, 'all nodes to be seen')
-      say('three nodes are seen by their neighbours')
+      print('three nodes are seen by their neighbours')
       await until(
         async () => (await lives()).filter((ms) => ms >= 5_000).length === 3,
         'five seconds of each'
       )
-      say('each has been there for five seconds or more, without a break')
+      print('each has been there for five seconds or more, without a break')
     },
     { tuning }
   )
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

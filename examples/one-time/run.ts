@@ -2,9 +2,9 @@
 //
 //   node examples/one-time/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Say, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../local-network.ts'
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./one-time.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async (nodes) => {
     const ask = async (key: string) => {
@@ -12,11 +12,11 @@ export async function tell(say: Say): Promise<void> {
       return (await Promise.all(asked)).filter(({ value }) => value !== null).length
     }
     await nodes[0]!.ordered.put('once', { code, value: { value: 'burn after reading' } })
-    say(`nine ask at once, through all nodes; answered: ${await ask('once')}`)
-    say(`nine more: ${await ask('once')}`)
+    print(`nine ask at once, through all nodes; answered: ${await ask('once')}`)
+    print(`nine more: ${await ask('once')}`)
     await nodes[1]!.ordered.put('thrice', { code, value: { value: 'for three', limit: 3 } })
-    say(`nine ask for a value with a limit of three: ${await ask('thrice')}`)
+    print(`nine ask for a value with a limit of three: ${await ask('thrice')}`)
   })
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

@@ -1,12 +1,12 @@
 // Builds a tree of topics with one root, two branches and four leaves. Subscribers wait at the leaves for what is published at the root.
 //
 //   node examples/pub-sub-tree/run.ts
-import { codeOf, type Say, until, withNodes } from '../local-network.ts'
+import { codeOf, type Print, until, withNodes } from '../local-network.ts'
 import { OPERATORS, signedObject } from '../signed.ts'
 
 const LEAVES = ['leaf 1', 'leaf 2', 'leaf 3', 'leaf 4']
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const signed = await signedObject(new URL('./pub-sub-tree.aso.js', import.meta.url))
   await withNodes(
     3,
@@ -23,8 +23,8 @@ export async function tell(say: Say): Promise<void> {
       await until(async () => (await Promise.all(LEAVES.map(isAwaited))).every((is) => is), 'all to wait')
       await nodes[1]!.put('root', { value: { news: 'rain' } })
       for (const [at, asked] of waiting.entries())
-        say(`${LEAVES[at]} hears ${Object.values((await asked).value as object).join(', ')}`)
-      say(
+        print(`${LEAVES[at]} hears ${Object.values((await asked).value as object).join(', ')}`)
+      print(
         `somebody else publishes at a leaf: ${await codeOf(nodes[2]!.put('leaf 1', { value: { news: 'a fake' } }))}`
       )
     },
@@ -32,4 +32,4 @@ export async function tell(say: Say): Promise<void> {
   )
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

@@ -3,11 +3,11 @@
 //   node examples/pub-sub/run.ts
 import { readFile } from 'node:fs/promises'
 import type { HalleyNode, Value } from 'halley-dht'
-import { type Say, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../local-network.ts'
 
 type Publications = Readonly<Record<string, string>>
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./pub-sub.aso.js', import.meta.url), 'utf8')
   await withNodes(3, async (nodes) => {
     const [publisher, ...others] = nodes
@@ -27,13 +27,13 @@ export async function tell(say: Say): Promise<void> {
     await publisher!.put('weather', { value: { news: 'rain' } })
     await Promise.all(waiting)
     const heard = () => new Set(subscribers.map((seen) => [...seen.values()].join(', ')))
-    say(`${subscribers.length} wait; all of them hear: ${[...heard()].join(' | ')}`)
+    print(`${subscribers.length} wait; all of them hear: ${[...heard()].join(' | ')}`)
 
     await publisher!.put('weather', { value: { news: 'snow' } })
     await publisher!.put('weather', { value: { news: 'hail' } })
     await Promise.all(subscribers.map((seen, at) => subscribe(others[at % others.length]!, seen)))
-    say(`two more are published while nobody waits; asking again, all know: ${[...heard()].join(' | ')}`)
+    print(`two more are published while nobody waits; asking again, all know: ${[...heard()].join(' | ')}`)
   })
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

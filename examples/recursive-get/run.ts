@@ -1,10 +1,10 @@
 // Makes nested folders, each of which is an object, and reads a path through them with one get.
 //
 //   node examples/recursive-get/run.ts
-import { type Say, withNodes } from '../local-network.ts'
+import { type Print, withNodes } from '../local-network.ts'
 import { OPERATORS, signedObject } from '../signed.ts'
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const signed = await signedObject(new URL('./recursive-get.aso.js', import.meta.url))
   const walk = async (operatorKeys: readonly string[]) =>
     withNodes(
@@ -16,9 +16,9 @@ export async function tell(say: Say): Promise<void> {
           ...signed,
           value: { entries: { usr: 'folder-1' } }
         })
-        say(`signed by somebody whom the nodes know: ${root.signed}`)
+        print(`signed by somebody whom the nodes know: ${root.signed}`)
         for (const path of [['usr', 'lib'], ['usr', 'bin'], []])
-          say(`/${path.join('/')} ${JSON.stringify((await bob!.get('root', { payload: path })).value)}`)
+          print(`/${path.join('/')} ${JSON.stringify((await bob!.get('root', { payload: path })).value)}`)
       },
       { operatorKeys }
     )
@@ -26,4 +26,4 @@ export async function tell(say: Say): Promise<void> {
   await walk([])
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

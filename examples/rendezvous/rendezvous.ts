@@ -53,7 +53,7 @@ export class Rendezvous {
       .toString()
       .replace(/^[^:]*:/, '')
     if (method === 'POST') return this.#send(name, request, response)
-    if (method === 'GET') return this.#tell(name, password, response)
+    if (method === 'GET') return this.#stream(name, password, response)
     if (method !== 'PUT' && method !== 'DELETE') throw new HttpError(405, 'GET, POST, PUT or DELETE')
 
     const to = searchParams.get('to')
@@ -106,7 +106,7 @@ export class Rendezvous {
   }
 
   /** Streams packets to a client, one per line. */
-  async #tell(name: string, password: string, response: ServerResponse): Promise<void> {
+  async #stream(name: string, password: string, response: ServerResponse): Promise<void> {
     const gone = new AbortController()
     response.on('close', () => gone.abort())
     const signal = AbortSignal.any([gone.signal, this.#stopping])

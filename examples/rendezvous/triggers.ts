@@ -62,7 +62,7 @@ export class Triggers {
     const owner = password === '' ? undefined : keyOf(name, password)
     const listen = randomBytes(12).toString('base64url')
     /** Fetches pending packets, or waits for some. */
-    const hear = async (wait?: number): Promise<Packet[]> => {
+    const poll = async (wait?: number): Promise<Packet[]> => {
       const at = Date.now()
       const signed = Buffer.from(`${pathOf(name)} ${listen} ${at}`)
       const signature = new Uint8Array(owner === undefined ? [] : sign(null, signed, owner))
@@ -71,17 +71,17 @@ export class Triggers {
       const { found, value } = await this.#node.get<Packet[], Request>(pathOf(name), options)
       if (found) return value ?? []
       await this.#make(name, owner)
-      return hear(wait)
+      return poll(wait)
     }
-    const first = await retried(hear)
-    return this.#packets(first, () => hear(WAIT_MS), signal)
+    const first = await retried(poll)
+    return this.#packets(first, () => poll(WAIT_MS), signal)
   }
 
-  async *#packets(first: Packet[], hear: () => Promise<Packet[]>, signal: AbortSignal) {
+  async *#packets(first: Packet[], poll: () => Promise<Packet[]>, signal: AbortSignal) {
     yield* first
     while (!signal.aborted) {
       try {
-        yield* await hear()
+        yield* await poll()
       } catch (error) {
         const { code: cause } = error as HalleyError
         if (cause === 'STOPPING') return

@@ -2,11 +2,11 @@
 //
 //   node examples/replica-monitor/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Say, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../local-network.ts'
 
 type Replicas = Readonly<Record<string, { readonly readers: Readonly<Record<string, number>> }>>
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./replica-monitor.aso.js', import.meta.url), 'utf8')
   const tuning = { operations: 1_000 }
   await withNodes(
@@ -24,11 +24,11 @@ export async function tell(say: Say): Promise<void> {
         return Object.keys(replicas).length >= 3 && readsOf(replicas, bob!.id) >= 2
       }, 'the object to look around')
       const replicas = await seen()
-      say(`of four nodes, three or more are known to keep it: ${Object.keys(replicas).length >= 3}`)
-      say(`alice read it ${readsOf(replicas, alice!.id)} time, bob ${readsOf(replicas, bob!.id)} times`)
+      print(`of four nodes, three or more are known to keep it: ${Object.keys(replicas).length >= 3}`)
+      print(`alice read it ${readsOf(replicas, alice!.id)} time, bob ${readsOf(replicas, bob!.id)} times`)
     },
     { tuning }
   )
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

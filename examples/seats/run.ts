@@ -4,9 +4,9 @@
 import { readFile } from 'node:fs/promises'
 import type { HalleyError, Value } from 'halley-dht'
 import { createTestNetwork } from 'halley-dht/testing'
-import type { Say } from '../local-network.ts'
+import type { Print } from '../local-network.ts'
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(new URL('./seats.aso.js', import.meta.url), 'utf8')
   await using network = await createTestNetwork({ nodes: 3 })
   const [here, there] = network.nodes
@@ -16,21 +16,21 @@ export async function tell(say: Say): Promise<void> {
       (result) => result.value,
       (error: HalleyError) => error.code
     )
-    say(`${name} puts ${JSON.stringify(value)}: ${answer}`)
+    print(`${name} puts ${JSON.stringify(value)}: ${answer}`)
   }
 
   await here!.ordered.put('show', { code, value: { count: 20 } })
   await ask('ann', { hold: 7 })
   await ask('ben', { book: 7 })
   await network.advance('5m')
-  say("five minutes pass, and ann's node is cut off from the other two")
+  print("five minutes pass, and ann's node is cut off from the other two")
   network.partition([here!])
   await ask('ann', { book: 7 })
   await ask('ben', { book: 7 })
   network.heal()
-  say('the network heals')
+  print('the network heals')
   await ask('ann', { cancel: 7 })
   await ask('ben', { cancel: 7 })
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 import { createSandbox, type Sandbox } from 'halley-dht/sandbox'
-import { splitAndMeet } from './split.ts'
+import { splitAndHeal } from './split.ts'
 
 const code = await readFile(new URL('./cart.aso.js', import.meta.url), 'utf8')
 let sandbox: Sandbox
@@ -23,7 +23,7 @@ async function run(type: 'update' | 'merge' | 'get', state: State, more: object 
 }
 
 test('concurrent adds on both sides of a split are never lost, with onMerge and without', async () => {
-  const { merged, siblings, united } = await splitAndMeet()
+  const { merged, siblings, united } = await splitAndHeal()
   // The removal on the other side never saw these scones, so they stay.
   assert.deepEqual(merged, [
     ['cake', 'scones', 'tea'],

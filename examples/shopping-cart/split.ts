@@ -20,7 +20,7 @@ export interface Seen {
 /** One copy is enough to read and to write, so that each node can work alone. */
 const ALONE = { n: 2, r: 1, w: 1 } as const
 
-export async function splitAndMeet(say: (line: string) => void = () => {}): Promise<Seen> {
+export async function splitAndHeal(print: (line: string) => void = () => {}): Promise<Seen> {
   const folder = await mkdtemp(join(tmpdir(), 'halley-cart-'))
   const running = new Set<HalleyNode>()
   const start = async (name: string, bootstrap: readonly string[] = []): Promise<HalleyNode> => {
@@ -41,22 +41,22 @@ export async function splitAndMeet(say: (line: string) => void = () => {}): Prom
       await node.put('plain', { value: [item] })
     }
     await there.put('cart', { value: { remove: 'scones' } })
-    say('two nodes that do not know of each other: one adds scones and tea, the other scones and cake,')
-    say('and the other takes its scones out again')
+    print('two nodes that do not know of each other: one adds scones and tea, the other scones and cake,')
+    print('and the other takes its scones out again')
 
     await there.stop()
     running.delete(there)
     const back = await start('there', here.addresses())
     await allCompared(here, back)
     const merged = [(await back.get('cart')).value, (await here.get('cart')).value]
-    say(`they meet; the cart merges itself: ${JSON.stringify(merged[0])}`)
+    print(`they meet; the cart merges itself: ${JSON.stringify(merged[0])}`)
 
     const { siblings = [], context } = await back.get('plain')
     const values = siblings.map(({ value }) => value as string[]).sort()
-    say(`the plain value has two versions: ${values.map((value) => JSON.stringify(value)).join(' and ')}`)
+    print(`the plain value has two versions: ${values.map((value) => JSON.stringify(value)).join(' and ')}`)
     await back.put('plain', { value: values.flat().sort(), context })
     const united = (await here.get('plain')).value
-    say(`the client unites them: ${JSON.stringify(united)}`)
+    print(`the client unites them: ${JSON.stringify(united)}`)
     return { merged, siblings: values, united }
   } finally {
     for (const node of running) await node.stop()
@@ -79,4 +79,4 @@ async function allCompared(...nodes: readonly HalleyNode[]): Promise<void> {
 const CHECKS = 150
 const CHECK_MS = 100
 
-if (import.meta.main) await splitAndMeet(console.log)
+if (import.meta.main) await splitAndHeal(console.log)

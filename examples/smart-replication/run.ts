@@ -2,11 +2,11 @@
 //
 //   node examples/smart-replication/run.ts
 import { readFile } from 'node:fs/promises'
-import { type Say, until, withNodes } from '../local-network.ts'
+import { type Print, until, withNodes } from '../local-network.ts'
 
 const SOURCE = new URL('./smart-replication.aso.js', import.meta.url)
 
-export async function tell(say: Say): Promise<void> {
+export async function runExample(print: Print): Promise<void> {
   const code = await readFile(SOURCE, 'utf8')
   await withNodes(
     7,
@@ -18,15 +18,15 @@ export async function tell(say: Say): Promise<void> {
         return replicas.filter(({ role }) => role === 'leased').map(({ node }) => node)
       }
       await until(async () => (await leased()).length === 1, 'the fourth copy')
-      say('three homes, and one node besides')
+      print('three homes, and one node besides')
       const [first] = await leased()
       const asking = nodes.find(({ id }) => id !== first)
       await nodes.find(({ id }) => id === first)!.stop()
       await until(async () => (await leased(asking)).some((node) => node !== first), 'another copy')
-      say('that one stops; another one has it')
+      print('that one stops; another one has it')
     },
     { tuning: { selectEveryMs: 1_000, operations: 1_000 } }
   )
 }
 
-if (import.meta.main) await tell(console.log)
+if (import.meta.main) await runExample(console.log)

@@ -7,7 +7,7 @@ import type { HalleyError, HalleyNode } from 'halley-dht'
 import type { Contact, User } from './location.aso.ts'
 import { type Message, parametersOf, readUri, type Uri, uriOf } from './message.ts'
 import { nameOf, type Party, partyOf } from './sockets.ts'
-import { type Asked, Transactions } from './transactions.ts'
+import { type ServerTransaction, Transactions } from './transactions.ts'
 import { NAME, type Users } from './users.ts'
 
 const PORT = 5060
@@ -64,7 +64,7 @@ export class Telephone {
     return this.#transactions.sockets.listening
   }
 
-  async #answer(asked: Asked): Promise<void> {
+  async #answer(asked: ServerTransaction): Promise<void> {
     const { request } = asked
     const answer = (status: number, reason: string) => this.#transactions.answer(request, status, reason)
     try {
@@ -81,7 +81,7 @@ export class Telephone {
     }
   }
 
-  async #handle(asked: Asked): Promise<void> {
+  async #handle(asked: ServerTransaction): Promise<void> {
     const { request } = asked
     const uri = readUri(request.uri)
     if (uri === undefined) throw new SipError(416, 'Unsupported URI Scheme')
@@ -100,7 +100,7 @@ export class Telephone {
     await this.#ring(asked, mark, await this.#targets(asked, uri))
   }
 
-  async #register({ request, from, respond }: Asked): Promise<void> {
+  async #register({ request, from, respond }: ServerTransaction): Promise<void> {
     const name = readUri(uriOf(request.get('To')))?.user
     if (name === undefined || !NAME.test(name)) throw new SipError(404, 'Not Found')
     const user = await this.#users.read(name)
@@ -144,7 +144,7 @@ export class Telephone {
   }
 
   /** Where a request goes. The targets of the first group ring first. */
-  async #targets({ request, from }: Asked, uri: Uri): Promise<Target[][]> {
+  async #targets({ request, from }: ServerTransaction, uri: Uri): Promise<Target[][]> {
     const routes = request.all('Route')
     let isFromHere = false
     for (let own = this.#own(routes[0]); own !== undefined; own = this.#own(routes[0])) {
@@ -204,7 +204,7 @@ export class Telephone {
   }
 
   /** Forks a request to all targets, and returns the best response to the caller. */
-  async #ring(asked: Asked, mark: string, groups: readonly Target[][]): Promise<void> {
+  async #ring(asked: ServerTransaction, mark: string, groups: readonly Target[][]): Promise<void> {
     const { request, respond } = asked
     const cancels: (() => void)[] = []
     let best: Message | undefined
@@ -240,7 +240,7 @@ export class Telephone {
     else if (best !== undefined) respond(best)
   }
 
-  #onward({ request, from }: Asked, { uri, party, route, isFlow }: Target): Message {
+  #onward({ request, from }: ServerTransaction, { uri, party, route, isFlow }: Target): Message {
     const message = request.copy()
     message.uri = uri
     message.set('Proxy-Authorization')

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 32_000
 const RINGING_MS = 180_000
 
 /** A request that came in. */
-export interface Asked {
+export interface ServerTransaction {
   readonly request: Message
   readonly from: Party
   readonly respond: (response: Message) => void
@@ -25,15 +25,15 @@ export interface Asked {
 
 export class Transactions {
   readonly sockets: Sockets
-  readonly #handle: (asked: Asked) => void
+  readonly #handle: (asked: ServerTransaction) => void
   /** Server transactions, by transaction key and method. */
-  readonly #asked = new Map<string, Asked & { last?: Message }>()
+  readonly #serverTransactions = new Map<string, ServerTransaction & { last?: Message }>()
   /** By the method and the branch in our `Via`: a CANCEL has the same branch. */
   readonly #sent = new Map<string, (response: Message) => void>()
   readonly #tag = randomBytes(6).toString('hex')
 
   /** @param handle called once for each request. An ACK has no response */
-  constructor(server: Server, stopping: AbortSignal, handle: (asked: Asked) => void) {
+  constructor(server: Server, stopping: AbortSignal, handle: (asked: ServerTransaction) => void) {
     this.#handle = handle
     this.sockets = new Sockets(server, stopping, (message, from) => {
       if (message.status === undefined) this.#receive(message, from)
@@ -50,20 +50,21 @@ export class Transactions {
     const [via = '', ...others] = request.all('Via')
     const call = [request.get('Call-ID'), Number.parseInt(request.get('CSeq'), 10)].join('\n')
     const key = (method: string, through = via) => [method, call, through].join('\n')
-    const again = this.#asked.get(key(request.method))
+    const again = this.#serverTransactions.get(key(request.method))
     if (again !== undefined) return again.last && again.respond(again.last)
 
     // Some phones use a different branch in the ACK of an error response.
-    const invited = this.#asked.get(key('INVITE')) ?? this.#asked.get(key('refused', ''))
+    const invited =
+      this.#serverTransactions.get(key('INVITE')) ?? this.#serverTransactions.get(key('refused', ''))
     const isRefused = (invited?.last?.status ?? 0) >= 300
-    if (request.method === 'ACK' && isRefused) return void this.#asked.delete(key('refused', ''))
+    if (request.method === 'ACK' && isRefused) return void this.#serverTransactions.delete(key('refused', ''))
 
     const port = /^\S+\s+(?:\[[^\]]*\]|[^\s:;]+):(\d+)/.exec(via)?.[1] ?? 5060
     const isAsked = parametersOf(via).has('rport')
     const back = from.protocol === 'TCP' || isAsked ? from : { ...from, port: Number(port) }
     const seen = isAsked ? via.replace(/;\s*rport(?=;|$)/i, `;rport=${from.port}`) : via
     request.set('Via', `${seen};received=${from.address}`, ...others)
-    const asked: Asked & { last?: Message } = {
+    const asked: ServerTransaction & { last?: Message } = {
       request,
       from,
       respond: (response) => {
@@ -71,16 +72,16 @@ export class Transactions {
         asked.last = response
         this.#send(response, back)
         if (!isFirst || response.status! < 200) return
-        forget(this.#asked, key(request.method))
+        forget(this.#serverTransactions, key(request.method))
         if (request.method !== 'INVITE' || response.status! < 300) return
-        this.#asked.set(key('refused', ''), asked)
-        forget(this.#asked, key('refused', ''))
-        const isOver = () => !this.#asked.has(key('refused', ''))
+        this.#serverTransactions.set(key('refused', ''), asked)
+        forget(this.#serverTransactions, key('refused', ''))
+        const isOver = () => !this.#serverTransactions.has(key('refused', ''))
         if (from.protocol === 'UDP') repeat(() => this.#send(response, back), isOver)
       }
     }
     if (request.method === 'ACK') return this.#handle(asked)
-    this.#asked.set(key(request.method), asked)
+    this.#serverTransactions.set(key(request.method), asked)
     if (request.method !== 'CANCEL') return this.#handle(asked)
     const [status, reason] = invited ? [200, 'OK'] : [481, 'Call/Transaction Does Not Exist']
     asked.respond(this.answer(request, status as number, reason as string))

@@ -52,7 +52,7 @@ const URL_START = /^https?:\/\//
 const ACTIONS = ['view', 'http', 'broadcast', 'copy']
 const MAX_ACTIONS = 3
 /** Unsupported features. ntfy gives the same errors where they are not configured. */
-const ABSENT = [
+const UNSUPPORTED = [
   [['x-email', 'x-e-mail', 'email', 'e-mail', 'mail', 'e'], 40001, 'e-mail notifications are not enabled'],
   [['x-call', 'call'], 40032, 'calling is disabled'],
   [['x-template', 'template', 'tpl'], 40044, 'templates are not enabled']
@@ -135,7 +135,7 @@ export class Parameters {
 
 /** The message that a request publishes. @param body its text, or the file that was uploaded */
 export function messageOf(parameters: Parameters, body: string | Attachment): Message {
-  for (const [names, code, why] of ABSENT)
+  for (const [names, code, why] of UNSUPPORTED)
     if (parameters.get(...names) !== '') throw new NtfyError(400, code, why)
   const priority = parameters.get('x-priority', 'priority', 'prio', 'p')
   const attached = parameters.get(...ATTACH)

@@ -28,7 +28,7 @@ const FILE = /^\/file\/([-_A-Za-z0-9]+\.\d{1,8}\.\d)(?:\.[A-Za-z0-9]{1,16})?$/
 const ID = /^[0-9a-z]{16}$/
 /** Message ids from a real ntfy server. ntfy sends all messages to a client that names an unknown id. */
 const FOREIGN_ID = /^[-_A-Za-z0-9]{12}$/
-const TOPICS_AT_ONCE = 100
+const MAX_TOPICS = 100
 /** The longest message, in bytes. */
 const LARGEST = 4_096
 /** The largest attached file, in bytes, and how long it is kept. */
@@ -47,16 +47,19 @@ interface Event {
   readonly topic: string
   readonly expires?: number
 }
-type Told = Event & Partial<Message>
+type StreamEvent = Event & Partial<Message>
 
 /** How each kind of stream writes an event. `latest`: the id that a browser sends when it reconnects. */
-const FORMATS: Record<string, readonly [type: string, write: (told: Told, latest: string) => string]> = {
-  json: ['application/x-ndjson', (told) => `${JSON.stringify(told)}\n`],
+const FORMATS: Record<
+  string,
+  readonly [type: string, write: (event: StreamEvent, latest: string) => string]
+> = {
+  json: ['application/x-ndjson', (event) => `${JSON.stringify(event)}\n`],
   raw: ['text/plain', ({ message = '' }) => `${message.replaceAll('\n', ' ')}\n`],
   sse: [
     'text/event-stream',
-    (told, latest) =>
-      `${told.event === 'message' ? '' : `event: ${told.event}\n`}id: ${latest}\ndata: ${JSON.stringify(told)}\n\n`
+    (event, latest) =>
+      `${event.event === 'message' ? '' : `event: ${event.event}\n`}id: ${latest}\ndata: ${JSON.stringify(event)}\n\n`
   ]
 }
 
@@ -72,16 +75,16 @@ export class Ntfy {
     this.#stopping = stopping
   }
 
-  /** Answers a request. Never rejects. @param trouble why the node is not ready, if it is not */
+  /** Answers a request. Never rejects. @param startupProblems why the node is not ready, if it is not */
   async answer(
     request: IncomingMessage,
     response: ServerResponse,
-    trouble: Promise<readonly string[]>,
+    startupProblems: Promise<readonly string[]>,
     head?: Buffer
   ): Promise<void> {
     try {
       response.setHeader('access-control-allow-origin', '*')
-      const notReady = await trouble
+      const notReady = await startupProblems
       // The socket has already closed, so no close event would end the request.
       if (request.socket.destroyed) return
       if (notReady.length > 0) throw new NtfyError(503, 50301, notReady.join('; '))
@@ -98,14 +101,19 @@ export class Ntfy {
   }
 
   /** Answers a request for a WebSocket. */
-  async upgrade(request: IncomingMessage, socket: Duplex, head: Buffer, trouble: Promise<readonly string[]>) {
+  async upgrade(
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    startupProblems: Promise<readonly string[]>
+  ) {
     // Used to send an HTTP error if this path has no WebSocket.
     const response = new ServerResponse(request)
     response.shouldKeepAlive = false
     response.assignSocket(request.socket)
     response.on('finish', () => socket.end())
     socket.on('error', () => socket.destroy())
-    await this.answer(request, response, trouble, head)
+    await this.answer(request, response, startupProblems, head)
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse, head?: Buffer): Promise<void> {
@@ -134,7 +142,7 @@ export class Ntfy {
     if (path !== '/' && names === '') throw new NtfyError(404, 40401, 'page not found')
     if (isOne && action !== undefined && method === (read === undefined ? 'DELETE' : 'PUT')) {
       const event = read === undefined ? 'message_delete' : 'message_clear'
-      return this.#tellAll(response, names, { event, sequence_id: action })
+      return this.#publishNow(response, names, { event, sequence_id: action })
     }
     if (isPublished && isOne && read === undefined) {
       const body = await this.#receive(request, parameters)
@@ -148,8 +156,7 @@ export class Ntfy {
     if (isOne && /^(publish|send|trigger)$/.test(action))
       return this.#publish(response, names, parameters, '')
     if (action === 'auth') return send(response, { success: true })
-    if (topics.length > TOPICS_AT_ONCE)
-      throw new NtfyError(400, 40009, `at most ${TOPICS_AT_ONCE} topics at once`)
+    if (topics.length > MAX_TOPICS) throw new NtfyError(400, 40009, `at most ${MAX_TOPICS} topics at once`)
     if (action === 'ws') return this.#socket(request, response, topics, parameters, head)
     const [type, write] = FORMATS[action] ?? []
     if (write === undefined) throw new NtfyError(404, 40401, 'page not found')
@@ -157,8 +164,8 @@ export class Ntfy {
     response.setHeader('cache-control', 'no-cache')
     const gone = new AbortController()
     response.on('close', () => gone.abort())
-    await this.#tell(topics, parameters, gone.signal, async (told, latest) => {
-      if (!response.write(write(told, latest))) await once(response, 'drain', { signal: gone.signal })
+    await this.#stream(topics, parameters, gone.signal, async (event, latest) => {
+      if (!response.write(write(event, latest))) await once(response, 'drain', { signal: gone.signal })
     })
     response.end()
   }
@@ -174,18 +181,18 @@ export class Ntfy {
     const message = { ...messageOf(parameters, body), ...(name === undefined ? {} : { sequence_id: name }) }
     const at = timeFor(parameters, Date.now())
     const { sequence_id } = message
-    if (at === undefined) return this.#tellAll(response, topic, message)
+    if (at === undefined) return this.#publishNow(response, topic, message)
     const text = textOf(message)
     const id = await this.#topics.publishLater(topic, text, at, sequence_id)
-    send(response, toldOf(topic, { id, text }))
+    send(response, toEvent(topic, { id, text }))
   }
 
   /** Publishes at once, and cancels scheduled messages with the same name. */
-  async #tellAll(response: ServerResponse, topic: string, message: Partial<Message>): Promise<void> {
+  async #publishNow(response: ServerResponse, topic: string, message: Partial<Message>): Promise<void> {
     const text = textOf(message)
     if (message.sequence_id !== undefined) await this.#topics.cancel(topic, message.sequence_id)
     const id = await this.#topics.publish(topic, text)
-    send(response, toldOf(topic, { id, text }))
+    send(response, toEvent(topic, { id, text }))
   }
 
   /** Reads the body as a message text, or as a file if it is long, binary or named. */
@@ -216,7 +223,7 @@ export class Ntfy {
   }
 
   async #sendFile(response: ServerResponse, upload: string): Promise<void> {
-    if (!(await this.#files.isThere(upload))) throw new NtfyError(404, 40401, 'page not found')
+    if (!(await this.#files.exists(upload))) throw new NtfyError(404, 40401, 'page not found')
     const body = await this.#files.stream(upload, 0, sizeOf(upload))
     response.writeHead(200, { 'content-type': 'application/octet-stream', 'content-length': sizeOf(upload) })
     await pipeline(body, response)
@@ -240,8 +247,8 @@ export class Ntfy {
     socket.on('close', () => gone.abort())
     socket.on('error', () => socket.terminate())
     try {
-      await this.#tell(topics, parameters, gone.signal, async (told) => {
-        await new Promise<void>((resolve) => socket.send(JSON.stringify(told), () => resolve()))
+      await this.#stream(topics, parameters, gone.signal, async (event) => {
+        await new Promise<void>((resolve) => socket.send(JSON.stringify(event), () => resolve()))
       })
       socket.close(1000)
     } catch (error) {
@@ -250,11 +257,11 @@ export class Ntfy {
   }
 
   /** Sends a subscriber the messages that it has missed, and then new ones until it disconnects. */
-  async #tell(
+  async #stream(
     topics: readonly string[],
     parameters: Parameters,
     gone: AbortSignal,
-    write: (told: Told, latest: string) => Promise<void>
+    write: (event: StreamEvent, latest: string) => Promise<void>
   ): Promise<void> {
     const ended = new AbortController()
     const end = () => ended.abort()
@@ -267,22 +274,22 @@ export class Ntfy {
       latest: new Set<string>()
     }))
     const position = () => readers.flatMap(({ latest }) => [...latest]).join(',') || idAt(Date.now())
-    const say = async (topic: string, entry: Entry, isMissed = false) => {
-      const told = toldOf(topic, entry)
-      const isOver = isMissed && told.expires === undefined
-      if (!isOver && passes(told)) await write(told, position())
+    const sendEntry = async (topic: string, entry: Entry, isMissed = false) => {
+      const event = toEvent(topic, entry)
+      const isOver = isMissed && event.expires === undefined
+      if (!isOver && passes(event)) await write(event, position())
     }
-    const tell = async ({ topic, latest }: (typeof readers)[number], entry: Entry, isMissed = false) => {
+    const deliver = async ({ topic, latest }: (typeof readers)[number], entry: Entry, isMissed = false) => {
       for (const id of entry.after) latest.delete(id)
       latest.add(entry.id)
-      await say(topic, entry, isMissed)
+      await sendEntry(topic, entry, isMissed)
     }
-    const tellAll = (event: 'open' | 'keepalive') => {
+    const sendNotice = (event: 'open' | 'keepalive') => {
       const now = Date.now()
-      const told = { id: idAt(now), time: Math.floor(now / 1_000), event, topic: topics.join(',') }
-      return write(told, position())
+      const notice = { id: idAt(now), time: Math.floor(now / 1_000), event, topic: topics.join(',') }
+      return write(notice, position())
     }
-    const keepalive = setInterval(() => tellAll('keepalive').catch(end), KEEPALIVE_MS)
+    const keepalive = setInterval(() => sendNotice('keepalive').catch(end), KEEPALIVE_MS)
     try {
       const missed = await Promise.all(
         readers.map(async (reader) => {
@@ -292,17 +299,18 @@ export class Ntfy {
         })
       )
       // The subscriber gets everything that is published after this event.
-      if (!parameters.isYes('x-poll', 'poll', 'po')) await tellAll('open')
+      if (!parameters.isYes('x-poll', 'poll', 'po')) await sendNotice('open')
       const oldest = Date.now() - KEPT_MS
       for (const [reader, entry] of missed.flat().sort(([, a], [, b]) => (a.id < b.id ? -1 : 1)))
-        if (timeOf(entry.id) > oldest) await tell(reader, entry, true)
+        if (timeOf(entry.id) > oldest) await deliver(reader, entry, true)
       if (parameters.isYes('x-scheduled', 'scheduled', 'sched'))
         for (const topic of topics)
-          for (const entry of await this.#topics.later(topic)) await say(topic, entry)
+          for (const entry of await this.#topics.later(topic)) await sendEntry(topic, entry)
       if (parameters.isYes('x-poll', 'poll', 'po')) return
       await Promise.all(
         readers.map(async (reader) => {
-          for await (const { entries } of reader.news) for (const entry of entries) await tell(reader, entry)
+          for await (const { entries } of reader.news)
+            for (const entry of entries) await deliver(reader, entry)
         })
       )
     } catch (error) {
@@ -315,7 +323,7 @@ export class Ntfy {
   }
 }
 
-function toldOf(topic: string, { id, text }: Pick<Entry, 'id' | 'text'>): Event & Message {
+function toEvent(topic: string, { id, text }: Pick<Entry, 'id' | 'text'>): Event & Message {
   const [time, expires] = [timeOf(id), timeOf(id) + KEPT_MS].map((ms) => Math.floor(ms / 1_000)) as [
     number,
     number

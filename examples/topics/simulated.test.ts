@@ -116,7 +116,7 @@ test('when a full topic cannot be emptied, only the messages for which it has no
   assert.deepEqual(failed, ['10', '11', '12'])
 })
 
-test('after a split, each side is told the messages of the other one, once', async (t) => {
+test('after a split, each side receives the other’s messages, once', async (t) => {
   await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   const topics = topicsOf(network)
   const [here, there] = [topics[0]!, topics[5]!]

@@ -12,8 +12,8 @@ const SPLIT_MS = 3_600_000
 /** The number of delivered ids that a reader remembers, to suppress duplicates. */
 const REMEMBERED = 5_000
 /** The maximum number of messages, and characters, in one batch. A topic accepts no more at a time. */
-const AT_ONCE = 20
-const CHARACTERS_AT_ONCE = 12_000
+const BATCH_MESSAGES = 20
+const BATCH_CHARACTERS = 12_000
 /** The size of the cache of shelves and texts of scheduled messages, which readers share. */
 const VALUES = 100
 /** Messages that may wait to be published in one topic. */
@@ -98,9 +98,9 @@ export class Topics {
   async #publishAll(key: string, waiting: Waiting[]): Promise<void> {
     while (waiting.length > 0) {
       let characters = 0
-      const some = waiting.slice(0, AT_ONCE).filter(({ text }, at) => {
+      const some = waiting.slice(0, BATCH_MESSAGES).filter(({ text }, at) => {
         characters += text.length
-        return at === 0 || characters <= CHARACTERS_AT_ONCE
+        return at === 0 || characters <= BATCH_CHARACTERS
       })
       const messages = some.map(({ drawn, text }) => ({ drawn, text }))
       try {
@@ -150,14 +150,14 @@ export class Topics {
       const older = await this.#shelved(keys, shelves, isFirst ? startOf(since) : 0)
       const entries = inOrder([...older, ...states.flatMap((state) => state.entries)])
       const missed = isFirst ? missedOf(entries, since) : entries
-      const news = missed.filter(({ id }) => !had.has(drawnOf(id)))
+      const news = missed.filter(({ id }) => !had.has(suffixOf(id)))
       if (isFirst || news.length > 0)
         yield {
           entries: await this.#withTexts(topic, news),
           latest: isFirst ? latestOf(entries, new Set(missed)) : []
         }
       isFirst = false
-      for (const { id } of entries) had.add(drawnOf(id))
+      for (const { id } of entries) had.add(suffixOf(id))
       for (const drawn of had) {
         if (had.size <= REMEMBERED) break
         had.delete(drawn)
@@ -183,7 +183,7 @@ export class Topics {
   /** Loads the texts of messages that were scheduled. */
   #withTexts(topic: string, entries: readonly Entry[]): Promise<Entry[]> {
     const textOf = ({ id, text }: Entry) =>
-      text === '' ? this.#value(laterKey(topic, drawnOf(id)), '{}') : text
+      text === '' ? this.#value(laterKey(topic, suffixOf(id)), '{}') : text
     return Promise.all(entries.map(async (entry) => ({ ...entry, text: await textOf(entry) })))
   }
 
@@ -214,7 +214,7 @@ function idOf(time: number, drawn: string): string {
 }
 
 /** The publisher's random suffix. A message that a retry published twice has two ids with the same suffix. */
-function drawnOf(id: string): string {
+function suffixOf(id: string): string {
   return id.slice(8)
 }
 
@@ -252,8 +252,8 @@ function missedOf(entries: readonly Entry[], since: Since): readonly Entry[] {
   }
   for (const { id, after } of entries.toReversed())
     if (has.has(id)) for (const before of after) has.add(before)
-  const drawn = new Set(Array.from(has, drawnOf))
-  return entries.filter(({ id }) => !drawn.has(drawnOf(id)))
+  const drawn = new Set(Array.from(has, suffixOf))
+  return entries.filter(({ id }) => !drawn.has(suffixOf(id)))
 }
 
 /** Ids of the entries that the reader has, without those that another one of them names. */

@@ -18,11 +18,11 @@ const KB_PER_ROUND_TRIP = 56
 /** A peer that has not finished by then counts as never finishing. */
 const LONGEST_S = 600
 
-interface Way {
+interface Connection {
   readonly from: number
   readonly to: number
   /** Largest number of KB per step, by the round-trip time. */
-  readonly most: number
+  readonly maxKb: number
   /** The piece that is being sent; -1 if none. */
   piece: number
   sentKb: number
@@ -50,42 +50,43 @@ export function downloadTimes(
   const doneAt = world.peers.map(() => Number.POSITIVE_INFINITY)
   const waysFrom = connect(world, offers, seed)
 
-  const choose = (way: Way): void => {
-    if (way.emptyAt === left[way.from]) return
+  const choose = (connection: Connection): void => {
+    if (connection.emptyAt === left[connection.from]) return
     const first = prng.below(PIECES)
     for (let at = 0; at < PIECES; at++) {
       const piece = (first + at) % PIECES
-      if (has[way.from]![piece] === 0 || expected[way.to]![piece] === 1) continue
-      way.piece = piece
-      expected[way.to]![piece] = 1
+      if (has[connection.from]![piece] === 0 || expected[connection.to]![piece] === 1) continue
+      connection.piece = piece
+      expected[connection.to]![piece] = 1
       return
     }
-    way.emptyAt = left[way.from]!
+    connection.emptyAt = left[connection.from]!
   }
-  const end = (way: Way, seconds: number): void => {
-    has[way.to]![way.piece] = 1
-    way.piece = -1
-    left[way.to]!--
-    if (left[way.to] === 0) doneAt[way.to] = seconds
+  const end = (connection: Connection, seconds: number): void => {
+    has[connection.to]![connection.piece] = 1
+    connection.piece = -1
+    left[connection.to]!--
+    if (left[connection.to] === 0) doneAt[connection.to] = seconds
   }
 
   let open = count - seeds.size
   for (let step = 1; open > 0 && step * STEP_S < LONGEST_S; step++) {
-    for (const ways of waysFrom) {
-      for (const way of ways) if (way.piece < 0 && left[way.to]! > 0) choose(way)
+    for (const connections of waysFrom) {
+      for (const connection of connections)
+        if (connection.piece < 0 && left[connection.to]! > 0) choose(connection)
       // The slowest connections come first, so that the others can share what they leave.
-      const sending = ways.filter(({ piece }) => piece >= 0)
+      const sending = connections.filter(({ piece }) => piece >= 0)
       let lineKb = ((lineMbits * 1_000) / 8) * STEP_S
-      for (const [at, way] of sending.entries()) {
-        const sentKb = Math.min(way.most, lineKb / (sending.length - at))
+      for (const [at, connection] of sending.entries()) {
+        const sentKb = Math.min(connection.maxKb, lineKb / (sending.length - at))
         lineKb -= sentKb
-        way.sentKb += sentKb
-        for (; way.piece >= 0 && way.sentKb >= PIECE_KB; choose(way)) {
-          way.sentKb -= PIECE_KB
-          end(way, step * STEP_S)
-          if (left[way.to] === 0) open--
+        connection.sentKb += sentKb
+        for (; connection.piece >= 0 && connection.sentKb >= PIECE_KB; choose(connection)) {
+          connection.sentKb -= PIECE_KB
+          end(connection, step * STEP_S)
+          if (left[connection.to] === 0) open--
         }
-        if (way.piece < 0) way.sentKb = 0
+        if (connection.piece < 0) connection.sentKb = 0
       }
     }
   }
@@ -93,7 +94,7 @@ export function downloadTimes(
 }
 
 /** The connections on which each peer can send, slowest first. */
-function connect(world: World, offers: readonly (readonly number[])[], seed: string): Way[][] {
+function connect(world: World, offers: readonly (readonly number[])[], seed: string): Connection[][] {
   const prng = createPrng(`${seed}/connections`)
   const partners = world.peers.map(() => new Set<number>())
   for (const [peer, offered] of offers.entries())
@@ -103,10 +104,10 @@ function connect(world: World, offers: readonly (readonly number[])[], seed: str
     }
   return partners.map((others, from) =>
     [...others]
-      .map((to): Way => {
-        const most = (KB_PER_ROUND_TRIP * STEP_S * 1_000) / world.between(from, to)
-        return { from, to, most, piece: -1, sentKb: 0, emptyAt: -1 }
+      .map((to): Connection => {
+        const maxKb = (KB_PER_ROUND_TRIP * STEP_S * 1_000) / world.between(from, to)
+        return { from, to, maxKb, piece: -1, sentKb: 0, emptyAt: -1 }
       })
-      .sort((a, b) => a.most - b.most)
+      .sort((a, b) => a.maxKb - b.maxKb)
   )
 }

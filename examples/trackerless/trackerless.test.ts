@@ -3,17 +3,17 @@ import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'
 import { test } from 'node:test'
 import { checkReadme } from '../check-readme.ts'
-import type { Say } from '../local-network.ts'
+import type { Print } from '../local-network.ts'
 import { downloadTimes } from './download.ts'
-import { tell } from './run.ts'
+import { runExample } from './run.ts'
 import { Swarm } from './swarm.ts'
 import { byOracle, drawn } from './trackers.ts'
 import { createWorld } from './world.ts'
 
 test('trackerless: the script prints what the README shows, and draws its picture', async () => {
   let picture = ''
-  const tellAll = async (say: Say) => {
-    picture = await tell(say)
+  const tellAll = async (print: Print) => {
+    picture = await runExample(print)
   }
   // The search ends when the last of 400 peers is sampled, so the number of queries has a long tail. The script itself caps it.
   await checkReadme(import.meta.url, tellAll, { questions: Number.POSITIVE_INFINITY, gateways: 0.25 })

@@ -19,7 +19,7 @@ const ORIGIN_MS = LEASE_MS - 5_000
 const HOP_BY_HOP = /^(?:connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade)$/
 
 /** The header in which a copy keeps the origin's unmodified `cache-control`. */
-const SAID = 'x-halley-cache-control'
+const ORIGIN_CACHE_CONTROL = 'x-halley-cache-control'
 /** Matches directives by which the origin explicitly allows caching. */
 const EXPLICIT = /\b(?:public|max-age|s-maxage)\b/i
 
@@ -136,21 +136,21 @@ export class WebCache {
 
   async #fetchInTurn(site: Site, key: string, asked: Asked, copy?: Copy): Promise<Fetched | undefined> {
     // If the network fails, each proxy fetches from the origin itself.
-    const trouble = (error: Error) => void console.error(`${site.name}${asked.url}: ${error.message}`)
-    const release = await this.#pages.lease(key).catch(trouble)
+    const logError = (error: Error) => void console.error(`${site.name}${asked.url}: ${error.message}`)
+    const release = await this.#pages.lease(key).catch(logError)
     let stored: Promise<unknown> = Promise.resolve()
     try {
       // An earlier holder of the lease may have stored the page.
-      const known = await this.#pages.read(site.name, asked.url, key).catch(trouble)
+      const known = await this.#pages.read(site.name, asked.url, key).catch(logError)
       if (known?.copy !== undefined && known.copy.policy.evaluateRequest(asked).revalidation === undefined)
         return { copy: known.copy, isShared: true }
       if (known?.isPrivate) return undefined
       const fetched = await this.#ask(site, asked, copy)
-      stored = this.#pages.store(key, fetched?.isShared ? fetched.copy : undefined).catch(trouble)
+      stored = this.#pages.store(key, fetched?.isShared ? fetched.copy : undefined).catch(logError)
       return fetched
     } finally {
       // The client does not wait until the page is stored for the others.
-      stored.then(release).catch(trouble)
+      stored.then(release).catch(logError)
     }
   }
 
@@ -222,7 +222,7 @@ function lenient(headers: Headers): Headers {
   const kept = said.replaceAll(/\bmust-revalidate\b\s*,?/gi, '')
   return {
     ...headers,
-    [SAID]: said,
+    [ORIGIN_CACHE_CONTROL]: said,
     'cache-control': isStrict ? kept : [kept, STALE].filter(Boolean).join(', ')
   }
 }
@@ -233,7 +233,11 @@ function send(
   { policy, status, body }: Copy,
   how: string
 ): void {
-  const { [SAID]: said, 'cache-control': control, ...headers } = policy.responseHeaders() as Headers
+  const {
+    [ORIGIN_CACHE_CONTROL]: said,
+    'cache-control': control,
+    ...headers
+  } = policy.responseHeaders() as Headers
   const shown = said ?? control
   if (shown) headers['cache-control'] = shown
   headers['cache-status'] = `halley; ${how}`

@@ -68,7 +68,7 @@ describe('attempts: what is short', () => {
       await sandbox.close()
     })
 
-  it('is told coordinates as a worker tells them, and refused what is none', async () => {
+  it('gets coordinates as in a worker, and invalid ones are refused', async () => {
     const place = { vector: [1, 2.5], height: 0.5, error: 0.1 }
     const code = object('onGet (caller)', 'return [caller.coordinates, comet.coordinates() ?? null]')
     const at = (caller: object, own?: object) =>

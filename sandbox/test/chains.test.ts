@@ -108,7 +108,7 @@ test('a call that failed rejects its promise with an Error', async () => {
   assert.equal(outcome.error.thrown, 'NOT_FOUND')
 })
 
-test('the code of what was thrown is told, whatever the object made it of', async () => {
+test('the code of a thrown value is reported, however the object built it', async () => {
   const thrown = async (code: string) => {
     const outcome = await begin(`throw Object.defineProperty(new Error("m"), "code", ${code})`)
     assert.ok(!outcome.ok && outcome.error.code === 'HANDLER_THREW', comparable(outcome))

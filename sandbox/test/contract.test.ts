@@ -255,7 +255,7 @@ test('handlers may be async', async () => {
   assert.ok(!pending.ok && pending.error.code === 'PROMISE_PENDING')
 })
 
-test('errors tell the handler and the place', async () => {
+test('errors name the handler and the position', async () => {
   const thrown = await failure({
     code: 'export default {\n  onGet () {\n    null.x\n  }\n}',
     event: event('get')
@@ -284,7 +284,7 @@ test('errors and stacks show the name that the caller has for the code', async (
   assert.match(invalid.stack!, /tracker\.aso\.js:1/)
 })
 
-test('invalid code is told with its place', async () => {
+test('invalid code is reported with its position', async () => {
   const at = await failure({ code: 'export default {\n  onGet () { for ;; }\n}', event: event('load') })
   assert.deepEqual([at.code, at.line, at.column], ['CODE_INVALID', 2, 18])
   for (const [code, message] of [

@@ -134,7 +134,7 @@ test('their copies are not held against the memory of the object', async () => {
   assert.ok(outcome.usage.memory < 98_000, `${outcome.usage.memory}`)
 })
 
-test('codes tell what else a call was refused for', async () => {
+test('error codes show the other reasons for refusing a call', async () => {
   const flood = 'for (;;) try { comet.deleteSelf() } catch (error) { return error.code }'
   assert.equal(await ask(flood), 'ACTIONS_EXCEEDED')
   const code = object('onMerge ()', 'try { comet.getNodeID() } catch ({ code }) { return { code } }')

@@ -65,7 +65,7 @@ for (const [subject, names] of Object.entries(SUBJECTS)) {
   })
 }
 
-test('the printer tells alike values apart', () => {
+test('the printer tells similar values apart', () => {
   const print = runInThisContext(PRINTER) as (value: unknown) => string
   const values = [
     0,

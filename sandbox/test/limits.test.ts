@@ -158,7 +158,7 @@ test('a state of 100 KB of the smallest values fits', async () => {
   assert.ok(outcome.ok, outcome.ok ? '' : outcome.error.message)
 })
 
-test('a load that fails tells what it took, the same whoever loaded before', async () => {
+test('a failed load reports the same usage, whatever was loaded before', async () => {
   const code = `const table = ${JSON.stringify(Array.from({ length: 500 }, (_, at) => at))}; export default { onGet () { return table.length } }`
   for (const limits of [{ loadSteps: 30_000 }, { loadMemoryBytes: 10_000 }, { loadInstructions: 3 }]) {
     const ask = (on: Sandbox) => on.invoke({ code, event: event('get'), limits })

@@ -32,7 +32,7 @@ test('coordinates are the node’s and the caller’s, fresh for each event, and
   assert.equal(!merge.ok && merge.error.thrown, 'IMPURE')
 })
 
-test('coordinates are told under whatever name and in whatever way the handler reads them', async () => {
+test('coordinates are available under whatever name and in whatever way the handler reads them', async () => {
   for (const read of [
     'caller["coordi" + "nates"]',
     'Reflect.get(caller, "coordinates")',
@@ -50,7 +50,7 @@ test('coordinates are told under whatever name and in whatever way the handler r
   assert.deepEqual(updated.ok && updated.state, { at: THERE })
 })
 
-test('coordinates are told after a wait, too', async () => {
+test('coordinates are available after a wait, too', async () => {
   const waits = await get(sandbox, 'return comet.get("k").then(() => caller.coordinates)', LOCATED)
   assert.ok(waits.ok && waits.chain !== undefined)
   // Other invocations use the memory of the first one's request again.

@@ -156,7 +156,7 @@ test('jobs keep their limits, however many sets there are, around the ring and b
   }
 })
 
-test('replies arrive as they were sent, and names of handlers are told once', (context) => {
+test('replies arrive as they were sent, and names of handlers are sent once', (context) => {
   const { here, there } = ring(context)
   const sender = new ReplySender(there)
   const receiver = new ReplyReceiver(here)

@@ -84,7 +84,7 @@ for (const [place, sandbox] of Object.entries(places)) {
         assert.equal(await isRepeatable(sandbox, invocation(body, {}, head)), true)
       })
 
-    it('comes to the same at any other time and with any other seed', async () => {
+    it('gives the same result at any other time and with any other seed', async () => {
       for (const [body, head] of Object.values(REPEATABLE)) {
         const asked = invocation(body, { state: { value: [1, 'x'] }, local: { gets: 7 } }, head)
         const later = { ...asked, event: event('get', { time: TIME + 86_400_001, seed: 'another' }) }

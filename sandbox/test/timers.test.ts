@@ -60,7 +60,7 @@ test('onMerge sets no timers', async () => {
   assert.match(outcome.error.message, /not available in onMerge/)
 })
 
-test('onTimer is told of its tick', async () => {
+test('onTimer receives its tick', async () => {
   const code = object('ticks: [], onTimer (timer)', 'this.ticks.push(timer)')
   const timer = { name: 'tick', due: 5, missed: 2, on: 'primary' }
   const outcome = await sandbox.invoke({ code, event: event('timer', { timer }), state: { ticks: [] } })

@@ -73,7 +73,7 @@ test('what the interpreter writes for an untouched state is what the encoder wro
   )
 })
 
-test('an outline tells where items lie, and what is the same', () => {
+test('an outline shows where items are, and which are equal', () => {
   const message = (...values: Value[]) =>
     encodeParts(values.map((value) => ({ name: 'it', value, maxBytes: 1000 }))).bytes
   const first = { a: 1, b: { c: 'x' } }

@@ -106,7 +106,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
     )
   })
 
-  it('accepting code begins its timers again and leaves local as it is: the object’s life continues', async () => {
+  it('accepting code restarts its timers and leaves local as it is: the incarnation continues', async () => {
     const key = await deploy(
       here,
       `onPut () { local.kept = 1; comet.setTimer('old', { every: '1h' }) },
@@ -177,7 +177,7 @@ describe('Comet, ASO Extension API: onUpdate(incoming, caller): the old object d
 })
 
 describe('Comet, ASO Extension API: onGet(caller), with the argument of a parameterised get', () => {
-  it('runs once for each get, at the coordinator, and is told who asks and what for', async () => {
+  it('runs once for each get, at the coordinator, and receives the caller and the payload', async () => {
     const key = await deploy(
       here,
       'onGet (caller) { local.runs = (local.runs ?? 0) + 1; return [caller, comet.getNodeID(), local.runs] }'
@@ -232,7 +232,7 @@ describe('Comet, ASO Extension API: onGet(caller), with the argument of a parame
 })
 
 describe('Halley: onDelete(caller), which Comet lacks', () => {
-  it('runs for each version that the delete is about, and is told who asks and with what', async () => {
+  it('runs for each version that the delete is about, and receives the caller and the payload', async () => {
     const key = await deploy(
       here,
       'onDelete ({ id, payload }) { return payload === "please" && id === "n1" }'

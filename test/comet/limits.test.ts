@@ -198,7 +198,7 @@ describe('Comet, Remote Restriction: an object can only communicate with objects
 })
 
 describe('Comet, Remote Restriction: the rate of messages is limited, to 20 operations in ten minutes', () => {
-  it('the bucket runs dry, tells so, and fills again with time', async () => {
+  it('the bucket runs dry, reports that, and fills again with time', async () => {
     const body = `async onGet () {
       const homes = (await comet.lookup()).map(({ id }) => id).filter((id) => id !== comet.getNodeID()).slice(0, 4)
       try { await comet.get(comet.getASOKey(), homes); return 'asked' } catch ({ code }) { return code }

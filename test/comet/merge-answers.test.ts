@@ -32,7 +32,7 @@ describe('onMerge answers', () => {
     assert.deepEqual(await merged('return Promise.resolve(siblings[0].state)'), { s: 'b' })
   })
 
-  it('the version that was written last is told by writtenAt, not by its place', async () => {
+  it('the version that was written last is identified by writtenAt, not by its position', async () => {
     assert.deepEqual(
       await merged('return siblings.reduce((a, b) => (b.writtenAt >= a.writtenAt ? b : a)).state'),
       { s: 'b' }

@@ -109,7 +109,7 @@ describe('Comet, Solution: functions that an application defines', () => {
 })
 
 describe('Comet, Application: distributed tracker', () => {
-  it('peers put addresses and coordinates; a get computes the peers that are closest to who asks', async () => {
+  it('peers put addresses and coordinates; a get computes the peers that are closest to the caller', async () => {
     await using network = await createTestNetwork({ nodes: 5 })
     const [here, there] = two(network)
     await here.put('torrent', {

@@ -161,7 +161,7 @@ describe('Comet, ASO Extension API, onGet: the object decides what a reader is t
     assert.deepEqual(values(cluster.get('C', 'k')), ['for C'])
   })
 
-  it('the reply may be made of the question', () => {
+  it('the reply may be computed from the payload', () => {
     const cluster = active({
       get: ({ payload }, state) => ({
         decision: 'keep',

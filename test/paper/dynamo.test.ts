@@ -114,7 +114,7 @@ describe('Dynamo 4.4: versions are tracked by vectors; what follows replaces, wh
     assert.ok(recordOverflow({ context: vector, siblings: [] }) !== undefined)
   })
 
-  it('the bananas: a put, a crash of its coordinator, two puts that did not see it; the conflict is told and kept', () => {
+  it('the bananas: a put, a crash of its coordinator, two puts that did not see it; the conflict is reported and kept', () => {
     const cluster = new Cluster('ABC', { quorum: { n: 3, r: 1, w: 1 } })
     for (const peer of 'BC') cluster.cut('A', peer)
     cluster.put('A', 'k', [1])
@@ -272,7 +272,7 @@ describe('Dynamo 4.8.1: membership changes are explicit, and spread by gossip', 
     for (const list of lists) assert.deepEqual(list, lists[0])
   })
 
-  it('an outage is no departure: who is down keeps its place, and a restart is no join', () => {
+  it('an outage is no departure: a node that is down keeps its place, and a restart is no join', () => {
     const town = townOf(['A', 'B', 'C'], ['A'])
     town.pass(10_000)
     const before = town.core('A').digest
@@ -285,7 +285,7 @@ describe('Dynamo 4.8.1: membership changes are explicit, and spread by gossip', 
 })
 
 describe('Dynamo 4.8.2: seeds keep the ring from falling into parts that do not know of each other', () => {
-  it('two nodes that were told to join apart learn of each other through the seeds', () => {
+  it('two nodes that were told to join separately learn of each other through the seeds', () => {
     const town = new Town()
     town.part(['A', 'S'], ['B', 'T'])
     for (const id of ['A', 'S', 'B', 'T']) town.start(id, { seeds: ['S', 'T'] })

@@ -101,7 +101,7 @@ function requests(
   { objects, gets, fresh, popularity = 'uniform', seed }: Load
 ): () => Promise<void> {
   const prng = createPrng(seed)
-  const draw = drawing(popularity, objects.count, prng.fork('keys'))
+  const draw = keySampler(popularity, objects.count, prng.fork('keys'))
   let made = 0
   return async () => {
     const isPut = !prng.chance(gets)
@@ -126,7 +126,7 @@ const SKEW = 0.99
  * Draws integers from 0 to count - 1. The zipfian draw is the one of YCSB, after Gray and others (SIGMOD 1994). Systems hash their
  * keys, so popular ones need not be scattered.
  */
-export function drawing(popularity: Popularity, count: number, prng: Prng): () => number {
+export function keySampler(popularity: Popularity, count: number, prng: Prng): () => number {
   if (popularity === 'uniform') return () => prng.below(count)
   const shareOfFirst = (ranks: number): number => {
     let sum = 0

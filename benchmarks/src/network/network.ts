@@ -13,7 +13,7 @@ import { usageOf, watch } from './usage.ts'
 import type { Answer, Call, Worker } from './worker.ts'
 
 /** The number of nodes that start concurrently. If all started at once, they would not find each other until their next lookup. */
-const TOGETHER = 4
+const START_CONCURRENCY = 4
 
 /** The file of a node's identity, in its folder. */
 const IDENTITY = 'identity.key'
@@ -51,9 +51,9 @@ export class Network implements AsyncDisposable {
         return addresses
       }
       bootstrap = await begin(0)
-      for (let at = 1; at < size; at += TOGETHER)
+      for (let at = 1; at < size; at += START_CONCURRENCY)
         await Promise.all(
-          Array.from({ length: Math.min(TOGETHER, size - at) }, (_, next) => begin(at + next))
+          Array.from({ length: Math.min(START_CONCURRENCY, size - at) }, (_, next) => begin(at + next))
         )
       return network
     } catch (error) {
@@ -142,25 +142,25 @@ export class Network implements AsyncDisposable {
   }
 }
 
-const LOOK_MS = 1_000
+const SAMPLE_MS = 1_000
 /** The share of a core below which a process counts as idle. It is a few times what an idle node uses. */
-const AT_REST = 0.03
+const IDLE_SHARE = 0.03
 /** A new node looks itself up again after 1 and 4 seconds, so one quiet sample is not enough. */
-const QUIET_LOOKS = 3
-/** After this many samples, or LOOKS_A_NODE per node in a large network, measuring starts even if the nodes are not idle. */
-const MIN_LOOKS = 30
-const LOOKS_A_NODE = 2
+const QUIET_SAMPLES = 3
+/** After this many samples, or SAMPLES_PER_NODE per node in a large network, measuring starts even if the nodes are not idle. */
+const MIN_SAMPLES = 30
+const SAMPLES_PER_NODE = 2
 
 /**
  * Waits until the nodes of a new network are idle. Nodes that have just been started find each other and compare their data, which would
  * count as the cost of requests.
  */
-export async function settle({ pids, size }: Network, quietLooks = QUIET_LOOKS): Promise<void> {
-  const most = Math.max(MIN_LOOKS, LOOKS_A_NODE * size)
+export async function settle({ pids, size }: Network, quietLooks = QUIET_SAMPLES): Promise<void> {
+  const most = Math.max(MIN_SAMPLES, SAMPLES_PER_NODE * size)
   for (let looks = 0, quiet = 0; looks < most && quiet < quietLooks; looks++) {
-    const { cpuSeconds, seconds } = await watch(pids, () => setTimeout(LOOK_MS))
+    const { cpuSeconds, seconds } = await watch(pids, () => setTimeout(SAMPLE_MS))
     // On platforms without these figures, this is NaN, and counts as quiet.
-    quiet = cpuSeconds / seconds / pids.length > AT_REST ? 0 : quiet + 1
+    quiet = cpuSeconds / seconds / pids.length > IDLE_SHARE ? 0 : quiet + 1
   }
 }
 

@@ -20,7 +20,7 @@ const STARTS: Readonly<Record<string, () => Promise<{ start: Start }>>> = {
 
 let system: System
 let profile: Profile
-/** What the watchers of the present object saw, and when. */
+/** What the watchers of the current object saw, and when. */
 let states: { readonly text: string; readonly at: number }[] = []
 
 // New contexts have the function `gc` after this. The process itself was started without the flag, as nodes are.

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 
 /** A kind of request. Each request has a 32-bit transaction id, which the response echoes. */
-export interface Question {
+export interface RequestKind {
   /** The gateway's port. */
   readonly port: number
   /** The packet to send from the socket with this number. */
@@ -33,7 +33,7 @@ const SOCKETS = 32
  * old.
  */
 const LOST_MS = 4_000
-const LOOK_MS = 250
+const POLL_MS = 250
 /**
  * Transaction numbers of `askAll` begin here. Those of `flood` are lower, so that neither mistakes the other's late responses for its own.
  */
@@ -66,24 +66,23 @@ export class Client {
   }
 
   /** Asks once from each socket, and again until it is answered. Resolves to the answers in the order of the sockets. */
-  async askAll(question: Question): Promise<Buffer[]> {
+  async askAll(kind: RequestKind): Promise<Buffer[]> {
     const answers = new Map<number, Buffer>()
     this.#received = (packet, from) => {
-      const answer = from === question.port ? question.read(packet) : undefined
+      const answer = from === kind.port ? kind.read(packet) : undefined
       if (answer !== undefined && answer.fault === undefined && answer.transaction >= FIRST_OF_ALL)
         answers.set(answer.transaction - FIRST_OF_ALL, Buffer.from(packet))
     }
-    for (const begun = performance.now(); answers.size < SOCKETS; await pause(LOOK_MS)) {
+    for (const begun = performance.now(); answers.size < SOCKETS; await pause(POLL_MS)) {
       if (performance.now() - begun > 5 * LOST_MS) throw new Error('the gateway does not answer')
       for (const [at, socket] of this.#sockets.entries())
-        if (!answers.has(at))
-          socket.send(Buffer.from(question.ask(FIRST_OF_ALL + at, at)), question.port, HOST)
+        if (!answers.has(at)) socket.send(Buffer.from(kind.ask(FIRST_OF_ALL + at, at)), kind.port, HOST)
     }
     return this.#sockets.map((_, at) => answers.get(at) as Buffer)
   }
 
   /** Keeps a fixed number of requests in flight for a while. */
-  async flood(question: Question, inFlight: number, seconds: number): Promise<Answered> {
+  async flood(kind: RequestKind, inFlight: number, seconds: number): Promise<Answered> {
     const latencies: number[] = []
     const faults: Record<string, number> = {}
     let lost = 0
@@ -95,14 +94,14 @@ export class Client {
       times[slot]!++
       askedAt[slot] = performance.now()
       // A copy, because the kernel reads the packet later.
-      const packet = Buffer.from(question.ask(slot * 65_536 + times[slot]!, socket))
-      this.#sockets[socket]!.send(packet, question.port, HOST)
+      const packet = Buffer.from(kind.ask(slot * 65_536 + times[slot]!, socket))
+      this.#sockets[socket]!.send(packet, kind.port, HOST)
     }
     this.#received = (packet, from, socket) => {
-      if (from !== question.port) return
-      const answer = question.read(packet)
+      if (from !== kind.port) return
+      const answer = kind.read(packet)
       if (answer === undefined) {
-        const reply = question.reply?.(packet)
+        const reply = kind.reply?.(packet)
         if (reply !== undefined) this.#sockets[socket]!.send(reply, from, HOST)
         return
       }
@@ -120,7 +119,7 @@ export class Client {
         lost++
         ask(slot)
       }
-    }, LOOK_MS)
+    }, POLL_MS)
     // Start gradually, because no socket buffer holds all requests at once.
     for (let slot = 0; slot < inFlight; slot++) {
       ask(slot)
@@ -145,7 +144,7 @@ const ANNOUNCE = 1
 const SEEDS = 0.2
 
 /** Asks a UDP tracker (BEP 15) for a connection id: 8 bytes, which begin at byte 8 of the answer. */
-export function connections(port: number): Question {
+export function connections(port: number): RequestKind {
   return {
     port,
     ask: (transaction) => {
@@ -169,7 +168,7 @@ export function announcements(
   ids: readonly Buffer[],
   { hashes, peers }: Swarms,
   wanted: number
-): Question {
+): RequestKind {
   const packet = Buffer.alloc(98)
   packet.writeUInt32BE(ANNOUNCE, 8)
   packet.write('-HY0001-benchmark...', 36)
@@ -189,7 +188,7 @@ export function announcements(
   }
 }
 
-function trackerAnswer(action: number): Question['read'] {
+function trackerAnswer(action: number): RequestKind['read'] {
   return (packet) => {
     const transaction = packet.readUInt32BE(4)
     return packet.readUInt32BE(0) === action
@@ -204,7 +203,7 @@ const FAULT = '1:y1:ee'
 const QUESTION = '1:y1:qe'
 
 /** `get_peers` of random swarms. An answer without peers is a fault: it is what an unproven address gets. */
-export function peerQuestions(port: number, { hashes }: Swarms): Question {
+export function peerQueries(port: number, { hashes }: Swarms): RequestKind {
   const id = randomBytes(20).toString('latin1')
   const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
   return {

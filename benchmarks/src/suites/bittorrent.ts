@@ -9,7 +9,7 @@ import { count, failed, figure, median, percent, quantile, sum, table } from '..
 import { failuresOf } from '../network/network.ts'
 import { usageOf } from '../network/usage.ts'
 import { type HalleyProgram, startHalley } from '../systems/halley-http.ts'
-import { announcements, Client, connections, peerQuestions, type Question } from './bittorrent-client.ts'
+import { announcements, Client, connections, peerQueries, type RequestKind } from './bittorrent-client.ts'
 
 const NODES = 3
 const SWARMS = 4
@@ -53,7 +53,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
     const portOf = (address = ''): number => Number(address.split(':').at(-1))
     const port = portOf(bittorrent?.tracker)
     const swarms = { hashes: Array.from({ length: SWARMS }, () => randomBytes(20)), peers: PEERS }
-    const announce = (wanted: number) => async (): Promise<Question> => {
+    const announce = (wanted: number) => async (): Promise<RequestKind> => {
       const answers = await client.askAll(connections(port))
       return announcements(
         port,
@@ -64,13 +64,13 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
     }
     const measure = async (
       what: string,
-      question: () => Promise<Question>,
+      kind: () => Promise<RequestKind>,
       inFlight: number
     ): Promise<BittorrentCase> => {
       const all = []
       // The first round warms up.
       for (let round = 0; round <= rounds; round++) {
-        const asked = await question()
+        const asked = await kind()
         const before = usageOf([pid]).cpuSeconds
         const answered = await client.flood(asked, inFlight, seconds)
         all.push({ ...answered, failures: answered.faults, cpuSeconds: usageOf([pid]).cpuSeconds - before })
@@ -94,7 +94,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
     const cases = [
       await measure('announce', announce(0), 4 * inFlight),
       await measure('announce, 50 peers', announce(50), 4 * inFlight),
-      await measure('get_peers', async () => peerQuestions(portOf(bittorrent?.mainline[0]), swarms), inFlight)
+      await measure('get_peers', async () => peerQueries(portOf(bittorrent?.mainline[0]), swarms), inFlight)
     ]
     return { rounds, seconds, cases, residentMb: figure(usageOf([pid]).residentBytes / 1e6) }
   } finally {

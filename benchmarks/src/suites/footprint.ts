@@ -51,7 +51,7 @@ export async function bench(input = '1000000', isShort = false): Promise<Footpri
     const [none, all] = [join(folder, 'none'), join(folder, 'all')]
     await putObjects(none, 1)
     await putObjects(all, objects)
-    const [without, withAll] = [await startOften(none, shorter), await startOften(all, shorter)]
+    const [without, withAll] = [await timeStarts(none, shorter), await timeStarts(all, shorter)]
     const more = (of: keyof Usage): number => figure((withAll.usage[of] - without.usage[of]) / objects)
     return {
       objects,
@@ -107,7 +107,7 @@ async function putObjects(data: string, objects: number): Promise<void> {
 }
 
 /** Medians of several starts, and what the node uses after the last one. */
-async function startOften(data: string, shorter: number): Promise<{ started: Started; usage: Usage }> {
+async function timeStarts(data: string, shorter: number): Promise<{ started: Started; usage: Usage }> {
   const [up, answers]: [number[], number[]] = [[], []]
   for (let at = 1; ; at++) {
     const begun = performance.now()

@@ -121,7 +121,7 @@ export interface PeersResult {
 export async function bench(input = '', isShort = false): Promise<PeersResult> {
   const { sizes, peers } = chosen(input)
   const plan = isShort ? SHORT : FULL
-  const there = peers.filter(isThere)
+  const there = peers.filter(isAvailable)
   const networks = []
   let rounds = plan.rounds
   const begun = performance.now()
@@ -188,7 +188,7 @@ function chosen(input: string): { readonly sizes: readonly number[]; readonly pe
   }
 }
 
-function isThere({ name, package: needed, program }: Peer): boolean {
+function isAvailable({ name, package: needed, program }: Peer): boolean {
   if (program === undefined || isInstalled(program))
     return needed === undefined || existsSync(manifestOf(needed))
   process.stderr.write(`${name} is left out: ${program} is not installed\n`)

@@ -59,7 +59,7 @@ export interface QuickResult {
 }
 
 /** The nodes of one checkout, and their clients. */
-interface Asked extends AsyncDisposable {
+interface Deployment extends AsyncDisposable {
   readonly nodes: Network
   readonly clients: Readonly<Record<Way, Network>>
 }
@@ -95,7 +95,7 @@ export async function bench(input?: string, isShort = false): Promise<QuickResul
   return { title: other.title, rows }
 }
 
-async function start(checkout?: string, like?: Network): Promise<Asked> {
+async function start(checkout?: string, like?: Network): Promise<Deployment> {
   await using opened = new AsyncDisposableStack()
   const from = checkout === undefined ? {} : { checkout }
   const begin = async (system: string, size: number, bootstrap: readonly string[] = []) =>
@@ -126,7 +126,7 @@ interface Round {
 }
 
 function askedFor(
-  { nodes, clients }: Asked,
+  { nodes, clients }: Deployment,
   { step, code, gets = 1, way = 'library' }: Step,
   how: Pick<Load, 'pace' | 'seed'>
 ): Promise<Measured> {
@@ -147,7 +147,7 @@ function sideOf(rounds: readonly Round[]): Side {
 const SLOWER = 1.05
 
 /** If the empty server's time changes by this fraction, the machine is too noisy. */
-const CHANCE = 0.1
+const NOISE = 0.1
 
 function isSlower({ times }: QuickResult['rows'][number]): boolean {
   return times.filter((one) => one > SLOWER).length >= Math.max(1, times.length - 1)
@@ -171,7 +171,7 @@ export function show({ title, rows }: QuickResult): string {
         before.aloneMs
       ])
     ),
-    Math.abs(chance) > CHANCE
+    Math.abs(chance) > NOISE
       ? 'The machine is too busy to tell whether anything became slower.'
       : slower.length === 0
         ? 'Nothing became slower.'

@@ -1,8 +1,8 @@
 // Benchmark adapter for Halley as a server: `halley start`, with a client in another process that uses the HTTP gateway. Values are
 // strings, because the gateway takes JSON.
 import { LAUNCHER, Program } from '../../../test/support/program.ts'
-import { withReadBeforeWrite } from './careful.ts'
 import { httpClient } from './program.ts'
+import { withReadBeforeWrite } from './read-before-write.ts'
 import { absent, type Start } from './system.ts'
 
 export interface HalleyProgram {

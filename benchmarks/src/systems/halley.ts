@@ -5,7 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Value } from 'halley'
 import { importPackage } from '../checkout.ts'
-import { withReadBeforeWrite } from './careful.ts'
+import { withReadBeforeWrite } from './read-before-write.ts'
 import { absent, type Start } from './system.ts'
 
 type Gateway = typeof import('../../../packages/gateway/src/index.ts')

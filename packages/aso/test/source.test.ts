@@ -33,7 +33,7 @@ it('nothing is said aloud', (t) => {
   assert.equal(warned.mock.callCount(), 0)
 })
 
-it('the ending of the name tells TypeScript, in any letter case', () => {
+it('the file extension identifies TypeScript, in any letter case', () => {
   for (const name of ['a.aso.TS', 'A.MTS', 'a.Ts.txt'])
     assert.doesNotMatch(scriptOf(TYPED, name), /interface/)
 })

@@ -20,7 +20,7 @@ const BITTORRENT_COUNTS = {
   refusedOften:
     'announcements and puts by the DHT refused, because their address had reached its rate limit. An address floods the node',
   refusedBusy:
-    'queries by the DHT refused, because there were too many of them altogether, or the network of Halley failed. Clients retry; look at the node’s own counters',
+    'queries by the DHT refused, because there were too many of them in total, or the Halley network failed. Clients retry; look at the node’s own counters',
   refusedWrong:
     'queries by the DHT refused as invalid: arguments, tokens, ports, addresses, methods, sizes, signatures',
   refusedStale: 'puts of items refused, because a newer one was stored',
@@ -36,7 +36,7 @@ const BITTORRENT_COUNTS = {
   trackerBusy:
     'requests to the trackers refused, because there were too many of them or of connections. Clients retry; look at the node’s own counters',
   trackerFailures:
-    'announcements and counts that failed in the network of Halley. Clients retry; look at the node’s own counters',
+    'announcements and counts that failed in the Halley network. Clients retry; look at the node’s own counters',
   // Swarms (swarm/keeper.ts).
   swarmPuts: 'puts to the objects of swarms, each with a batch of announcements',
   swarmLooks: 'gets of the objects of swarms, to learn their peers',

@@ -68,7 +68,7 @@ test('counts: connections beyond the limit of the tracker are counted', async (t
   assert.equal(counts.all().trackerBusy, 1)
 })
 
-test('counts: each count is a figure for metrics', async () => {
+test('counts: each counter is a metric', async () => {
   const counts = new BittorrentCounts()
   counts.add('getPeers', 5)
   const metrics = metricsOf(counts, { swarms: () => 1, peers: () => 2, nodes: () => 3 })

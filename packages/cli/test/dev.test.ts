@@ -83,7 +83,7 @@ test('a split network takes writes on both sides, and merges them when it heals'
   assert.match(out, /^\{"count":1\}\n\{"count":2\}\n3\n(?: {2}n\d {2}\S+ {2}\{"count":3\}\n?){3}$/)
 })
 
-test('timers run as time passes, and their log is told', async (t) => {
+test('timers run as time passes, and their log is printed', async (t) => {
   const code = `export default {
     n: 0,
     onPut() { comet.setTimer('tick', { every: 3_600_000 }) },

@@ -22,7 +22,7 @@ test('what several objects saw of a node is one session, unless it was away', ()
   ])
 })
 
-test('objects are put first, and later tell what they saw', async (t) => {
+test('objects are put first, and later report what they saw', async (t) => {
   const tuning = { operations: 1_000 }
   const first = await createNode({ tuning })
   t.after(() => first.stop())

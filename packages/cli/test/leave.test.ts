@@ -32,7 +32,7 @@ test('a member that is named leaves at once', async (t) => {
   assert.deepEqual(node.last, { op: 'leave', member: undefined })
 })
 
-test('without a name, the user is asked whether the node shall leave', async (t) => {
+test('without a name, the user is asked whether the node should leave', async (t) => {
   const { node, url } = await ringOfTwo(t)
   for (const answer of [false, true]) {
     const questions: string[] = []

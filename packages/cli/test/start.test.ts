@@ -128,7 +128,7 @@ test('a node enforces --object-cpu, and says when to try again', async (t) => {
   assert.match(out, /used there +\d,000 of 1,000 µs of CPU in the last minute; refused for another \d+ s\n/)
 })
 
-test('a node stops cleanly when its lifeline ends', async (t) => {
+test('a node stops cleanly when its incarnationline ends', async (t) => {
   const node = await started(t, '--lifeline')
   node.child.stdin?.end()
   assert.deepEqual(await node.ended, { code: 0, signal: null })

@@ -79,7 +79,7 @@ test('a watch continues at another gateway, and repeats nothing', async (t) => {
   assert.equal((await next).value?.value, 2)
 })
 
-test('a watch tells of an interruption, and of its end', async (t) => {
+test('a watch reports an interruption, and its end', async (t) => {
   const first = await startGateway(node, { host: '127.0.0.1', port: 0 })
   const client = connected(t, { nodes: first.url, timeoutMs: 200 })
   await node.put('same', { value: 1 })

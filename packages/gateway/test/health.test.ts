@@ -32,7 +32,7 @@ test('an answer says when to try again, where waiting helps', async (t) => {
   }
 })
 
-test('metrics tell which part of requests is slow, which errors there were, and how many connections are open', async (t) => {
+test('metrics show which part of requests is slow, which errors there were, and how many connections are open', async (t) => {
   const { ask } = await served(t)
   await ask('GET', '/nowhere')
   const { text } = await ask('GET', '/metrics')

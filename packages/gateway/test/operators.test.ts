@@ -65,7 +65,7 @@ test('metrics contain every counter of the node with its description', async (t)
   }
 })
 
-test('metrics contain figures that were added with show', async (t) => {
+test('metrics include those that were added with show', async (t) => {
   const { ask, gateway } = await served(t)
   let counted = 3
   gateway.show([

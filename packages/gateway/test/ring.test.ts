@@ -96,7 +96,7 @@ test('a node does not leave without a valid JSON body', async (t) => {
   assert.equal(node.last, undefined)
 })
 
-test('metrics contain figures of the ring if there is one', async (t) => {
+test('metrics cover the ring if there is one', async (t) => {
   const { text: without } = await (await served(t)).ask('GET', '/metrics')
   assert.doesNotMatch(without, /halley_ring/)
   const { text } = await (await served(t, { ringing: () => RING })).ask('GET', '/metrics')

@@ -105,7 +105,7 @@ test('a gateway does not start without its tokens', async (t) => {
     })
 })
 
-test('changed tokens are used at once, and of unusable ones a line tells', async (t) => {
+test('changed tokens are used at once, and unusable ones are logged', async (t) => {
   const tokens = await fileOf(t, 'read old')
   const notices: string[] = []
   const { ask, gateway } = await served(t, {}, { tokens, onNotice: (line) => notices.push(line) })
@@ -189,7 +189,7 @@ test('tokens from a pipe stay in use', { skip: process.platform === 'win32' }, a
   assert.equal((await ask('GET', '/v1/objects/k', { headers: bearer('piped') })).status, 200)
 })
 
-test('an unusable file of tokens is a warning until it is fixed, and the log tells both', async (t) => {
+test('an unusable file of tokens is a warning until it is fixed, and the log shows both', async (t) => {
   const tokens = await fileOf(t, 'operate known')
   const { ask, gateway, notices } = await served(t, {}, { tokens })
   const warningsWith = async (text: string): Promise<string> => {

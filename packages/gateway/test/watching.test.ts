@@ -85,7 +85,7 @@ describe('a watch over HTTP', () => {
     assert.match(await next(), /^id: ctx\.2-0/)
   })
 
-  it('sends signs of life while nothing changes', async (t) => {
+  it('sends heartbeats while nothing changes', async (t) => {
     const { node, gateway } = await served(t)
     node.watching = feed(GOT).changes
     t.mock.timers.enable({ apis: ['setTimeout'] })

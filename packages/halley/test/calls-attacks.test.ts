@@ -81,7 +81,7 @@ test('a worm reaches no other key; with an operator’s word it asks within its 
   )
 })
 
-test('an amplifier asks as many nodes as its budget has operations, and who is asked asks nobody', async (t) => {
+test('an amplifier asks as many nodes as its budget has operations, and those nodes make no further calls', async (t) => {
   const net = cluster(t)
   const { client } = net.member(0)
   const code = `export default {

@@ -34,7 +34,7 @@ test('no two parts count under the same name', () => {
   assert.deepEqual([...names].sort(), Object.keys(COUNTERS).sort())
 })
 
-test('a node tells all of them from the start', async (t) => {
+test('a node reports all of them from the start', async (t) => {
   const sandbox = await createSandbox({ workers: 1 })
   t.after(() => sandbox.close())
   await using cluster = createCluster(1, sandbox)

@@ -42,7 +42,7 @@ test('debts are read as they were written, and gone when nothing is owed any mor
   assert.equal(debts.length, 1)
 })
 
-test('what the disk does not take is told of', async () => {
+test('a write that the disk refuses is reported', async () => {
   const storage = createMemoryStorage({})
   storage.faults.failCommit(1)
   await new Promise<void>((resolve) => {
@@ -54,7 +54,7 @@ test('what the disk does not take is told of', async () => {
   assert.equal(debts.length, 0)
 })
 
-test('what is no debt is left out and told of', async () => {
+test('an entry that is not a debt is skipped and reported', async () => {
   const storage = createMemoryStorage({})
   const note = (key: string, value: Uint8Array) =>
     storage.write([{ space: 'meta', key: Buffer.from(key), value }])

@@ -40,7 +40,7 @@ test('what was acknowledged is there after every node was killed at once', async
   for (let at = 0; at < 20; at++) assert.equal((await cluster.member(0).client.get(`key-${at}`)).value, at)
 })
 
-test('copies for a node that is down are told by home, and counted until it has them', async () => {
+test('copies for a node that is down are listed by home, and counted until it has them', async () => {
   await using cluster = createCluster(3, sandbox, { handoffRetryMs: 50 })
   const nodes = () => [0, 1].map((at) => cluster.member(at).node)
   const hinted = () => nodes().flatMap(({ copies }) => copies.hints.kept)
@@ -178,7 +178,7 @@ test('concurrent versions merge; a merge that fails leaves them apart, and is co
   )
 })
 
-test('objects that read coordinates are told the caller’s and the node’s, by whichever node they come', async () => {
+test('objects that read coordinates get the caller’s and the node’s, through any node', async () => {
   await using cluster = createCluster(3, sandbox, { coordinatesEveryMs: 50 })
   const places = () => [0, 1, 2].map((at) => cluster.member(at).node.peers.coordinates.own)
   await until(() => places().every((place) => place !== undefined))
@@ -217,7 +217,7 @@ test('gets go to the coordinator where the handler uses `local`, and only there,
   assert.deepEqual(found, { counting: [[1, 2, 3], 1], computing: [[1, 2, 3], 1], silent: [[1, 1, 1], 3] })
 })
 
-test('an object that asks for coordinates where there are none yet is told nothing', async () => {
+test('an object that asks for coordinates before there are any gets undefined', async () => {
   await using cluster = createCluster(3, sandbox)
   const code =
     'export default { onGet (caller) { return [caller.coordinates ?? 0, comet.coordinates() ?? 0] } }'

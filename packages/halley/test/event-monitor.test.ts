@@ -47,7 +47,7 @@ class Watched {
   }
 }
 
-test('a node that is down is told once, with cause and remedy, and so is its return', () => {
+test('a node that is down is logged once, with cause and remedy, and so is its return', () => {
   const watched = new Watched()
   const peers = [{ id: 'b', ...GONE }, CALM.peers[1]!]
   assert.deepEqual(watched.see({ peers }, 2), [])
@@ -88,14 +88,14 @@ test('a connection that breaks again and again for a day does not fill the log',
   assert.ok(lines > 2 && lines < 50, `${lines} lines`)
 })
 
-test('in a ring, members that join and leave are told', () => {
+test('in a ring, joins and departures of members are logged', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ isRing: true, peers: [...CALM.peers, { id: 'd', ...UP }] }), ['node-joined'])
   assert.deepEqual(watched.see({ isRing: true }), ['node-left'])
   assert.equal(watched.logged[0]?.message, 'd is out of the ring for good; 3 nodes are up')
 })
 
-test('a disk that refuses writes is told with what to do, and when it takes them again', () => {
+test('a disk that refuses writes is logged with a remedy, and so is its recovery', () => {
   const watched = new Watched()
   const disk = { code: 'DISK_FULL', message: 'no room to write halley.mdb' }
   assert.deepEqual(watched.see({ disk, counters: { storesRefused: 100 } }, 100), ['disk-refuses'])
@@ -105,7 +105,7 @@ test('a disk that refuses writes is told with what to do, and when it takes them
   assert.deepEqual(watched.see({ counters: { storesRefused: 100 } }, 100), ['disk-writes'])
 })
 
-test('requests that miss their quorums are told, and in the end how many there were', () => {
+test('requests that miss their quorums are logged, and at the end their number', () => {
   const watched = new Watched()
   const alone = [GONE, GONE].map((gone, at) => ({ id: 'bc'[at]!, ...gone }))
   assert.deepEqual(watched.see({ peers: alone, counters: { readQuorumsUnmet: 3 } }), ['requests-fail'])
@@ -129,7 +129,7 @@ test('a node may be stopped while more nodes are up than quorums need', () => {
   assert.equal(quorumShortageWithoutOne(alone), 'this is the only node that is up')
 })
 
-test('a repair is told when it begins and when it is over', () => {
+test('a repair is logged when it begins and when it is over', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ counters: { transfers: 3 } }), [], 'requests in flight leave as much')
   assert.deepEqual(watched.see({ counters: { transfers: 500 } }), ['repair-begins'])
@@ -138,7 +138,7 @@ test('a repair is told when it begins and when it is over', () => {
   assert.match(watched.logged[0]?.message ?? '', /^1000 copies were repaired/)
 })
 
-test('counters of trouble are told with their own sentences', () => {
+test('fault counters are logged with their help texts', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }), ['trouble'])
   const [{ message, remedy } = {} as UntimedEvent] = watched.logged
@@ -147,7 +147,7 @@ test('counters of trouble are told with their own sentences', () => {
   assert.deepEqual(watched.see({ counters: { copiesDamaged: 2 } }, 60), ['trouble-over'])
 })
 
-test('a wrong clock is told until it agrees with the others', () => {
+test('a wrong clock is reported until it agrees with the others', () => {
   const watched = new Watched()
   assert.deepEqual(watched.see({ clockAheadMs: -300_000 }, 60), ['clock-off'])
   assert.equal(watched.logged[0]?.message, 'the clock of this machine is 5 min behind those of most nodes')

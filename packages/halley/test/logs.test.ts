@@ -47,7 +47,7 @@ it('lines are read in order, and from any of them on', () => {
   assert.deepEqual(textsOf(logs, 'other'), [])
 })
 
-it('a handler that waited is heard when it has come to its end, and one that failed as well', () => {
+it('a handler that waited is logged when it finishes, and so is one that failed', () => {
   const logs = new Logs(() => 5)
   logs.heard('k', 'get', { ok: true, chain: 'c', actions: [], usage: USAGE })
   assert.deepEqual(textsOf(logs, 'k'), [])
@@ -62,7 +62,7 @@ it('a handler that waited is heard when it has come to its end, and one that fai
   )
 })
 
-it('who has read up to a line before a restart reads on after it', () => {
+it('a reader continues from its last line after a restart', () => {
   const before = new Logs(() => 1_000)
   log(before, 'k', 'before')
   const after = new Logs(() => 1_001)
@@ -70,7 +70,7 @@ it('who has read up to a line before a restart reads on after it', () => {
   assert.deepEqual(textsOf(after, 'k', before.read('k').lines.at(-1)?.seq), ['after'])
 })
 
-it('of an object that says too much the last lines are kept, and that some are gone is told', () => {
+it('an object that logs too much keeps its last lines, and the loss is reported', () => {
   const logs = new Logs(() => 5)
   for (let n = 0; n < 300; n++) log(logs, 'k', `${n}`)
   assert.equal(textsOf(logs, 'k').length, 256)

@@ -86,7 +86,7 @@ test('one id takes effect once through all nodes, and a refusal stays a refusal'
   await assert.rejects(b().put('latecomer', late), { code: 'NOT_FOUND' })
 })
 
-test('a watcher sees an object come, change, and end with its lifetime', async () => {
+test('a watcher sees an object come, change, and end with its incarnationtime', async () => {
   const watch = b().watch('brief')
   const next = async (): Promise<unknown> => {
     const { value: change } = await watch.next()

@@ -85,7 +85,7 @@ test('a handler that answers is heard at once, and its caller needs no reply; on
   await until(() => counted(cluster, 'repliesTaken') + counted(cluster, 'repliesRepeated') === 2)
 })
 
-test('who waits in vain is told so', async () => {
+test('a client that waits in vain gets an error', async () => {
   await using cluster = createCluster(3, sandbox)
   const { client } = cluster.member(0)
   await client.put('k', { code: 'export default { onGet () {} }' })

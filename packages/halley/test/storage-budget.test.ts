@@ -10,7 +10,7 @@ const FULL = (error: unknown): boolean => error instanceof HalleyError && error.
 
 const LARGE = 'x'.repeat(4_000)
 
-test('who stores too much is refused, may delete, and store again; others are not concerned', async (t) => {
+test('an owner that stores too much is refused until it deletes; others are not affected', async (t) => {
   const net = cluster(t, { ownerStorageBytes: 10_000 })
   const { client } = net.member(0)
   await client.put('first', { value: LARGE })

@@ -4,7 +4,7 @@ import { describeNodes, nodeAddressesOf } from '../src/adapters/calls.ts'
 
 const peer = (id: string, ...addresses: string[]) => ({ id, addresses, connected: true })
 
-test('handlers are told where nodes are, the one that runs them among them, where that is known', () => {
+test('handlers get the known addresses of nodes, including their own node’s', () => {
   const peers = [
     peer('A', '/dns4/a.example.org/tcp/1', '/ip4/192.0.2.1/tcp/1'),
     peer('B', '/dns4/b.example.org/tcp/1')

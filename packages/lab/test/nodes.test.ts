@@ -55,7 +55,7 @@ describe('whole simulated nodes', () => {
     assert.deepEqual(one, other)
   })
 
-  it('tell which gets missed a put, and how many versions they found', async () => {
+  it('show which gets missed a put, and how many versions they found', async () => {
     const { lookups } = await run(`
 nodes: 8
 duration: 20 s

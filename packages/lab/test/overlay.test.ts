@@ -124,7 +124,7 @@ describe('an observer', () => {
       createPrng('observer')
     )
 
-  it('sees a whole life from inside, and of nodes that can be dialled also from outside', () => {
+  it('sees a whole session from inside, and of nodes that can be dialled also from outside', () => {
     assert.deepEqual(look('inside', true), [(4 - 1 / 6) * hour])
     assert.deepEqual(look('outside', false), [(4 - 1 / 6) * hour])
   })
@@ -167,7 +167,7 @@ describe('the overlay', () => {
     )
   })
 
-  it('tells the story of each lookup', async () => {
+  it('explains each lookup', async () => {
     const { lookups, steps, wanted } = await run(BUSY)
     for (const { lookup, requests, found, wanted: many } of lookups.slice(0, 50)) {
       const all = wanted.filter((row) => row.lookup === lookup)

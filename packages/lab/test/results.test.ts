@@ -201,7 +201,7 @@ test('compare pairs seeds, and says what is more than chance', async (t) => {
   assert.equal(of('hops.mean')?.difference.mean, 0)
 })
 
-test('why repeats a lookup, and tells its requests and what was to be found', async (t) => {
+test('why repeats a lookup, and lists its requests and what it should have found', async (t) => {
   const folder = await temporary(t)
   await run(SMALL, folder)
   assert.equal(await traceOf(folder, undefined, () => {}), undefined)

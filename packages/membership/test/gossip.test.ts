@@ -41,7 +41,7 @@ describe('gossip: spreading', () => {
     assert.ok((taken[0] as number) <= 4 && (taken[1] as number) <= 7, `${taken} rounds`)
   })
 
-  it('without news, a round is one question and one answer without members', () => {
+  it('without changes, a round is one request and one answer without members', () => {
     const { town: made } = town(10)
     made.traffic.length = 0
     made.pass(10_000)

@@ -72,7 +72,7 @@ describe('membership: joining', () => {
 })
 
 describe('membership: leaving', () => {
-  it('is written down first, then told, then the copies go, then it is answered', () => {
+  it('is stored first, then announced, then the copies move, then it is answered', () => {
     const made = town('A', 'B', 'C')
     made.said('B')
     made.diskIsFull = true

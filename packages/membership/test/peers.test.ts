@@ -67,7 +67,7 @@ describe('peers', () => {
     assert.equal(peers.deadline()?.reason, 'probe a silent peer')
   })
 
-  it('strangers that only send and answer pings have no say about the time', () => {
+  it('strangers that only send and answer pings do not influence the agreed time', () => {
     const aheadAfterPings = (areNodes: boolean): number => {
       const { peers, take } = setUp()
       for (const peer of ['B', 'C', 'D']) {

@@ -114,7 +114,7 @@ describe('a record that is accepted can be read again', () => {
 describe('a record is refused', () => {
   const small = { siblings: 1, entries: 1, source: '', handlers: [], stateBytes: 10 }
 
-  it('with one sibling too many, and the error has the figures', () => {
+  it('with one sibling too many, and the error has the numbers', () => {
     assert.equal(recordOverflow(recordOf({ ...small, siblings: RECORD_SIBLINGS })), undefined)
     assert.match(
       recordOverflow(recordOf({ ...small, siblings: RECORD_SIBLINGS + 1 })) ?? '',
@@ -122,7 +122,7 @@ describe('a record is refused', () => {
     )
   })
 
-  it('with one entry of the vector too many, and the error has the figures', () => {
+  it('with one entry of the vector too many, and the error has the numbers', () => {
     assert.equal(recordOverflow(recordOf({ ...small, entries: VECTOR_ENTRIES })), undefined)
     assert.match(
       recordOverflow(recordOf({ ...small, entries: VECTOR_ENTRIES + 1 })) ?? '',
@@ -130,7 +130,7 @@ describe('a record is refused', () => {
     )
   })
 
-  it('with too many bytes, and the error has the figures', () => {
+  it('with too many bytes, and the error has the numbers', () => {
     const large = { ...small, siblings: 60, stateBytes: VALUE_BYTES }
     assert.match(recordOverflow(recordOf(large)) ?? '', new RegExp(`\\d{7} bytes; at most ${RECORD_BYTES}`))
   })

@@ -73,7 +73,7 @@ describe('what a reader sees', () => {
     it(what, () => assert.equal(shown(distinctSiblings(record(object).siblings)), expected))
   }
 
-  it('equal versions may differ only in when and by whom they were written, and in their life', () => {
+  it('equal versions may differ only in when and by whom they were written, and in their incarnation', () => {
     const [first, second] = [sibling('a1=x#1'), { ...sibling('b1=x#2'), writtenAt: 99 }]
     assert.deepEqual(dotsOfEquals([first, second], first).map(showDot), ['a1', 'b1'])
   })

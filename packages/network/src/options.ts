@@ -53,27 +53,27 @@ export const NETWORK_OPTIONS = {
     min: 100,
     max: 86_400_000,
     meaning:
-      'a lost peer is forgotten when dials to it have failed for so long; until then closest() counts it'
+      'a lost peer is forgotten when dials to it have failed for this long; until then closest() counts it'
   },
   abandonAfterMs: {
     default: 3_600_000,
     min: 100,
     max: 86_400_000,
-    meaning: 'a lost peer is redialled for so long; bootstrap addresses are redialled for ever'
+    meaning: 'a lost peer is redialled for this long; bootstrap addresses are redialled forever'
   },
   joinTimeoutMs: {
     default: 5_000,
     min: 0,
     max: 120_000,
     meaning:
-      'a start waits so long for another node and the first lookup; then the node starts alone and keeps trying'
+      'a start waits this long for another node and the first lookup; then the node starts alone and keeps trying'
   },
   lookupTimeoutMs: { default: 5_000, min: 50, max: 120_000, meaning: 'longest time for one lookup' },
   refreshMs: {
     default: 60_000,
     min: 100,
     max: 86_400_000,
-    meaning: 'after so long, what is known of a region of the key space is renewed in the background'
+    meaning: 'after this long, what is known of a region of the key space is renewed in the background'
   },
   maxConnections: {
     default: 1_000,

@@ -167,7 +167,7 @@ describe('a cluster', () => {
 describe('a secret', () => {
   const secrets = ['one']
 
-  it('keeps out who does not know it', async () => {
+  it('keeps out peers that do not know it', async () => {
     const a = await start([], { secrets })
     await connected(a, await start([a], { secrets }))
     await refused('secret', await start([a]), a)

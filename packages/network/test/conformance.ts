@@ -41,7 +41,7 @@ export function conformance(name: string, createWorld: () => Promise<World>): vo
       }
     }
 
-    it('tells the name of the program that the other node runs', () => {
+    it('reports the program that the other node runs', () => {
       assert.equal(atA.agents.get(b.self), 'halley/7')
       assert.equal(atB.agents.get(a.self), 'halley')
     })
@@ -135,7 +135,7 @@ export function conformance(name: string, createWorld: () => Promise<World>): vo
       assert.ok(a.addresses().every((address) => address.endsWith(`/p2p/${a.self}`)))
     })
 
-    it('tells at once when a peer is killed, and still counts it among the nearest', async () => {
+    it('reports at once when a peer is killed, and still counts it among the nearest', async () => {
       const echo = await world.startEcho()
       await atA.until('the echo', () => atA.connected.has(echo.id))
       a.send(echo.id, bytes('hello'))

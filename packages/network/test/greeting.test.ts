@@ -80,7 +80,7 @@ describe('two nodes that meet', () => {
     )
   })
 
-  it('are read with care: what a stranger says is shown in logs', () => {
+  it('are validated, because their text is shown in logs', () => {
     const said = greeting({ id: 'a', name: 'Köln 1' })
     assert.deepEqual(readGreeting(JSON.stringify(said)), said)
     for (const wrong of [

@@ -114,7 +114,7 @@ it('learns all nodes around one key without lookups of other keys', async () => 
   assert.ok(lookups.length <= 8, `${lookups.length} lookups`)
 })
 
-it('renews stale regions by a few questions, without lookups', async () => {
+it('renews stale regions with a few RPCs, without lookups', async () => {
   const { overlay, lookups, later, questions, all } = amongOthers(50)
   for (let at = 0; at < 100; at++) await overlay.closest(`key ${at}`, BUCKET_SIZE)
   const [made, asked] = [lookups.length, questions()]

@@ -34,7 +34,7 @@ it('two nodes that knock at the same time find the way, although one does not kn
   assert.equal(String((await once(other, 'data'))[0]), 'hello')
 })
 
-it('a node does not answer who knocks with another token', async (t) => {
+it('a node does not answer a probe with another token', async (t) => {
   const [a, b] = [await open(t), await open(t)]
   const ways = [a.probe([at(b)], A, 200), b.probe([at(a)], { ...B, token: 'c' }, 200)]
   assert.deepEqual(await Promise.all(ways), [at(b), undefined])

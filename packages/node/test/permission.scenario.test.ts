@@ -83,7 +83,7 @@ describe('giving permission to write', () => {
     `)
   })
 
-  it('no other node gets it, and not for an unknown question', () => {
+  it('no other node gets it, and not for an unknown RPC', () => {
     scenario(`
       > request 5 put k
         locate k

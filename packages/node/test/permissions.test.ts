@@ -25,7 +25,7 @@ function begun(isIdle = true) {
 }
 
 describe('permission for a request like one that needed it', () => {
-  it('is asked for at once, and told when it is needed', () => {
+  it('is requested at once, and passed on when it is needed', () => {
     const { permissions, said } = begun()
     permissions.begun(2, GET)
     permissions.answered(2, true)
@@ -34,7 +34,7 @@ describe('permission for a request like one that needed it', () => {
     assert.deepEqual(said, ['ask 2', '2 may'])
   })
 
-  it('may come after it is needed, and is then told', () => {
+  it('may come after it is needed, and is then passed on', () => {
     const { permissions, said } = begun()
     permissions.begun(2, GET)
     permissions.needed(2)

@@ -169,7 +169,7 @@ export class Chains {
     const { options, counts } = this.#init
     if (known?.isLate) {
       counts.add('chainsLate')
-      return { code: 'CHAIN_TIMEOUT', message: this.#lateMessage('the handler goes on calling') }
+      return { code: 'CHAIN_TIMEOUT', message: this.#lateMessage('the handler keeps calling') }
     }
     if (known !== undefined || this.#chains.size < options.chains) return undefined
     counts.add('busyChains')

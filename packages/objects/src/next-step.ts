@@ -28,7 +28,7 @@ import { isBackground } from './turn.ts'
 export const CONTEXT_AHEAD: Failure = {
   code: 'CONTEXT_AHEAD',
   message:
-    'the context names versions of this object that no replica in reach knows, or it is so old that they have forgotten it; try again, or get the object again'
+    'the context names versions of this object that no reachable replica knows, or it is so old that they have forgotten it; try again, or get the object again'
 }
 
 /** Whether the client has seen versions that the record does not know. */

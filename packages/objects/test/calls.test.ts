@@ -30,7 +30,7 @@ describe('a handler that waits', () => {
     `)
   })
 
-  it('commits what it changed when it has come to its end, and nothing where it fails after its calls', () => {
+  it('commits what it changed when it finishes, and nothing where it fails after its calls', () => {
     scenario(`
       > arrive 1 put y over a1
         read 1
@@ -164,7 +164,7 @@ describe('a handler that asks others', () => {
     `)
   })
 
-  it('asks nobody, and lets the next event in, where it is refused leave, or gets it too late', () => {
+  it('makes no calls, and admits the next event, if permission is refused or comes too late', () => {
     scenario(
       `
       > arrive 1 get
@@ -471,7 +471,7 @@ describe('replies to earlier callers', () => {
     `)
   })
 
-  it('do not leave where the event fails, is refused leave, or cannot be written', () => {
+  it('are not sent if the event fails, is refused permission, or cannot be written', () => {
     scenario(`
       > arrive 1 get
         read 1

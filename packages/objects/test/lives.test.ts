@@ -17,7 +17,7 @@ import { OBJECTS_DEFAULTS } from '../src/options.ts'
 import { rows } from './rows.ts'
 import { scenario } from './scenario.ts'
 
-describe('a life', () => {
+describe('an incarnation', () => {
   rows([
     { it: 'begins where nothing was', does: 'put x', meets: '{}', ends: 'commit 1 [x#new] as 3.2.2' },
     {
@@ -86,7 +86,7 @@ describe('a life', () => {
   ])
 })
 
-describe('what this replica keeps for a life', () => {
+describe('what this replica keeps for an incarnation', () => {
   rows([
     {
       it: 'is seen in that life',
@@ -132,7 +132,7 @@ describe('what this replica keeps for a life', () => {
     }
   ])
 
-  it('is seen by the next turn of the same life', () => {
+  it('is seen by the next turn of the same incarnation', () => {
     scenario(`
       > arrive 1 put x!get.update
         read 1
@@ -191,27 +191,27 @@ describe('what this replica keeps while two lives stand side by side', () => {
     return local === undefined ? 'nothing' : decodeValue(local)
   }
 
-  it('is seen by the next event where the other life is the latest before and after', () =>
+  it('is seen by the next event if the other incarnation is the latest before and after', () =>
     assert.equal(nextSees(record('{a1 b5} a1=x!get#1 b5=y#2')), 7))
 
-  it('is seen by the next event where the change makes its life the latest', () =>
+  it('is seen by the next event if the change makes its incarnation the latest', () =>
     assert.equal(nextSees(record('{a1 b1} a1=x!get#1 b1=y#2')), 7))
 
-  it('is seen by the next event where its life is the latest before and after', () =>
+  it('is seen by the next event if its incarnation is the latest before and after', () =>
     assert.equal(nextSees(record('{a2 b1} a2=x!get#1 b1=y#2')), 7))
 })
 
 describe('packLocal and unpackLocal', () => {
   const local = encodeValue({ gets: 1 })
 
-  it('what goes in comes out, of the same life', () => {
+  it('what goes in comes out, of the same incarnation', () => {
     assert.deepEqual(
       Buffer.from(unpackLocal([life('7')], packLocal(life('7'), local)) ?? []),
       Buffer.from(local)
     )
   })
 
-  it('nothing comes out of another life, of none, and of nothing', () => {
+  it('nothing comes out of another incarnation, of none, and of nothing', () => {
     assert.equal(unpackLocal([life('1')], packLocal(life('7'), local)), null)
     assert.equal(unpackLocal([''], packLocal(life('7'), local)), null)
     assert.equal(unpackLocal([life('7')], null), null)

@@ -22,7 +22,7 @@ describe('mailboxes', () => {
     assert.ok(gates.enter('k', 1) && gates.enter('l', 2))
   })
 
-  it('so many at a time and no more, until one leaves', () => {
+  it('only a limited number at a time, until one leaves', () => {
     const gates = new Mailboxes(2)
     assert.deepEqual(
       [gates.arrive('k'), gates.arrive('k'), gates.arrive('k'), gates.arrive('l')],

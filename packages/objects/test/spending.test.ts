@@ -155,7 +155,7 @@ describe('the budgets of objects', () => {
     assert.equal(played.event({ op: 'inspect', key: 'k' }, ACTIVE), 'ok')
   })
 
-  it('lets an event that began come to its end over several versions', () => {
+  it('lets an event that has started finish across several versions', () => {
     const played = new Played({ objectCpuMs: 5 })
     assert.equal(played.event(GET, '{a1 b1} a1=x!get b1=y!get', DEAR), 'ok')
     assert.equal(played.event(GET, ACTIVE), 'BUDGET_EXCEEDED')
@@ -224,7 +224,7 @@ describe('the budget of an owner', () => {
     assert.equal(played.core.counts.all().ownersOverspent, 1)
   })
 
-  it('is charged to who brings code while it is looked at, and put down in what is stored', () => {
+  it('is charged to the caller that brings code while it is loaded, and recorded with the stored version', () => {
     const played = new Played({ ownerCpuMs: 20 })
     for (const key of ['k', 'l', 'm']) played.event({ op: 'get', key }, ACTIVE, DEAR)
     const put = { op: 'put', key: 'o', code: 'export default {}' } as const

@@ -100,7 +100,7 @@ describe('turns of one object', () => {
     `)
   })
 
-  it('keep what a quorum told them where the own copy is behind', () => {
+  it('keep what a quorum returned if the local copy is behind', () => {
     scenario(`
       > arrive 1 put y over a1
         read 1

@@ -82,7 +82,7 @@ describe('when a home is back', () => {
   })
 })
 
-describe('a peer whose exchanges come to nothing', () => {
+describe('a peer whose exchanges are fruitless', () => {
   const end = { hasFailed: true, hasDiffered: true, differing: 9, hasMore: false }
   const isNext = (queue: ExchangeQueue, now: number): boolean => {
     queue.startRound([plan('B')])

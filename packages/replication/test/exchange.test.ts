@@ -42,7 +42,7 @@ describe('an exchange', () => {
     )
   })
 
-  it('costs one question and one answer if nothing differs', () => {
+  it('costs one request and one answer if nothing differs', () => {
     const homes = filled(2_000, 0)
     homes.start()
     homes.pass(5 * MINUTE)
@@ -110,7 +110,7 @@ describe('an exchange', () => {
 })
 
 describe('exchanges with hostile peers', () => {
-  it('a peer whose sums never fit costs a limited number of questions, and is asked ever more rarely', () => {
+  it('a peer whose sums never fit costs a limited number of RPCs, and is asked ever more rarely', () => {
     const homes = filled(500, 0)
     let salt = 0
     homes.bend = (from, message) =>

@@ -119,7 +119,7 @@ describe('hints', () => {
     assert.deepEqual([hints.hasRoom('C', 'm'), hints.hasRoom('D', 'n')], [true, true])
   })
 
-  it('all() tells how many copies each home has, and since when the oldest is kept', () => {
+  it('all() reports how many copies each home has, and since when the oldest is kept', () => {
     const hints = book(1)
     hints.add('C', 'k', 5)
     hints.add('C', 'l', 7)

@@ -207,7 +207,7 @@ describe('tombstones and expired objects', () => {
     for (const home of 'BCD') assert.deepEqual(homes.disk(home).index.entries(), [], home)
   })
 
-  it('are first told to a home that slept through the deletion', () => {
+  it('are first sent to a home that slept through the deletion', () => {
     const homes = spent([DELETED, DELETED, '{a1} a1=x'])
     homes.start(placed('BCD'))
     homes.pass(3 * GRACE)
@@ -374,7 +374,7 @@ describe('a node that was away for longer than the grace time', () => {
     assert.deepEqual(homes.keys('D'), ['k'])
   })
 
-  it('ignores answers to questions from before it was paused', () => {
+  it('ignores answers to RPCs from before it was paused', () => {
     const homes = new Homes('BCD', OPTIONS)
     homes.start()
     const asked: Message[] = []

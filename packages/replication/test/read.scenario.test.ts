@@ -253,7 +253,7 @@ describe('serving other coordinators', () => {
     `)
   })
 
-  it('an answer to no question, or from a node that was not asked, is ignored', () => {
+  it('an answer to no pending RPC, or from a node that was not asked, is ignored', () => {
     scenario(`
       > from B stored 7
       > read 1 k

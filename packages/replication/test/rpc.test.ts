@@ -36,7 +36,7 @@ describe('rpcs', () => {
     assert.deepEqual(sent, ['B 1', 'C 2'])
   })
 
-  it('have other ids after each start, so that an answer to a question from before a crash is ignored', () => {
+  it('have other ids after each start, so that an answer to an RPC from before a crash is ignored', () => {
     const { rpcs, sent, heard, ask } = setUp(4_096)
     ask('B', 'k', 9)
     rpcs.answer('B', stored(1))
@@ -121,7 +121,7 @@ describe('rpcs', () => {
   })
 })
 
-it('questions: whatever happens, each asker gets exactly one answer', () => {
+it('RPCs: whatever happens, each caller gets exactly one answer', () => {
   const steps = fc.array(
     fc.record({
       does: fc.constantFrom('ask', 'ask', 'answer', 'lost', 'expire'),

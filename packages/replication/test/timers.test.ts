@@ -206,7 +206,7 @@ describe('timers: after one has run', () => {
     })
   })
 
-  it('only so many run at a time, and the others as soon as one has ended', () => {
+  it('only a limited number run at a time, and the others as soon as one has ended', () => {
     const stage = new Stage('A', 2).start()
     for (const key of ['a', 'b', 'c']) stage.store(key, 100)
     stage.pass(100)

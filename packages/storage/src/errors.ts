@@ -64,7 +64,7 @@ export const STORAGE_ERRORS = {
     retry: false
   },
   NOT_A_DATABASE: {
-    means: '`halley.mdb` in the data folder is not a database of Halley',
+    means: '`halley.mdb` in the data folder is not a Halley database',
     advice:
       'Name another folder with `--data`, or start with `--refill` to have the other nodes fill a new database.',
     retry: false

@@ -155,11 +155,11 @@ function describe({ op, key }: ClientRequest): string {
   return `${op} of ${bareKey(key)}`
 }
 
-// A node always answers, so this is a bug of Halley and not of the test. The cause is usually an exception in the node.
+// A node always answers, so this is a bug in Halley and not of the test. The cause is usually an exception in the node.
 function unanswered(id: string, what: string, { events }: Simulation): Error {
   const thrown = events.find((event) => event.type === 'threw')
   const why = thrown === undefined ? '' : `; ${thrown.node} failed: ${thrown.error}`
-  return new Error(`this is a bug of Halley: ${id} never answered the ${what}${why}`)
+  return new Error(`this is a bug in Halley: ${id} never answered the ${what}${why}`)
 }
 
 function stopped(id: string, what: string): ClientResponse {

@@ -6,7 +6,7 @@ import { createTestNetwork } from '../src/index.ts'
 const SECRET = 'correct horse battery staple'
 const NAIVE = `export default { secret: '${SECRET}', onGet({ payload }) { return payload === this.secret } }`
 
-it('an answer does not tell how much of a guess is right by the steps of a comparison', async () => {
+it('an answer does not reveal how much of a guess is right by the steps of a comparison', async () => {
   await using network = await createTestNetwork({ nodes: 4 })
   const [here, there] = network.nodes
   await here!.put('naive', { code: NAIVE })
@@ -20,7 +20,7 @@ it('an answer does not tell how much of a guess is right by the steps of a compa
   assert.equal(usages.size, 1, [...usages].join(' '))
 })
 
-it('instructions are told exactly, steps rounded up to a power of two, and 1,024 at the least', async () => {
+it('instructions are reported exactly, and steps rounded up to a power of two of at least 1,024', async () => {
   await using network = await createTestNetwork({ nodes: 4 })
   const [node] = network.nodes
   await node!.put('loop', {

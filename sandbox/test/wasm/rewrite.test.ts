@@ -44,7 +44,7 @@ test('the pinned binary is accepted', () => {
   assert.deepEqual(dispatch, { function: 221, instruction: 27956, at: 62233, programCounter: 6 })
 })
 
-test('the real binary has so many probes', () => {
+test('the real binary has the expected number of probes', () => {
   const code = runUnsliced(decode(readModule(original)))
   const count = (is: (at: number) => boolean) => code.start.keys().filter(is).toArray().length
   assert.equal(code.functions.length, 1321)

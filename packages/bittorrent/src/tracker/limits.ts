@@ -7,10 +7,10 @@ export const MIN_SECONDS = 60
 
 /** Peers in an answer if the client does not ask for a number (BEP 3). */
 export const PEERS_DEFAULT = 50
-/** Largest number of peers in an answer, by family: as many as fit into a UDP packet after 20 bytes of header (BEP 15). */
+/** Maximum number of peers in an answer, by family: as many as fit into a UDP packet after 20 bytes of header (BEP 15). */
 export const MAX_PEERS = { 4: 200, 6: 78 } as const
 
-/** Largest number of swarms in a scrape: as many as fit into a UDP packet (BEP 15). The HTTP tracker has the same limit. */
+/** Maximum number of swarms in a scrape: as many as fit into a UDP packet (BEP 15). The HTTP tracker has the same limit. */
 export const MAX_SCRAPES = 74
 
 /** Announcements and scraped swarms per second: from one address, and from all; 10 seconds' worth may come at once. */
@@ -23,7 +23,7 @@ export const MAX_PEER_IDS = 50_000
 
 /** Lifetime of a connection id (BEP 15). */
 export const CONNECTION_MS = 120_000
-/** Largest age of a connection id that counts as a round-trip time. A client that takes longer did not send its request at once. */
+/** Maximum age of a connection id that counts as a round-trip time. A client that takes longer did not send its request at once. */
 export const ROUND_TRIP_MS = 2_000
 
 /** Largest HTTP header: a scrape has 74 info-hashes of 60 characters and a path. */

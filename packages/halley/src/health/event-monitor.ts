@@ -41,9 +41,9 @@ export interface Snapshot {
   readonly counters: Readonly<Record<string, number>>
   /** The result of the last count of missing copies (copies.ts). */
   readonly copies: CopiesView | undefined
-  /** Groups of ordered objects of which this node has data, and hears no leader. */
+  /** The groups of ordered objects for which this node has data but hears from no leader. */
   readonly leaderless?: number
-  /** Whether the cluster has ordered objects, and admits strangers. */
+  /** Whether the cluster has ordered objects, and admits nodes without a secret. */
   readonly isExposed?: boolean
 }
 
@@ -59,7 +59,7 @@ const DOWN_MS = 2_000
 /** Other nodes of a new network may take this long to start. */
 const STARTUP_MS = 10_000
 /** A condition is over when it has not held for this long. */
-const CALM_MS = 5_000
+const CLEAR_MS = 5_000
 
 /** Anti-entropy always moves a few copies, those of writes in flight. It takes this many to report a repair. */
 const REPAIR_THRESHOLD = 10
@@ -77,7 +77,7 @@ const FAILED_REQUESTS = [
 ] as const
 const MOVED_COPIES = ['transfers', 'hintsDelivered', 'hintsRehomed'] as const
 
-/** The trouble counters that no other event covers. */
+/** The fault counters that no other event covers. */
 const OTHER_FAULT_COUNTERS = (Object.keys(COUNTERS) as CounterName[]).filter(
   (name) => TROUBLE.has(name) && name !== 'storesRefused' && !FAILED_REQUESTS.some((one) => one === name)
 )
@@ -348,7 +348,7 @@ export class EventMonitor {
     let condition = this.#conditions.get(name)
     if (condition === undefined) {
       if (!holds) return
-      condition = new DebouncedCondition(afterMs, CALM_MS)
+      condition = new DebouncedCondition(afterMs, CLEAR_MS)
       this.#conditions.set(name, condition)
     }
     const change = condition.check(holds, now)
@@ -366,7 +366,7 @@ export class EventMonitor {
   }
 }
 
-/** Why no quorum can be reached, if so: too few nodes are up. */
+/** A message if too few nodes are up for a quorum. */
 export function quorumShortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quorum'>): string | undefined {
   const need = Math.max(quorum.r, quorum.w)
   const up = countUp(peers)
@@ -374,7 +374,7 @@ export function quorumShortage({ peers, quorum }: Pick<Snapshot, 'peers' | 'quor
   return `reads and writes need ${need} nodes, and ${up} ${up === 1 ? 'is' : 'are'} up`
 }
 
-/** The reason why no quorum could be reached any more with one node less, or undefined. */
+/** A message if the loss of one more node would leave too few for a quorum. */
 export function quorumShortageWithoutOne({
   peers,
   quorum

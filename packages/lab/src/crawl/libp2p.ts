@@ -19,7 +19,7 @@ export interface KadDhtOptions {
   readonly bootstrap: readonly string[]
   /** The crawler's agent string. */
   readonly agent: string
-  /** The name of the protocol. Undefined: the first one of the first node that answers. */
+  /** The name of the protocol. Default: the first one of the first node that answers. */
   readonly protocol?: string | undefined
 }
 

@@ -1219,12 +1219,12 @@ export class Simulation {
   }
 
   /** Schedules a node's next stabilisation and finger refresh, after the given fractions of their intervals. */
-  #planStabilization(node: number, added: number, fingers: number): void {
+  #planStabilization(node: number, share: number, fingers: number): void {
     const { stabilize, fixFingers, siblings } = this.#settings.overlay
     const { now } = this.#queue
-    this.#stabilizeAt[node] = now + added * stabilize
+    this.#stabilizeAt[node] = now + share * stabilize
     if (stabilize > 0 && (this.#isCircle || siblings > 0))
-      this.#queue.add(now + added * stabilize, STABILIZE, node)
+      this.#queue.add(now + share * stabilize, STABILIZE, node)
     this.#fingersAt[node] = now + fingers * fixFingers
     if (fixFingers > 0 && this.#isCircle) this.#queue.add(now + fingers * fixFingers, FINGERS, node)
   }

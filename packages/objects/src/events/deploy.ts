@@ -141,7 +141,7 @@ function rejectedByOldCode(
   { owner = 'the node that made it' }: Sibling,
   failure: Failure = NOT_ACCEPTED
 ): Step {
-  const message = `${failure.message}. Deploy through ${owner}, which has put the present code: there the object is not asked`
+  const message = `${failure.message}. Deploy through ${owner}, which put the current code: there the object is not asked`
   return { do: 'fail', failure: { ...failure, message, details: { ...failure.details, owner } } }
 }
 

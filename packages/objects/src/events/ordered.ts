@@ -1,6 +1,6 @@
-// What differs in the events of an ordered object. It has one version, and every member of its group must be able to continue from the log
-// alone. So whatever makes siblings, lives at one node, or reaches out of an event that may still be discarded is refused here, with the
-// alternative.
+// The extra rules for events of an ordered object. It has one version, and every member of its Raft group must be able to continue from the
+// log alone. So this file refuses whatever would create siblings, keep state at one node (`local`), or make a network call from an event
+// that may still be discarded. Each error names an alternative.
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { type EventContext, handles, type Step, type TurnRequest } from '../step.ts'

@@ -1,7 +1,7 @@
 // The client that keeps contexts, with a store in memory whose context is the list of versions.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { withReadBeforeWrite } from '../src/systems/careful.ts'
+import { withReadBeforeWrite } from '../src/systems/read-before-write.ts'
 
 const ALLOWED = 4
 
