@@ -1,3 +1,4 @@
+// @halley/gateway: the HTTP and WebSocket interface of a node. Start reading at call.ts.
 export { GatewayError, type GatewayErrorCode } from './errors/errors.ts'
 export { statusOf } from './errors/statuses.ts'
 export { GATEWAY_LIMITS } from './limits.ts'

@@ -1,3 +1,4 @@
+// halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api.ts.
 export type { Storable } from '@halley/aso'
 export type { Coordinate, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'

@@ -1,3 +1,4 @@
+// @halley/membership: the core that tracks which peers are up, how far away they are, and which are members of the ring.
 export { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from './counts.ts'
 export { MEMBERSHIP_DEFAULTS, type MembershipOptions } from './options.ts'
 export { Coordinates } from './peers/coordinates.ts'

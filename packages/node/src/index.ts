@@ -1,3 +1,4 @@
+// @halley/node: connects the cores into one node, and holds the request path. Start reading at request/plan.ts.
 export { isGossip, Ring, type RingStart, ringStatusOf } from '@halley/membership'
 export {
   type Beginnings,

@@ -1,3 +1,4 @@
+// @halley/objects: the core that runs each object's events in order, and decides what handlers may do. Start reading at objects.ts.
 export { DEBT_KINDS, type Debt } from './budgets/debts.ts'
 export type { SpendingState } from './budgets/spending.ts'
 export type {

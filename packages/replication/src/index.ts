@@ -1,3 +1,4 @@
+// @halley/replication: the core for quorum reads and writes, hinted handoff and anti-entropy. Start reading at replication.ts.
 export type { BackgroundInput, ComparisonState } from './background.ts'
 export { Hedging, ResponseTimes } from './coordinate/response-times.ts'
 export { REPLICATION_COUNTS, type ReplicationCount } from './counts.ts'
