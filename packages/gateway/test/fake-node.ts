@@ -124,6 +124,12 @@ export class FakeNode implements HalleyNode {
     return this.#ordered
   }
 
+  /** Classes are tested with real nodes. */
+  readonly classes = {} as HalleyNode['classes']
+  readonly object: HalleyNode['object'] = () => {
+    throw new Error('a fake node has no classes')
+  }
+
   readonly id = 'nodeA'
   readonly asked: Asked[] = []
   /** The names of the requests for logs, which `asked` lacks. */

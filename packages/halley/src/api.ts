@@ -1,9 +1,11 @@
 // The library's public API: the interface of a node, and the types of its options and results.
 import type { Storable } from '@halley/aso'
+import type { AnyClass, Remote } from '@halley/aso/remote'
 import type { Coordinate, InspectResponse, ObjectLimits, Quorum, Usage, Value } from '@halley/model'
 import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
 import type { RepairReport } from './adapters/operator-requests.ts'
+import type { CallOptions, Classes } from './classes/api.ts'
 import type { HalleyError } from './errors.ts'
 import type { ExportedVersion, ExportPage } from './exports.ts'
 import type { Timing } from './health/timings.ts'
@@ -17,6 +19,13 @@ export interface HalleyNode {
   addresses(): string[]
   /** The key space of [ordered objects](ordered.md). The methods of the node itself act on the always-writable ones. */
   readonly ordered: OrderedObjects
+  /** Deploys and manages [classes](classes.md). */
+  readonly classes: Classes
+  /**
+   * An instance of a class, whose methods are called as in `await node.object<Seats>('seats', 'concert').book(12)`. This sends nothing yet.
+   * @param options for each call
+   */
+  object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
   /**
    * Stores an object. With `code` it is active: `code` is an ES module whose default export holds its state and
    * handlers, and `value`, if given, sets properties of the state. Without `code`, `value` is stored as it is.

@@ -1,11 +1,13 @@
 // Assembles a node: identity, storage, sandbox, cores and network. Stopping the node closes them in reverse order.
 import { randomBytes, randomInt } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import { join } from 'node:path'
 import { every, wallMs } from '@halley/clock'
 import {
   actorOfStart,
   FRAME_BYTES,
   formatPeerVersion,
+  type Key,
   type ObjectLimits,
   orderedKey,
   sandboxLimits,
@@ -22,10 +24,12 @@ import { type Input, Node } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
 import { AddressBook } from './adapters/address-book.ts'
+import { classPartsOf } from './adapters/class-parts.ts'
 import { beginningsOf, clusterOptions, clusterSettings, forgetMaker } from './adapters/cluster.ts'
 import { prepareDataFolder } from './adapters/data-folder.ts'
 import { epochOf, REQUIRED_NOTES, readUptime } from './adapters/disk.ts'
 import { dropLocals } from './adapters/disk-copied.ts'
+import { evaluate } from './adapters/evaluate.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
 import { dropSeats, orderDisk } from './adapters/order-disk.ts'
@@ -35,6 +39,7 @@ import { isSigned } from './adapters/signatures.ts'
 import type { HalleyNode } from './api.ts'
 import { Audience } from './audience.ts'
 import { GetCache } from './caches/get-cache.ts'
+import { NodeClasses } from './classes/classes.ts'
 import { Client } from './client.ts'
 import { Counters } from './counters.ts'
 import { Driver } from './driver.ts'
@@ -110,11 +115,42 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     getCache,
     refusals: health.refusals,
-    log: health.log
+    log: health.log,
+    classes: () => classes
   }
   const driver = new Driver(parts)
   closers.push(() => driver.stop())
   const feed = (input: Input): void => driver.feed(input)
+  const clientWith = (mark?: (key: Key) => Key): Client =>
+    new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, mark)
+  const client = clientWith()
+  const { api: ordered, ...scans } = orderedObjects({
+    clientWith,
+    survey: (type) => requests.survey(type, feed),
+    page: (group, listing) => requests.list(group, listing, feed),
+    logs,
+    groups: () => node.groups
+  })
+  // A peer may announce classes, and so start a sweep, before the start is complete.
+  const assembled = Promise.withResolvers<HalleyNode>()
+  const stopping = new AbortController()
+  // Each background task of classes may listen while it sleeps.
+  setMaxListeners(0, stopping.signal)
+  const classes: NodeClasses = new NodeClasses({
+    ...classPartsOf({
+      storage,
+      log: health.log,
+      exportPage: async (cursor) => (await assembled.promise).export(cursor),
+      stopping: stopping.signal
+    }),
+    ...scans,
+    self: identity.id,
+    clients: { plain: client, ordered: clientWith(orderedKey) },
+    evaluate: (invocation) => evaluate(sandbox, invocation, { id: identity.id, address }),
+    announce: () => driver.announce()
+  })
+  const stopClasses = async (): Promise<void> => stopping.abort()
+  closers.push(stopClasses)
   const book = new AddressBook(storage, () => counters.add('addressBookFailures'))
   const lastPorts = book.ports ?? portsInRing(identity.id, known)
   const cluster = await clusterOptions({
@@ -150,17 +186,10 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       groups: () => requests.survey('order.survey', feed)
     })
   )
-  const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits)
-  const ordered = orderedObjects({
-    client: new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, orderedKey),
-    survey: (type) => requests.survey(type, feed),
-    page: (group, listing) => requests.list(group, listing, feed),
-    logs,
-    groups: () => node.groups
-  })
-  return new RunningNode({
+  const running: HalleyNode = new RunningNode({
     client,
     ordered,
+    classes: classes.api,
     audience,
     network,
     node,
@@ -174,6 +203,11 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     limits: chosen.limits,
     close: () => closeAll(closers)
   })
+  assembled.resolve(running)
+  classes.start()
+  // Closed first as well, so that they do not report the stop of the network as a failure.
+  closers.push(stopClasses)
+  return running
 }
 
 function identityOf({ data }: CreateNodeOptions): Promise<Identity> {

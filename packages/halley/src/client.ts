@@ -20,6 +20,7 @@ import {
   type Failure,
   type GetRequest,
   IDEMPOTENCY_KEY_CHARACTERS,
+  type InstanceTerms,
   isOrdered,
   isPlainObject,
   type Key,
@@ -46,6 +47,7 @@ import {
   type WriteResponse
 } from '@halley/model'
 import type { WatchCursor } from '@halley/node'
+import { abortable } from './abortable.ts'
 import type {
   Change,
   DeleteOptions,
@@ -161,11 +163,22 @@ export class Client {
     return written(request.key, await this.#ask(request, options))
   }
 
-  async get(key: string, { payload, wait, pin, ...asked }: GetOptions = {}): Promise<GetResult> {
+  /** @param instance makes it the event of an instance. It is no option, so that only classes/ can give it */
+  async get(
+    key: string,
+    { payload, wait, pin, ...asked }: GetOptions = {},
+    instance?: InstanceTerms
+  ): Promise<GetResult> {
     this.#counters.add('gets')
     checkGuards(asked)
     const request = checked(() => {
-      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin) }
+      return {
+        op: 'get' as const,
+        key: this.#key(key),
+        ...payloadOf(payload),
+        ...pinOf(pin),
+        ...(instance && { instance })
+      }
     })
     const waitMs = wait === undefined ? undefined : checked(() => waitOf(wait))
     return toGetResult(request.key, await this.#ask(request, asked, waitMs))
@@ -173,38 +186,22 @@ export class Client {
 
   watch(
     key: string,
-    { payload, pin, address, proof, signal, ...others }: WatchOptions = {}
+    { payload, pin, address, proof, signal, ...others }: WatchOptions = {},
+    instance?: InstanceTerms
   ): AsyncGenerator<Change, void, void> {
     this.#counters.add('watches')
     checkGuards(others)
     const request = checked(() => {
-      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin) }
+      // A watched method changes nothing, not even for its first result.
+      const terms = instance && { instance, watching: true as const }
+      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin), ...terms }
     })
     const caller = {
       id: this.#self,
       ...(address === undefined ? {} : { address }),
       ...(proof === undefined ? {} : { proof: checkedProof(proof) })
     }
-    const ended = new AbortController()
-    const signals = signal === undefined ? ended.signal : AbortSignal.any([ended.signal, signal])
-    const changes = this.#changes(request, caller, signals)
-    // Aborts first, because a generator that is waiting for a change would return only after the change.
-    const end = (): Promise<IteratorResult<Change, void>> => {
-      ended.abort()
-      return changes.return()
-    }
-    return {
-      next: () => changes.next(),
-      return: end,
-      throw: (error) => {
-        ended.abort()
-        return changes.throw(error)
-      },
-      [Symbol.asyncIterator]() {
-        return this
-      },
-      [Symbol.asyncDispose]: async () => void (await end())
-    }
+    return abortable((aborted) => this.#changes(request, caller, aborted), signal)
   }
 
   async *#changes(

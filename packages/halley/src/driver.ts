@@ -9,6 +9,7 @@ import {
   decodeMessage,
   encodeMessage,
   encodeMessageInPieces,
+  FORMS,
   type GetRequest,
   type Key,
   LruMap,
@@ -21,6 +22,7 @@ import {
 } from '@halley/model'
 import type { Network, NetworkEvents, NodeId } from '@halley/network'
 import { type Effect, type Input, InputQueue, undeliverable, type WatchCursor } from '@halley/node'
+import type { Failed, Invocation } from '@halley/objects'
 import type { Storage } from '@halley/storage'
 import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/clock.ts'
 import { storeDebts } from './adapters/debts.ts'
@@ -31,6 +33,7 @@ import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { orderEvent, writeOrder } from './adapters/order-disk.ts'
 import { faultLog } from './adapters/peer-faults.ts'
+import type { NodeClasses } from './classes/classes.ts'
 import { STOPPING } from './errors.ts'
 import type { UntimedEvent } from './health/event-monitor.ts'
 import type { Refusals } from './health/refusals.ts'
@@ -42,6 +45,8 @@ export interface DriverInit extends Running {
   readonly requests: OperatorRequests
   /** Receives log events. If absent, nothing is logged. */
   readonly log?: (event: UntimedEvent) => void
+  /** Absent in a node without classes, such as one in a test of other things. */
+  readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources'>
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals
 }
@@ -81,8 +86,11 @@ export class Driver {
   /** Callbacks for the network. Create the network with them, then pass it to `start`. */
   readonly events: NetworkEvents = {
     onFrame: (from, frame) => this.#receive(from, frame),
-    onConnected: (peer, agent) =>
-      this.#changed({ type: 'peer.connected', peer, version: parsePeerVersion(agent) }),
+    onConnected: (peer, agent) => {
+      const version = parsePeerVersion(agent)
+      this.#changed({ type: 'peer.connected', peer, version })
+      if (version.forms >= FORMS.classes) this.#announceTo(peer)
+    },
     onDisconnected: (peer) => this.#changed({ type: 'peer.lost', peer }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed(peer),
@@ -161,6 +169,18 @@ export class Driver {
     })
   }
 
+  /** Tells the connected peers which revision of the catalog of classes this node has. */
+  announce(): void {
+    const { versions } = this.#init.node.peers
+    for (const { id, connected } of this.#network?.peers() ?? [])
+      if (connected && versions.formsOf([id]) >= FORMS.classes) this.#announceTo(id)
+  }
+
+  #announceTo(peer: NodeId): void {
+    const revision = this.#init.classes?.().catalog.revision ?? 0
+    if (revision > 0) this.#network?.send(peer, encodeMessage({ type: 'catalog', id: 0, revision }))
+  }
+
   /** Ignores all further inputs. Clients that still wait get the failure STOPPING. */
   async stop(): Promise<void> {
     this.#stopped = true
@@ -187,7 +207,8 @@ export class Driver {
     if (notice !== undefined && this.#network !== undefined)
       this.#send(from, notice, this.#network, undefined)
     const request = this.#tracer.received(from, message)
-    if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
+    if (message.type === 'catalog') this.#init.classes?.().catalog.heard(message.revision)
+    else if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }
 
   #answered({ id }: Message): void {
@@ -316,8 +337,19 @@ export class Driver {
   #runHandlers(network: Network): void {
     const ran = this.#handlers
       .splice(0)
-      .map(({ effect, request }) => ({ answer: run(this.#init, effect, network), request }))
+      .map(({ effect, request }) => ({ answer: this.#runHandler(effect, network), request }))
     for (const { answer, request } of ran) this.#later(answer, request)
+  }
+
+  #runHandler(effect: Run, network: Network): Input | Promise<Input> {
+    const sources = this.#init.classes?.().sources
+    if (effect.type === 'sandbox.resume' || sources === undefined) return run(this.#init, effect, network)
+    const runResolved = (found: Invocation | Failed): Input | Promise<Input> =>
+      'failure' in found
+        ? { type: 'sandbox.finished', turn: effect.turn, outcome: found }
+        : run(this.#init, found === effect.invocation ? effect : { ...effect, invocation: found }, network)
+    const resolved = sources.resolve(effect.invocation)
+    return resolved instanceof Promise ? resolved.then(runResolved) : runResolved(resolved)
   }
 
   #read(effect: Read, storage: Storage, request: string | undefined): void {

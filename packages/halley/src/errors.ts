@@ -38,6 +38,26 @@ export const LIBRARY_ERRORS = {
     advice: '`halley keygen FILE` makes one, and prints the public key.',
     retry: false
   },
+  CLASS_UNKNOWN: {
+    means: 'no class has this name, or it has no such version',
+    advice: '`halley class list` names the classes, and `halley deploy FILE` adds one.',
+    retry: false
+  },
+  METHOD_UNKNOWN: {
+    means: 'the class has no public method of this name',
+    advice: '`halley class status NAME` lists its methods.',
+    retry: false
+  },
+  ARGUMENTS_INVALID: {
+    means: 'the arguments do not fit the parameters of the method, which did not run',
+    advice: 'The message names the argument.',
+    retry: false
+  },
+  METHOD_THREW: {
+    means: 'a method threw an error without a `code`, and changed nothing; an error that has one keeps it',
+    advice: 'The message is that of the error. `halley logs CLASS/ID` shows where it was thrown.',
+    retry: false
+  },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',
     advice: 'Make it smaller, or split it into several objects.',

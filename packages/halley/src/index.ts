@@ -1,5 +1,6 @@
 // halley: the library. It assembles a node from the cores, and connects them to disk, network and sandbox. Start reading at api.ts.
 export type { Storable } from '@halley/aso'
+export type { Remote, Watched } from '@halley/aso/remote'
 export type { Coordinate, Usage, Value } from '@halley/model'
 export { distance, fromJson, parseDuration, parseJson, showDot, toJson } from '@halley/model'
 export type { GroupMember, GroupView } from '@halley/node'
@@ -38,6 +39,9 @@ export type {
   WriteResult
 } from './api.ts'
 export { GetCache as Recollections } from './caches/get-cache.ts'
+export type * from './classes/api.ts'
+export { NodeClasses, objectOf } from './classes/classes.ts'
+export type { ClassParts } from './classes/parts.ts'
 export { type Asked, Client } from './client.ts'
 export { readCopies, saveCopy } from './copies.ts'
 export { COUNTERS, type CounterName, TROUBLE } from './counters.ts'

@@ -2,9 +2,18 @@
 // objects. Listings and exports ask the leader of each group.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
-import { type Failure, keyBytes, ModelError, orderedKey, parseKey } from '@halley/model'
+import {
+  type Failure,
+  type Key,
+  keyBytes,
+  ModelError,
+  orderedKey,
+  parseKey,
+  RESERVED_PREFIX
+} from '@halley/model'
 import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
 import type { Logged, OrderedObjects, Recovery } from './api.ts'
+import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
 import { type ExportPage, exported } from './exports.ts'
@@ -13,8 +22,8 @@ import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
 
 export interface OrderedParts {
-  /** A client for the ordered key space. */
-  readonly client: Client
+  /** Makes a client that marks its keys with this function. */
+  readonly clientWith: (mark: (key: string) => Key) => Client
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
   readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
   readonly logs: Logs
@@ -28,13 +37,15 @@ const EXPORTED = 1_000
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
 
+/** The public interface, and what classes need besides. */
 export function orderedObjects({
-  client,
+  clientWith,
   survey,
   page: ask,
   logs,
   groups: known
-}: OrderedParts): OrderedObjects {
+}: OrderedParts): { readonly api: OrderedObjects } & Pick<ClassParts, 'scanOrdered' | 'hasGroups'> {
+  const client = clientWith(unreserved)
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
   const count = async (): Promise<number> => known() ?? (await groups()).length
@@ -58,7 +69,7 @@ export function orderedObjects({
     const isCovered = (key: string): boolean => next === undefined || byBytes(key, next) <= 0
     return {
       keys: objects
-        .filter(({ key }) => isCovered(key))
+        .filter(({ key }) => isCovered(key) && !key.startsWith(RESERVED_PREFIX))
         .map(({ key, revision, stateBytes, codeHash, writtenAt }) => {
           return {
             key,
@@ -74,15 +85,26 @@ export function orderedObjects({
     }
   }
 
-  async function exportPage(cursor?: string): Promise<ExportPage> {
+  /** One page of all groups, one after another. Its `next` is a cursor. */
+  async function walk(
+    cursor: string | undefined,
+    wanted: Pick<Listing, 'prefix' | 'withRecords'>
+  ): Promise<Page> {
     const { group, after } = checked(() => readCursor(cursor))
     const all = await count()
-    if (all === 0 && cursor === undefined) return NOTHING
+    if (all === 0 && cursor === undefined) return { objects: [], unread: [] }
     if (group >= all) throw new HalleyError('REQUEST_INVALID', NO_CURSOR)
-    const page = await list(group, { prefix: '', after, limit: EXPORTED, withRecords: true })
+    const page = await list(group, { ...wanted, after, limit: EXPORTED })
     const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
-    const more = next.group < all ? { next: Buffer.from(JSON.stringify(next)).toString('base64url') } : {}
-    return { ...pageOf(page), ...more }
+    return {
+      ...page,
+      next: next.group < all ? Buffer.from(JSON.stringify(next)).toString('base64url') : undefined
+    }
+  }
+
+  async function exportPage(cursor?: string): Promise<ExportPage> {
+    const page = await walk(cursor, { prefix: '', withRecords: true })
+    return { ...pageOf(page), ...(page.next === undefined ? {} : { next: page.next }) }
   }
 
   async function exportOne(key: string): Promise<ExportPage> {
@@ -115,16 +137,16 @@ export function orderedObjects({
     )
   }
 
-  return {
+  const api: OrderedObjects = {
     put: client.put.bind(client),
     set: client.set.bind(client),
     deploy: client.deploy.bind(client),
-    get: client.get.bind(client),
-    watch: client.watch.bind(client),
+    get: (key, options) => client.get(key, options),
+    watch: (key, options) => client.watch(key, options),
     delete: client.delete.bind(client),
     inspect: client.inspect.bind(client),
     source: client.source.bind(client),
-    import: client.restore.bind(client),
+    import: (key, versions, options) => clientWith(orderedKey).restore(key, versions, options),
     logs: (key, after): Logged => logs.read(orderedKey(checked(() => parseKey(key))), after),
     lookup: async (key) => {
       const { coordinator, replicas } = await client.inspect(key)
@@ -136,6 +158,17 @@ export function orderedObjects({
     groups,
     recover
   }
+  const scanOrdered: Scan = async (prefix, cursor) => {
+    const { objects, unread, next } = await walk(cursor, { prefix, withRecords: false })
+    const found = objects.map(({ key, codeHash = '' }) => ({ key, codeHashes: [codeHash] }))
+    return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
+  }
+  return { api, scanOrdered, hasGroups: async () => (await count()) > 0 }
+}
+
+function unreserved(key: string): Key {
+  if (!key.startsWith(RESERVED_PREFIX)) return orderedKey(key)
+  throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
 }
 
 const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }

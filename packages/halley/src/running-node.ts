@@ -1,4 +1,5 @@
 // Implements HalleyNode (api.ts) on top of the parts of a running node.
+import type { Remote } from '@halley/aso/remote'
 import { steadyMs, wallMs } from '@halley/clock'
 import {
   type Coordinate,
@@ -38,6 +39,8 @@ import type {
   WriteResult
 } from './api.ts'
 import type { Audience } from './audience.ts'
+import type { CallOptions, Classes } from './classes/api.ts'
+import { objectOf } from './classes/classes.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { HalleyError, publicError } from './errors.ts'
@@ -51,6 +54,7 @@ import { programsView, versionOf } from './versions.ts'
 export interface Parts {
   readonly client: Client
   readonly ordered: OrderedObjects
+  readonly classes: Classes
   readonly audience: Audience
   readonly network: Network
   readonly node: Node
@@ -69,6 +73,7 @@ export interface Parts {
 export class RunningNode implements HalleyNode {
   readonly id: string
   readonly ordered: OrderedObjects
+  readonly classes: Classes
   readonly #parts: Parts
   readonly #startedAt = steadyMs()
   #stopping: Promise<void> | undefined
@@ -77,6 +82,11 @@ export class RunningNode implements HalleyNode {
     this.#parts = parts
     this.id = parts.network.self
     this.ordered = parts.ordered
+    this.classes = parts.classes
+  }
+
+  object<T>(name: string, id: string, options?: CallOptions): Remote<T> {
+    return objectOf(this.classes, name, id, options)
   }
 
   addresses(): string[] {

@@ -22,7 +22,9 @@ export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: At
  */
 export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
   const hasEnd = request.op === 'put' && request.expiresAt !== undefined
-  const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : request
+  // A class may get a new version between two attempts.
+  const { instance: _, ...asked } = { instance: undefined, ...request }
+  const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : asked
   return sha256(encodeMessage({ type: 'request', id: 0, request: same, caller: { id: '' } }))
 }
 

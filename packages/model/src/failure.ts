@@ -61,6 +61,27 @@ export const FAILURES = {
     advice: 'Do what the log of the node says, or ask another node.',
     retry: true
   },
+  // classes
+  CLASS_UNAVAILABLE: {
+    means: 'the node that has to run the instance cannot get the code of its class, or predates classes',
+    advice: 'The message says which. `halley health` names the nodes that are down.',
+    retry: true
+  },
+  NOT_AN_INSTANCE: {
+    means: 'an object that does not belong to the class is stored under the key `CLASS/ID`',
+    advice: 'Delete that object, or use another id.',
+    retry: false
+  },
+  METHOD_WRITES: {
+    means: 'the watched method changes its instance',
+    advice: 'Watch a method that only reads.',
+    retry: false
+  },
+  TOO_MANY_INSTANCES: {
+    means: 'a client with the right `call` creates instances too fast; details: retryAfterMs',
+    advice: 'Wait, or create the instances with a token that has the right `write`.',
+    retry: true
+  },
   // ordered objects
   NO_MAJORITY: {
     means:
@@ -238,6 +259,7 @@ export const NOT_THE_HANDLERS_FAULT: ReadonlySet<string> = new Set([
   'BUSY',
   'CLOSED',
   'CHAIN_LOST',
+  'CLASS_UNAVAILABLE',
   'SANDBOX_FAULT'
 ])
 

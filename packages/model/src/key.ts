@@ -26,6 +26,9 @@ export function parseKey(text: unknown): Key {
 /** Inside a node, the key of an ordered object begins with this character. No client's key has it, so the two key spaces cannot meet. */
 const ORDERED = '\u0001'
 
+/** Ordered keys with this prefix hold Halley's own data, such as classes. Clients can only export and import them. */
+export const RESERVED_PREFIX = 'halley:'
+
 export function orderedKey(key: string): Key {
   return ORDERED + key
 }

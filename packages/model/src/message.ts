@@ -221,3 +221,5 @@ export type Message =
     }
   /** Notes about the groups of ordered objects. Only packages/order reads the body. The id is 0. */
   | { readonly type: 'ordered'; readonly id: MessageId; readonly body: Uint8Array }
+  /** The sender has this revision of the catalog of classes. The receiver reads the catalog if its own is older. No answer. */
+  | { readonly type: 'catalog'; readonly id: MessageId; readonly revision: number }

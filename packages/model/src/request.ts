@@ -3,6 +3,7 @@
 import type { Coordinate } from './coordinate.ts'
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
+import type { InstanceTerms } from './instance.ts'
 import type { Key } from './key.ts'
 import { CAPABILITY_CHARACTERS } from './limits.ts'
 import type { Quorum } from './quorum.ts'
@@ -114,6 +115,7 @@ export interface GetRequest {
   readonly source?: true
   /** The get is for a watcher that has had an answer before. Its onGet runs, but its changes are discarded. */
   readonly watching?: true
+  readonly instance?: InstanceTerms
 }
 
 export interface DeleteRequest {

@@ -323,5 +323,19 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     }
   ],
   ['the name of a request', { type: 'traced', id: 27, request: 'order-7' }],
+  ['a revision of the catalog', { type: 'catalog', id: 0, revision: 2 ** 47 }],
+  [
+    'the call of a method',
+    {
+      type: 'request',
+      id: 28,
+      caller: { id: 'a' },
+      request: {
+        op: 'get',
+        key: 'seats/1',
+        instance: { mode: 'call-existing', version: 3, hash: 'ab'.repeat(32) }
+      }
+    }
+  ],
   ['members', { type: 'members', id: 21, partitions: 65_536, members: [MEMBER] }]
 ]

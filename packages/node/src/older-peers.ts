@@ -11,6 +11,7 @@
 //   attempt            a request's id                     the request without it; a retry fails, because the peer would not recognize it
 //                      a checked get with a proof         a forwarded get
 //                      a put that keeps the lifetime      none: CONDITIONS_UNSUPPORTED
+//   classes            the event of an instance           none: CLASS_UNAVAILABLE
 //
 // Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
 import {
@@ -59,6 +60,7 @@ function adaptRequest(
   whole: RequestMessage,
   { reads, lacks }: PeerForms
 ): RequestMessage | Failure {
+  if ('instance' in whole.request && lacks(to, FORMS.classes)) return withoutClasses(to)
   const message = 'watching' in whole.request && !reads(to, FORMS.watch) ? withoutWatching(whole) : whole
   if (!lacks(to, FORMS.attempt)) return message
   const { attempt, proof, ...caller } = message.caller
@@ -111,6 +113,13 @@ export function undeliverable(
 function tooLargeFor(node: NodeId): Failure {
   const message = `the value takes more than ${VALUE_BYTES} bytes encoded, or the code more than ${CODE_BYTES}, which ${node} cannot read, because it runs an earlier version. Update that node`
   return { code: 'VALUE_TOO_LARGE', message, details: { allowed: VALUE_BYTES } }
+}
+
+function withoutClasses(node: NodeId): Failure {
+  return {
+    code: 'CLASS_UNAVAILABLE',
+    message: `${node} runs a version without classes; nothing was done. Update that node`
+  }
 }
 
 const CANNOT_KEEP: Failure = {

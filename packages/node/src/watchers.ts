@@ -28,7 +28,8 @@ import {
   Quota,
   type Source,
   sameDot,
-  sourceOf
+  sourceOf,
+  UNSTORED
 } from '@halley/model'
 import type { Replication, SeenVersions } from '@halley/replication'
 import { WATCHER_COUNTS } from './counts.ts'
@@ -216,10 +217,11 @@ export class Watchers {
       watched.isActive = !ranNothing
     }
     const seen: WatchCursor = response.ok
-      ? { response, context: response.context, versions: response.op === 'get' ? response.replies.length : 0 }
+      ? { response, context: response.context, versions: storedVersions(response) }
       : { response, ...known }
     const isFor = (other: Watcher): boolean =>
-      other.since < order && (isOutage || other.request.pin === watcher.request.pin)
+      other.since < order &&
+      (isOutage || (other.request.pin === watcher.request.pin && other.request.instance === undefined))
     const others = ranNothing || isOutage ? [...watched.behind].filter(isFor) : []
     const isInTime = !isOutage && this.#changeSince(watched, seen) === 'none'
     watched.emptyRounds = isInTime ? 0 : watched.emptyRounds + 1
@@ -373,6 +375,11 @@ const FULL: Failure = {
   code: 'BUSY',
   message: 'this node has no room for more watches from this address; ask another node',
   details: { allowed: WATCHERS }
+}
+
+function storedVersions(response: ClientResponse): number {
+  const replies = response.ok && response.op === 'get' ? response.replies : []
+  return replies.filter(({ dot }) => !sameDot(dot, UNSTORED)).length
 }
 
 function isIdle({ resting, behind, gets }: Watched): boolean {

@@ -13,6 +13,7 @@ import { conditionsOf, pinMismatch, preconditionFailure, withImpliedContext } fr
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
+import { bypassFailure, instanceStep } from './events/instance.ts'
 import { keepStep, mergeStep } from './events/merge.ts'
 import { orderedStep } from './events/ordered.ts'
 import { replicate } from './events/own-replication.ts'
@@ -81,7 +82,7 @@ function dryRunStep({ live }: EventContext, { edits, quorum }: Step & { do: 'com
 
 function stepOf(ctx: EventContext): Step {
   const { request, record } = ctx
-  const mismatch = preconditionFailure(ctx) ?? pinMismatch(ctx)
+  const mismatch = preconditionFailure(ctx) ?? pinMismatch(ctx) ?? bypassFailure(ctx)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
   switch (request.op) {
     case 'put': {
@@ -91,6 +92,7 @@ function stepOf(ctx: EventContext): Step {
       return 'next' in step ? step.next : putStep(step.ctx)
     }
     case 'get': {
+      if (request.instance !== undefined) return instanceStep({ ...ctx, request }, request.instance)
       if (request.source) return sourceStep({ ...ctx, request })
       if (request.alone) return getStep({ ...ctx, request })
       const step = mergeStep({ ...ctx, request })

@@ -157,7 +157,7 @@ export class Objects {
     turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
     const { live } = turn.ctx
     if (shouldDecline(request, object, live, this.#init.self)) return this.#end(turn, DECLINED, false)
-    if (request.op === 'get' && needsNoHandler(live)) return this.#advance(turn)
+    if (request.op === 'get' && needsNoHandler(request, live)) return this.#advance(turn)
     turn.phase = 'waiting'
     if (this.#mailboxes.enter(request.key, id)) this.#begin(turn)
   }

@@ -141,6 +141,8 @@ export interface Simulation {
   lose(nodes: readonly NodeId[], share: number): void
   /** The copy on the node's disk. It is empty if there is none, or if the disk is lost. */
   copy(node: NodeId, key: Key): Copy
+  /** The keys of the always-writable objects on the node's disk. */
+  keys(node: NodeId): Key[]
 }
 
 export function createSimulation({
@@ -286,6 +288,7 @@ export function createSimulation({
     lose: (group, share) => {
       for (const node of group) world.links.lose(node, share)
     },
+    keys: (node) => [...world.host(node).disk.keys()],
     copy: (node, key) => {
       const { gone, disk } = world.host(node)
       if (gone) return { record: EMPTY_RECORD, local: null }

@@ -22,7 +22,7 @@ import {
   type Value
 } from '@halley/model'
 import { createSandbox, type Limits } from '@halley/sandbox'
-import { createSimulation } from '@halley/simulator'
+import { createSimulation, type Handle } from '@halley/simulator'
 import { evaluate, type LogLine, Logs, Operators } from 'halley'
 import { type TestNode, testNode } from './node.ts'
 import { replicasOf, type TestReplica } from './replicas.ts'
@@ -142,7 +142,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     })
     return outcome
   })
-  const { handle } = time
+  // The source of a class may take simulated time to fetch, and time stands still once a handler runs.
+  const handle: Handle = (id, invocation, yielded) => {
+    const found = 'chain' in invocation ? invocation : made.get(id)!.classes.sources.resolve(invocation)
+    if (!(found instanceof Promise)) return time.handle(id, found, yielded)
+    void found.then((late) => ('failure' in late ? yielded(late) : time.handle(id, late, yielded)))
+  }
   const nodeOptions = { quorum, placement, strict, limits: ofObjects }
   const simulation = createSimulation({
     seed,
@@ -161,6 +166,16 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   })
   time.begin(simulation)
   const logs = new Map(names.map((id) => [id, new Logs(() => simulation.clock(id))]))
+  const announce = (revision: number): void => {
+    for (const { classes } of made.values()) classes.catalog.heard(revision)
+  }
+  const made = new Map(
+    [...logs].map(([id, kept]) => {
+      const parts = { id, simulation, time, quorum, limits: ofObjects, logs: kept, announce }
+      const facts = { id, address: addressOf(id) }
+      return [id, testNode({ ...parts, evaluate: (invocation) => evaluate(sandbox, invocation, facts) })]
+    })
+  )
   const close = (): Promise<void> => {
     time.end()
     return sandbox.close()
@@ -174,9 +189,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
         .sort((a, b) => a.at - b.at)
   })
   return {
-    nodes: [...logs].map(([id, kept]) =>
-      testNode({ id, simulation, time, quorum, limits: ofObjects, logs: kept })
-    ),
+    nodes: [...made.values()].map(({ node }) => node),
     get now() {
       return simulation.now
     },

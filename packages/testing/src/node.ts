@@ -10,7 +10,18 @@ import {
   type Quorum
 } from '@halley/model'
 import { type Simulation, sign } from '@halley/simulator'
-import { type Asked, Client, HalleyError, type HalleyNode, type Logs, orderedObjects } from 'halley'
+import {
+  type Asked,
+  type ClassParts,
+  Client,
+  HalleyError,
+  type HalleyNode,
+  type Logs,
+  type NodeClasses,
+  objectOf,
+  orderedObjects
+} from 'halley'
+import { awaited, testClasses } from './classes.ts'
 import type { Time } from './time.ts'
 
 /** The requests that both kinds of object take. */
@@ -20,7 +31,9 @@ export type TestObjects = Pick<
 >
 
 /** An application can use this in place of a HalleyNode. */
-export interface TestNode extends TestObjects, Pick<HalleyNode, 'id' | 'coordinates' | 'ordered'> {
+export interface TestNode
+  extends TestObjects,
+    Pick<HalleyNode, 'id' | 'coordinates' | 'ordered' | 'classes' | 'object'> {
   /** Whether other nodes can connect to this one: it is up, is not paused, and is not behind NAT. */
   readonly isReachable: boolean
   /**
@@ -46,14 +59,17 @@ export interface TestNodeInit {
   readonly quorum: Quorum
   readonly limits: ObjectLimits
   readonly logs: Logs
+  readonly evaluate: ClassParts['evaluate']
+  readonly announce: ClassParts['announce']
 }
 
-export function testNode({ id, simulation, time, quorum, limits, logs }: TestNodeInit): TestNode {
+export function testNode(init: TestNodeInit): { readonly node: TestNode; readonly classes: NodeClasses } {
+  const { id, simulation, time, quorum, limits, logs } = init
   let awakeAt = 0
   let signed = 0
   const now = (): number => simulation.clock(id)
-  const answered = (isOver: () => boolean, waitMs = 0): Promise<void> =>
-    time.wait(isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
+  const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> =>
+    time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
 
   const prove = (request: ClientRequest, caller: Caller, user: string | undefined): Caller => {
     if (user === undefined) return caller
@@ -70,12 +86,12 @@ export function testNode({ id, simulation, time, quorum, limits, logs }: TestNod
     return { ...caller, proof: sign(request, signing) }
   }
 
-  const clientOf = (inSpace: (key: Key) => Key, user?: string): Client => {
+  const clientOf = (inSpace: (key: Key) => Key, user?: string, wait: Wait = 'wait'): Client => {
     const asked: Asked = {
       now,
       request: async (request, caller, waitMs) => {
         const call = simulation.ask(id, request, { caller: prove(request, caller, user), waitMs })
-        await answered(() => call.response !== undefined || call.broken, waitMs)
+        await answered(wait, () => call.response !== undefined || call.broken, waitMs)
         if (call.response === undefined && !call.broken) throw unanswered(id, describe(request), simulation)
         return call.response ?? stopped(id, describe(request))
       },
@@ -89,25 +105,38 @@ export function testNode({ id, simulation, time, quorum, limits, logs }: TestNod
     return new Client(asked, id, quorum, { add: () => {} }, limits, inSpace)
   }
 
-  const report = async (question: Parameters<Simulation['question']>[1]) => {
+  const report = async (wait: Wait, question: Parameters<Simulation['question']>[1]) => {
     const asked = simulation.question(id, question)
-    await answered(() => asked.report !== undefined || asked.broken)
+    await answered(wait, () => asked.report !== undefined || asked.broken)
     if (asked.report !== undefined) return asked.report
     const what = 'question about its groups'
     throw asked.broken ? new HalleyError('STOPPING', downBefore(id, what)) : unanswered(id, what, simulation)
   }
 
-  return {
-    id,
-    ...methodsOf(clientOf(unmarked)),
-    ordered: orderedObjects({
-      client: clientOf(orderedKey),
-      survey: async (type) => ((await report({ type })) as Report<'groups'>).groups,
+  const orderedWith = (wait: Wait) =>
+    orderedObjects({
+      clientWith: (mark) => clientOf(mark, undefined, wait),
+      survey: async (type) => ((await report(wait, { type })) as Report<'groups'>).groups,
       page: async (group, listing) =>
-        ((await report({ type: 'order.list', group, listing })) as Report<'page'>).page,
+        ((await report(wait, { type: 'order.list', group, listing })) as Report<'page'>).page,
       logs,
       groups: () => simulation.groups(id)
-    }),
+    })
+  const inBackground = (mark: (key: Key) => Key): Client => clientOf(mark, undefined, 'waitInBackground')
+  const classes = testClasses(simulation, time, {
+    ...init,
+    ...orderedWith('waitInBackground'),
+    self: id,
+    clients: { plain: inBackground(unmarked), ordered: inBackground(orderedKey) }
+  })
+  const api = awaited(classes.api, time)
+
+  const node: TestNode = {
+    id,
+    ...methodsOf(clientOf(unmarked)),
+    ordered: orderedWith('wait').api,
+    classes: api,
+    object: (name, instance, options) => objectOf(api, name, instance, options),
     as: (user) => {
       const name = typeof user === 'string' ? user : user.id
       return { ...methodsOf(clientOf(unmarked, name)), ordered: methodsOf(clientOf(orderedKey, name)) }
@@ -123,7 +152,10 @@ export function testNode({ id, simulation, time, quorum, limits, logs }: TestNod
       simulation.stall(id, ms)
     }
   }
+  return { node, classes }
 }
+
+type Wait = 'wait' | 'waitInBackground'
 
 /** The kind of report that has this property. */
 type Report<Name extends string> = Extract<

@@ -13,6 +13,8 @@ interface Waiting {
   /** Simulated time at which the wait ends in any case. */
   readonly until: number
   readonly resolve: () => void
+  /** It does not make time pass. */
+  readonly isBackground?: true
 }
 
 /** Runs a handler in the real sandbox. */
@@ -53,16 +55,30 @@ export class Time {
     return promise
   }
 
-  /** Ends all waits, since a watch may wait forever. */
+  /** The same for a node's own work, which proceeds only while the test waits for something. */
+  waitInBackground(isOver: () => boolean, until = Number.POSITIVE_INFINITY): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push({ isOver, until, resolve, isBackground: true }))
+  }
+
+  /** Lets time pass until the promise has settled. */
+  during<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false
+    void this.wait(() => isSettled)
+    return promise.finally(() => {
+      isSettled = true
+    })
+  }
+
+  /** Ends the waits of the test, since a watch may wait forever. */
   end(): void {
-    for (const { resolve } of this.#waiting.splice(0)) resolve()
+    for (const { resolve, isBackground } of this.#waiting.splice(0)) if (!isBackground) resolve()
   }
 
   async #advanceTime(simulation: Simulation): Promise<void> {
     this.#isAdvancing = true
     for (;;) {
       await settled()
-      if (this.#waiting.length === 0) break
+      if (this.#waiting.every(({ isBackground }) => isBackground)) break
       if (this.#release(simulation.now)) continue
       await this.#runHandlers()
       const until = Math.min(simulation.now + STEP_MS, ...this.#waiting.map((waiting) => waiting.until))

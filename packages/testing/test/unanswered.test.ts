@@ -29,8 +29,10 @@ function nodeOf(simulation: Simulation) {
     time,
     quorum: DEFAULT_QUORUM,
     limits: OBJECT_LIMITS,
-    logs: new Logs(() => 0)
-  })
+    logs: new Logs(() => 0),
+    evaluate: () => assert.fail('nothing runs here'),
+    announce: () => {}
+  }).node
 }
 
 it('a request that is never answered ends, and says what failed', async () => {

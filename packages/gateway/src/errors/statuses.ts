@@ -43,6 +43,7 @@ export const STATUSES = {
   RING_ABSENT: 409,
   LAST_MEMBER: 409,
   SIBLINGS_FULL: 409,
+  NOT_AN_INSTANCE: 409,
   PIN_MISMATCH: 412,
   PRECONDITION_FAILED: 412,
   // The key, the value or the request is too large.
@@ -60,6 +61,7 @@ export const STATUSES = {
   TIMER_INVALID: 422,
   STATE_NOT_REPLICAS: 422,
   ORDERED_UNSUPPORTED: 422,
+  METHOD_WRITES: 422,
   INSTRUCTIONS_EXCEEDED: 422,
   STEPS_EXCEEDED: 422,
   MEMORY_EXCEEDED: 422,
@@ -69,6 +71,7 @@ export const STATUSES = {
   // The node is overloaded, or the object has used up its budget for this minute. A later retry can succeed.
   BUSY: 429,
   BUDGET_EXCEEDED: 429,
+  TOO_MANY_INSTANCES: 429,
   // This node has a bug, or has read corrupt bytes from its disk or from another node.
   INTERNAL: 500,
   SANDBOX_FAULT: 500,
@@ -85,6 +88,7 @@ export const STATUSES = {
   NO_REPLICA: 503,
   NO_MAJORITY: 503,
   FOUNDER_UNREACHABLE: 503,
+  CLASS_UNAVAILABLE: 503,
   CONTEXT_AHEAD: 503,
   STORAGE_FAILED: 503,
   CLOCK_OFF: 503,

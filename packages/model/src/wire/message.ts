@@ -69,7 +69,8 @@ const TYPES = {
   traced: 24,
   watch: 25,
   present: 26,
-  ordered: 27
+  ordered: 27,
+  catalog: 28
 } as const satisfies Record<Message['type'], number>
 
 const [BACKGROUND, HINT] = [1, 2]
@@ -143,6 +144,8 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
       return writeCopySummary(to, message)
     case 'ordered':
       return to.bytes(message.body)
+    case 'catalog':
+      return to.varint(message.revision)
     case 'confirmed':
     case 'stored':
     case 'ping':
@@ -221,6 +224,8 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return readCopySummary(from, id)
     case TYPES.ordered:
       return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
+    case TYPES.catalog:
+      return { type: 'catalog', id, revision: from.varint('the revision') }
     default:
       throw new WireError(`${type} is not the type of a message`)
   }

@@ -1,6 +1,7 @@
 // Wire encoding of requests and their callers. The comment above each write function lists the fields in order. Optional fields are
 // preceded by a byte of flags, with a bit for each.
 
+import { INSTANCE_MODES, type InstanceTerms } from '../instance.ts'
 import type { Key } from '../key.ts'
 import {
   CAPABILITY_CHARACTERS,
@@ -9,7 +10,8 @@ import {
   LARGE_RECORD_BYTES,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
-  PROOF_CHARACTERS
+  PROOF_CHARACTERS,
+  VECTOR_COUNTER
 } from '../limits.ts'
 import type { Message } from '../message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
@@ -153,11 +155,11 @@ function readConditions(from: Reader): Conditions {
   return conditions
 }
 
-const GET = { payload: 1, alone: 2, pin: 4, source: 8, hedged: 16, watching: 32, seconded: 64 }
+const GET = { payload: 1, alone: 2, pin: 4, source: 8, hedged: 16, watching: 32, seconded: 64, instance: 128 }
 
-/** flags (payload, alone, pin, source, hedged, watching, seconded) · payload · pin (32 bytes) */
+/** flags (payload, alone, pin, source, hedged, watching, seconded, instance) · payload · pin (32 bytes) · instance */
 function writeGet(to: Writer, get: GetRequest, via: Delivered['via']): void {
-  const { payload, alone, pin, source, watching } = get
+  const { payload, alone, pin, source, watching, instance } = get
   to.byte(
     (payload === undefined ? 0 : GET.payload) |
       (alone ? GET.alone : 0) |
@@ -165,17 +167,32 @@ function writeGet(to: Writer, get: GetRequest, via: Delivered['via']): void {
       (source ? GET.source : 0) |
       (via === 'old-hedge' ? GET.hedged : 0) |
       (watching ? GET.watching : 0) |
-      (via === 'checked' ? GET.seconded : 0)
+      (via === 'checked' ? GET.seconded : 0) |
+      (instance === undefined ? 0 : GET.instance)
   )
   if (payload !== undefined) to.bytes(payload)
   if (pin !== undefined) to.hex(pin, PIN_DIGITS)
+  if (instance !== undefined) writeInstance(to, instance)
+}
+
+/** mode (1 byte) · version · hash (32 bytes) */
+function writeInstance(to: Writer, { mode, version, hash }: InstanceTerms): void {
+  to.byte(INSTANCE_MODES.indexOf(mode))
+  to.varint(version)
+  to.hex(hash, PIN_DIGITS)
+}
+
+function readInstance(from: Reader): InstanceTerms {
+  const mode = from.oneOf('the mode', INSTANCE_MODES)
+  return { mode, version: from.varint('the version', 1, VECTOR_COUNTER), hash: from.hex(PIN_DIGITS / 2) }
 }
 
 function readGet(from: Reader, get: Draft<GetRequest>): Delivered {
-  const flags = from.flags('the get', 127)
+  const flags = from.byte()
   if (flags & GET.payload) get.payload = from.bytes('the payload', PAYLOAD_BYTES)
   if (flags & GET.alone) get.alone = true
   if (flags & GET.pin) get.pin = from.hex(PIN_DIGITS / 2)
+  if (flags & GET.instance) get.instance = readInstance(from)
   if (flags & GET.source) get.source = true
   if (flags & GET.watching) get.watching = true
   if (flags & GET.hedged) return { request: get, via: 'old-hedge' }

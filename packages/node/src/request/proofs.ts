@@ -11,6 +11,7 @@
 //               req      SHA-256 of the request in hex: see `signedPart`
 //               ttl, n, r, w   as the client gave them: nodes fill in what is missing
 import {
+  bareKey,
   type Caller,
   type ClientRequest,
   type Conditions,
@@ -160,16 +161,18 @@ function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number)
  */
 export function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
-    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching'>>
+    request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'instance'>>
   // Nodes add these. `hasTerms` checks the first three. `watching` never lets a get change more.
-  const { quorum: _quorum, expiresAt: _end, keeps: _keeps, watching: _watching, ...others } = rest
+  const { quorum: _quorum, expiresAt: _end, keeps: _keeps, watching: _watching, instance, ...others } = rest
+  // A client does not know which key space a class uses.
+  const signedKey = instance === undefined ? key : bareKey(request.key)
   if (Object.keys(others).length > 0) throw new Error(`${Object.keys(others)} cannot be signed`)
   const jsonOf = (encoded: EncodedValue | undefined) =>
     encoded && [toJson(decodeValue(encoded, 'the value', PLAIN_VALUE_BYTES))]
   const contextOf = (vector: VersionVector) => encodeContext(request.key, vector)
   const contextsOf = (match: Conditions['match']) => (match === '*' ? match : match?.map(contextOf))
   return JSON.stringify([
-    ...[op, key, jsonOf(value), code, signature, jsonOf(payload), context && contextOf(context)],
+    ...[op, signedKey, jsonOf(value), code, signature, jsonOf(payload), context && contextOf(context)],
     ...[contextsOf(conditions?.match), contextsOf(conditions?.noneMatch), pin, update, over]
   ])
 }

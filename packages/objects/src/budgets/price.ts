@@ -89,7 +89,7 @@ export function bytesOf(calls: readonly Call[]): number {
 const FREE: Price = { micros: 0, bytes: 0, taken: 0 }
 
 /** Failures of invocations that never ran. */
-const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED'])
+const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CLASS_UNAVAILABLE'])
 
 function bytesIn({ state, local, payload, incoming, siblings = [] }: Invocation): number {
   const versions = siblings.reduce((sum, version) => sum + version.state.length, 0)

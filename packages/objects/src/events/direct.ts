@@ -16,6 +16,7 @@ import { type NodeId, ownQuorum, type ReadObject, type Sibling } from '@halley/m
 import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { isForWatcher, type TurnRequest } from '../step.ts'
 import { DECLINED, needsNoHandler } from './get.ts'
+import { isBehind } from './instance.ts'
 import { wouldMerge } from './merge.ts'
 
 /** Whether this node declines the request, so that the coordinator serves it. */
@@ -26,9 +27,11 @@ export function shouldDecline(
   self: NodeId
 ): boolean {
   if (request.op !== 'get' && request.op !== 'put') return false
-  const isPlain = request.op === 'get' && needsNoHandler(live)
+  const isPlain = request.op === 'get' && needsNoHandler(request, live)
   if (request.restriction === 'no-handlers') return !isPlain
   if (request.restriction === undefined) return false
+  const terms = request.op === 'get' && !isForWatcher(request) ? request.instance : undefined
+  if (terms !== undefined && (terms.mode === 'remove' || isBehind(live, terms))) return true
   // A checked get (plan.ts) sees only two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has
   // chosen.
   if (request.op === 'get' && request.alone)

@@ -99,8 +99,8 @@ export const DECLINED: FailedResponse = {
 }
 
 /** Whether a get of these versions is answered without any handler. */
-export function needsNoHandler(live: readonly Sibling[]): boolean {
-  return !live.some((sibling) => handles(sibling, 'onGet')) && !wouldMerge(live)
+export function needsNoHandler({ instance }: GetRequest, live: readonly Sibling[]): boolean {
+  return instance === undefined && !live.some((sibling) => handles(sibling, 'onGet')) && !wouldMerge(live)
 }
 
 /**

@@ -7,9 +7,18 @@
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
 // - If replication finds concurrent versions without any request, the merge is an event of its own (keepStep).
-import { type Dot, dotsOfEquals, mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
+import { mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
 import type { MergedVersion, Outcome } from '../invocation.ts'
-import { deploys, type EventContext, handles, invoke, mergeEdit, type Step, siblingsFull } from '../step.ts'
+import {
+  deploys,
+  dotsOf,
+  type EventContext,
+  handles,
+  invoke,
+  mergeEdit,
+  type Step,
+  siblingsFull
+} from '../step.ts'
 import { sorted } from './timers.ts'
 
 /** Versions with the same code, to be merged, in the order of their dots. */
@@ -31,14 +40,14 @@ export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { n
   const group = groups[ctx.outcomes.length]
   if (group !== undefined) return { next: invokeMerge(ctx, group) }
   if (groups.length === 0) return { ctx }
-  const made = new Map<Sibling, readonly Dot[]>()
+  const made = new Map(ctx.made)
   let { live } = ctx
   groups.forEach((versions, at) => {
     const merged = mergedVersion(versions, ctx.outcomes[at] as Outcome)
     if (merged === undefined) return
     made.set(
       merged,
-      versions.flatMap((version) => dotsOfEquals(ctx.record.siblings, version))
+      versions.flatMap((version) => dotsOf(ctx, version))
     )
     live = live.flatMap((version) => {
       if (!versions.includes(version)) return version

@@ -1,0 +1,66 @@
+// An instance of a class as its clients see it: an object whose methods are calls over the network. The library and the client share this
+// file, so it runs in browsers, too.
+
+/** The public methods of the class `T`. Each returns a promise, and can be watched. */
+export type Remote<T> = {
+  readonly [Name in keyof T as T[Name] extends Method ? Exclude<Name, Hidden> : never]: RemoteMethod<T[Name]>
+}
+
+export type RemoteMethod<M> = M extends (...args: infer Args) => infer Result
+  ? {
+      (...args: Args): Promise<Received<Result>>
+      /**
+       * Yields the result at once, and then each different one. Results in between may be skipped, but not the last. The method must not
+       * change the instance.
+       */
+      watch(...args: Args): AsyncGenerator<Watched<Received<Result>>, void, void>
+    }
+  : never
+
+/** One result of a watched method. */
+export type Watched<T> =
+  | { readonly value: T; readonly error?: undefined }
+  /** The method threw, or the instance cannot be reached. The watch continues. `value` is the last result, if there was one. */
+  | { readonly value?: T; readonly error: Error & { readonly code: string } }
+
+/** A class whose type is not given. */
+export type AnyClass = Record<string, (...args: unknown[]) => unknown>
+
+/** Values have no `undefined`. A method that returns nothing is still typed as `void`. */
+// biome-ignore lint/suspicious/noConfusingVoidType: it is what such a method declares
+type Received<Result> = [Awaited<Result>] extends [void] ? void : OrNull<Awaited<Result>>
+
+type OrNull<T> = T extends undefined ? null : T
+
+// biome-ignore lint/suspicious/noExplicitAny: stands for any function
+type Method = (...args: any[]) => unknown
+
+type Hidden =
+  | `_${string}`
+  | `on${'Put' | 'Update' | 'Upgrade' | 'Get' | 'Delete' | 'Timer' | 'Merge'}`
+  | 'selectReplicas'
+  | (typeof NOT_METHODS)[number]
+
+/** JavaScript looks these up by itself, when it awaits or prints an object. */
+const NOT_METHODS = ['then', 'toJSON', 'toString', 'valueOf'] as const
+
+/** How a `Remote` reaches its instance. */
+export interface Transport {
+  call(method: string, args: readonly unknown[]): Promise<unknown>
+  watch(method: string, args: readonly unknown[]): AsyncGenerator<Watched<unknown>, void, void>
+}
+
+export function remote<T>({ call, watch }: Transport): Remote<T> {
+  const get = (target: object, name: string | symbol): unknown => {
+    if (typeof name !== 'string' || name in target || NOT_METHODS.some((one) => one === name))
+      return Reflect.get(target, name)
+    return Object.assign((...args: unknown[]) => call(name, sent(args)), {
+      watch: (...args: unknown[]) => watch(name, sent(args))
+    })
+  }
+  return new Proxy({}, { get }) as Remote<T>
+}
+
+function sent(args: readonly unknown[]): unknown[] {
+  return args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1).map((arg) => arg ?? null)
+}

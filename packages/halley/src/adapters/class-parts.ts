@@ -1,0 +1,61 @@
+// The parts that classes get from a real node: its disk, its peers, its clocks, and its view of the always-writable objects.
+import { setTimeout } from 'node:timers/promises'
+import { steadyMs, wallMs } from '@halley/clock'
+import { sha256 } from '@halley/model'
+import { type Storage, StorageError } from '@halley/storage'
+import type { ClassParts } from '../classes/parts.ts'
+import type { ExportPage } from '../exports.ts'
+import type { UntimedEvent } from '../health/event-monitor.ts'
+
+interface RealNode {
+  readonly storage: Storage
+  readonly log: (event: UntimedEvent) => void
+  readonly exportPage: (cursor?: string) => Promise<ExportPage>
+  readonly stopping: AbortSignal
+}
+
+export function classPartsOf({ storage, log, exportPage, stopping }: RealNode) {
+  const warn = (message: string): void => log({ level: 'warn', event: 'classes-delayed', message })
+  const keyOf = (name: string): Uint8Array => Buffer.from(`class ${name}`)
+  const report = (error: unknown): undefined => {
+    if (!(error instanceof StorageError)) throw error
+    if (!stopping.aborted) warn(`this node’s copy of a class is not usable: ${error.message}`)
+  }
+  return {
+    cache: {
+      read(name) {
+        try {
+          const bytes = storage.read('meta', keyOf(name))
+          return bytes && Buffer.from(bytes).toString()
+        } catch (error) {
+          return report(error)
+        }
+      },
+      async write(name, text) {
+        try {
+          await storage.write([
+            { space: 'meta', key: keyOf(name), value: text === null ? null : Buffer.from(text) }
+          ])
+        } catch (error) {
+          report(error)
+        }
+      }
+    },
+    // Nodes place objects by the hashes of their keys, so there is no way to ask for a prefix.
+    async scanPlain(prefix, cursor) {
+      const { objects, silent, next } = await exportPage(cursor)
+      const found = objects
+        .filter(({ key }) => key.startsWith(prefix))
+        .map(({ key, versions }) => ({ key, codeHashes: versions.map(({ code = '' }) => sha256(code)) }))
+      return { objects: found, silent, next }
+    },
+    warn,
+    steady: steadyMs,
+    wall: wallMs,
+    sleep: (ms) =>
+      setTimeout(ms, undefined, { signal: stopping })
+        .catch(() => 'the node stops')
+        .then(() => {}),
+    stopping
+  } satisfies Partial<ClassParts>
+}

@@ -1,0 +1,127 @@
+// `node.classes` and `node.object`: the public types (docs/classes.md).
+import type { Watched } from '@halley/aso/remote'
+import type { Value } from '@halley/model'
+import type { GetOptions, GetResult, WatchOptions } from '../api.ts'
+
+export interface Classes {
+  /**
+   * Creates a class, or gives it a new version. Each instance upgrades at its next call, and a sweep in the background upgrades the idle
+   * ones. Deploying the latest code again only changes its share.
+   * @throws HalleyError CODE_INVALID, CODE_TOO_LARGE, NO_MAJORITY
+   */
+  deploy(name: string, options: ClassOptions): Promise<ClassView>
+  /**
+   * Deploys earlier code again, as a new version for all instances. The state of an instance stays as it is, unless that code's onUpgrade
+   * changes it.
+   * @param version default: the latest one whose code differs from the latest
+   */
+  rollback(name: string, version?: number): Promise<ClassView>
+  /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
+  remove(name: string): Promise<void>
+  list(): Promise<readonly ClassView[]>
+  /** Counts the instances of the whole cluster by version. For an always-writable class, that reads all always-writable objects. */
+  status(name: string): Promise<ClassStatus>
+  /** The instances of the whole cluster, a page at a time, in no particular order. */
+  instances(name: string, options?: InstancesOptions): Promise<InstancesPage>
+  /**
+   * Calls a method. `node.object` is the typed form.
+   * @throws HalleyError CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …; what the method throws, with `details.method`
+   */
+  call(
+    name: string,
+    id: string,
+    method: string,
+    args?: readonly Value[],
+    options?: CallOptions
+  ): Promise<CallResult>
+  /**
+   * Watches a method that reads.
+   * @throws HalleyError METHOD_WRITES, CLASS_UNKNOWN, METHOD_UNKNOWN, ARGUMENTS_INVALID, …, in the loop
+   */
+  watch(
+    name: string,
+    id: string,
+    method: string,
+    args?: readonly Value[],
+    options?: Omit<WatchOptions, 'payload' | 'pin'>
+  ): AsyncGenerator<Watched<Value> & Pick<CallResult, 'revision'>, void, void>
+}
+
+export interface ClassOptions {
+  /** What `readObject` gives for a file whose default export is a class. */
+  readonly code: string
+  /** The share of the instances that get this version, from 1 to 100. A larger share includes the smaller ones. Default: 100. */
+  readonly percent?: number
+}
+
+export interface CallOptions extends Omit<GetOptions, 'payload' | 'pin'> {
+  /** The client is not trusted, so it may create instances only at a limited rate, counted by its `address`. Default: false. */
+  readonly isVisitor?: boolean
+}
+
+export interface CallResult extends Pick<GetResult, 'revision' | 'usage' | 'coordinator'> {
+  /** Null if the method returned nothing. */
+  readonly value: Value
+}
+
+export interface MethodView {
+  readonly name: string
+  /** As the source has them: `seat: number`. */
+  readonly parameters: readonly string[]
+}
+
+export interface VersionView {
+  readonly version: number
+  /** SHA-256 of the code. */
+  readonly hash: string
+  /** Milliseconds since 1970. */
+  readonly deployedAt: number
+}
+
+export interface ClassView {
+  readonly name: string
+  /** Whether its instances are ordered objects. */
+  readonly ordered: boolean
+  /** The last ten, and earlier ones that may have instances. The latest comes last. */
+  readonly versions: readonly VersionView[]
+  /** The share of the instances that get the latest version. */
+  readonly percent: number
+  /** The version that the other instances get; the latest if there are none. */
+  readonly stable: number
+  /** The public methods of the latest version. */
+  readonly methods: readonly MethodView[]
+  /** `upgrading`, `removing`: the sweep has not finished. */
+  readonly state: 'current' | 'upgrading' | 'removing'
+}
+
+export interface FailedUpgrade {
+  readonly id: string
+  readonly code: string
+  readonly message: string
+}
+
+export interface ClassStatus extends ClassView {
+  readonly versions: readonly (VersionView & { readonly instances: number })[]
+  readonly instances: number
+  /** Instances that are yet to get the version that they should have. */
+  readonly outdated: number
+  /** Up to 20 of these that the sweep could not upgrade. They keep working with their version. */
+  readonly failures: readonly FailedUpgrade[]
+  /** Nodes that did not answer, so that instances may be missing. */
+  readonly silent: readonly string[]
+}
+
+export interface InstancesOptions {
+  /** The `next` of the page before. */
+  readonly next?: string
+  /** Only those that are yet to get the version that they should have. Default: false. */
+  readonly outdated?: boolean
+}
+
+export interface InstancesPage {
+  readonly instances: readonly { readonly id: string; readonly version: number }[]
+  /** Nodes that did not answer, so that instances may be missing. */
+  readonly silent: readonly string[]
+  /** Present if there is another page. */
+  readonly next?: string
+}

@@ -1,0 +1,132 @@
+// Calls and watches of methods. A call is a get of the instance's key with the payload `[method, ...arguments]`, and with the version that the
+// catalog names for it (objects/src/events/instance.ts).
+import { isDeepStrictEqual } from 'node:util'
+import {
+  type InstanceTerms,
+  instanceKey,
+  LruMap,
+  type Rate,
+  type Source,
+  sourceOf,
+  TokenBucket,
+  type Value
+} from '@halley/model'
+import { abortable } from '../abortable.ts'
+import type { GetResult } from '../api.ts'
+import type { Client } from '../client.ts'
+import { checked, HalleyError } from '../errors.ts'
+import type { CallResult, Classes } from './api.ts'
+import type { Catalog, Records } from './catalog.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, targetOf } from './record.ts'
+
+/** Instances that the visitors at one address may create through one node. */
+const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
+const ADDRESSES = 10_000
+
+/** Errors that waiting cannot cure, so they end a watch. */
+const FINAL = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
+
+export class Calls {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #creations = new LruMap<Source, TokenBucket>(ADDRESSES)
+
+  constructor(parts: ClassParts, catalog: Catalog) {
+    this.#parts = parts
+    this.#catalog = catalog
+  }
+
+  readonly call: Classes['call'] = async (name, id, method, args = [], { isVisitor, ...options } = {}) => {
+    const { client, key, payload, terms } = await this.#prepare(name, id, method, args)
+    const get = (mode: InstanceTerms['mode']): Promise<GetResult> =>
+      client.get(key, { ...options, payload }, { ...terms, mode })
+    try {
+      if (!isVisitor) return resultOf(await get('call'))
+      // Only the instance knows whether the call would create it.
+      const existing = get('call-existing').catch((error: HalleyError) => {
+        if (error.code !== 'TOO_MANY_INSTANCES') throw error
+        this.#chargeCreation(error, options.address)
+        return get('call')
+      })
+      return resultOf(await existing)
+    } catch (error) {
+      throw error instanceof HalleyError ? ownError(error, method) : error
+    }
+  }
+
+  readonly watch: Classes['watch'] = (name, id, method, args, options) =>
+    abortable((signal) => this.#results(name, id, method, args, { ...options, signal }), options?.signal)
+
+  async *#results(
+    ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
+  ): ReturnType<Classes['watch']> {
+    const { client, key, payload, terms } = await this.#prepare(name, id, method, args)
+    let shown: { readonly value: Value } | undefined
+    let hasFailed = false
+    for await (const change of client.watch(key, { ...options, payload }, { ...terms, mode: 'call' })) {
+      // The class may have been removed since.
+      usable(name, this.#catalog.records.get(name), this.#catalog.records)
+      const { value = null, revision } = change
+      if (change.error !== undefined) {
+        const error = ownError(change.error, method)
+        if (FINAL.test(error.code)) throw error
+        hasFailed = true
+        yield { ...shown, error }
+      } else if (hasFailed || shown === undefined || !isDeepStrictEqual(shown.value, value)) {
+        shown = { value }
+        hasFailed = false
+        yield { value, ...(revision === undefined ? {} : { revision }) }
+      }
+    }
+  }
+
+  async #prepare(name: string, id: string, method: string, args: readonly Value[]) {
+    const key = checked(() => instanceKey(name, id))
+    if (typeof method !== 'string') throw new HalleyError('METHOD_UNKNOWN', 'the name of a method is text')
+    if (!Array.isArray(args))
+      throw new HalleyError('ARGUMENTS_INVALID', 'the arguments of a method are an array')
+    const record = usable(name, await this.#catalog.find(name), this.#catalog.records)
+    return {
+      client: clientOf(this.#parts, record),
+      key,
+      payload: [method, ...args],
+      terms: targetOf(record, key)
+    }
+  }
+
+  #chargeCreation({ code, message }: HalleyError, address: string | undefined): void {
+    const [source, now] = [sourceOf(address), this.#parts.steady()]
+    const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
+    this.#creations.set(source, bucket)
+    if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
+  }
+}
+
+export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Client {
+  return ordered ? clients.ordered : clients.plain
+}
+
+/** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
+export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
+  if (record?.state === 'current' || record?.state === 'upgrading') return record
+  if (record !== undefined) throw new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
+  const similar = [...all].find(
+    ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()
+  )
+  throw new HalleyError(
+    'CLASS_UNKNOWN',
+    `there is no class ${name}${similar ? `, but there is ${similar[0]}` : ''}`
+  )
+}
+
+function resultOf({ value = null, revision, usage, coordinator }: GetResult): CallResult {
+  return { value, ...(revision === undefined ? {} : { revision }), usage, coordinator }
+}
+
+/** An error that the class threw, with its own code and message. `details.method` tells it from Halley's errors, whatever its code. */
+function ownError(error: HalleyError, method: string): HalleyError {
+  if (error.code !== 'HANDLER_THREW') return error
+  const { thrown = 'METHOD_THREW', thrownMessage = error.message, handler: _, ...details } = error.details
+  return new HalleyError(String(thrown), String(thrownMessage), { ...details, method })
+}

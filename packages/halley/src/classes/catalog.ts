@@ -1,0 +1,168 @@
+// The catalog: the records of all classes, as one ordered value, so that deploys have one order. Each node keeps a copy on its disk, so a call
+// needs no read of it, and always-writable instances keep working without a majority.
+//
+// A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog, and their
+// calls wait for that. In case an announcement is lost, a call also refreshes a copy that has not been checked for a while.
+import { CodedError, isClassName, RESERVED_PREFIX, toJson, type Value } from '@halley/model'
+import { HalleyError } from '../errors.ts'
+import type { ClassParts } from './parts.ts'
+import { type ClassRecord, isClassRecord } from './record.ts'
+
+export type Records = ReadonlyMap<string, ClassRecord>
+
+const KEY = `${RESERVED_PREFIX}classes`
+const CACHED = 'catalog'
+
+const CHECK_MS = 10_000
+/** How long calls wait for an announced revision. After that they use the copy, because the majority may be out of reach. */
+const PATIENCE_MS = 1_000
+const RETRY_MS = { first: 250, longest: 5_000 }
+
+export class Catalog {
+  readonly #parts: ClassParts
+  readonly #changed: (before: Records) => Promise<void>
+  #records: Records = new Map()
+  #revision = 0
+  #checkedAt = Number.NEGATIVE_INFINITY
+  /** The read in flight, and the one that follows it. */
+  #reading: Promise<unknown> = Promise.resolve()
+  #nextRead: Promise<Snapshot> | undefined
+  #isRefreshing = false
+  #isRefreshWanted = false
+  #hasFailed = false
+  /** What calls wait for after an announcement. */
+  #awaited: Promise<unknown> | undefined
+
+  /** @param changed is called with each new revision, before that is written to the disk */
+  constructor(parts: ClassParts, changed: (before: Records) => Promise<void>) {
+    this.#parts = parts
+    this.#changed = changed
+    const cached = parts.cache.read(CACHED)
+    if (cached === undefined) return
+    const { revision, records } = JSON.parse(cached) as { revision: number; records: object }
+    this.#revision = revision
+    this.#records = recordsOf(records)
+  }
+
+  /** This node's copy. */
+  get records(): Records {
+    return this.#records
+  }
+
+  /** 0 if this node knows of no catalog. */
+  get revision(): number {
+    return this.#revision
+  }
+
+  /** The record for a call, synchronously if the copy will do. */
+  find(name: string): ClassRecord | undefined | Promise<ClassRecord | undefined> {
+    const record = this.#records.get(name)
+    if (record === undefined || record.state === 'removed' || record.state === 'removing')
+      return this.read().then(({ records }) => records.get(name))
+    if (this.#awaited !== undefined) return this.#awaited.then(() => this.#records.get(name))
+    if (!this.#isRefreshing && this.#parts.steady() - this.#checkedAt > CHECK_MS) void this.refresh()
+    return record
+  }
+
+  /** A peer has this revision. */
+  heard(revision: number): void {
+    if (revision <= this.#revision) return
+    void this.refresh()
+    if (this.#hasFailed) return
+    const read = this.read().catch(() => 'refresh reports it')
+    const awaited = Promise.race([read, this.#parts.sleep(PATIENCE_MS)]).then(() => {
+      if (this.#awaited === awaited) this.#awaited = undefined
+    })
+    this.#awaited = awaited
+  }
+
+  /** Reads the catalog in the background, until that succeeds. */
+  async refresh(): Promise<void> {
+    const { sleep, stopping, warn } = this.#parts
+    this.#isRefreshWanted = true
+    if (this.#isRefreshing) return
+    this.#isRefreshing = true
+    for (let pauseMs = RETRY_MS.first; this.#isRefreshWanted && !stopping.aborted; ) {
+      this.#isRefreshWanted = false
+      try {
+        await this.read()
+        this.#hasFailed = false
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        if (!this.#hasFailed && !stopping.aborted)
+          warn(`the catalog of classes cannot be read: ${error.message}`)
+        this.#hasFailed = true
+        this.#isRefreshWanted = true
+        await sleep(pauseMs)
+        pauseMs = Math.min(2 * pauseMs, RETRY_MS.longest)
+      }
+    }
+    this.#isRefreshing = false
+  }
+
+  /** The catalog as it is now. Reads are made one at a time, so that an earlier one cannot overwrite a later one. */
+  read(): Promise<Snapshot> {
+    if (this.#nextRead !== undefined) return this.#nextRead
+    const start = (): Promise<Snapshot> => {
+      this.#nextRead = undefined
+      return this.#read()
+    }
+    this.#nextRead = this.#reading.then(start, start)
+    this.#reading = this.#nextRead
+    return this.#nextRead
+  }
+
+  /** Changes the record of one class. `change` is called again if another node has changed the catalog meanwhile. */
+  async update<T extends ClassRecord | undefined>(
+    name: string,
+    change: (record: ClassRecord | undefined) => T
+  ): Promise<T> {
+    for (;;) {
+      const { records, context } = await this.read()
+      const record = change(records.get(name))
+      if (record === undefined || record === records.get(name)) return record
+      const value = Object.fromEntries([...records, [name, record]]) as unknown as Value
+      try {
+        await this.#parts.clients.ordered.put(KEY, { value, context })
+      } catch (error) {
+        if (error instanceof HalleyError && error.code === 'CONFLICT') continue
+        throw error
+      }
+      await this.read()
+      return record
+    }
+  }
+
+  async #read(): Promise<Snapshot> {
+    const { clients, steady } = this.#parts
+    const { found, value = {}, revision = 0, context } = await clients.ordered.get(KEY)
+    this.#checkedAt = steady()
+    if (found ? revision !== this.#revision : this.#revision !== 0)
+      this.#adopt(found ? revision : 0, value as object)
+    return { records: this.#records, context }
+  }
+
+  #adopt(revision: number, records: object): void {
+    const { announce, cache } = this.#parts
+    const before = this.#records
+    this.#revision = revision
+    this.#records = recordsOf(records)
+    announce(revision)
+    void this.#changed(before).then(async () => {
+      if (this.#revision === revision)
+        await cache.write(CACHED, JSON.stringify({ revision, records: toJson(records as Value) }))
+    })
+  }
+}
+
+interface Snapshot {
+  readonly records: Records
+  readonly context: string
+}
+
+/** Any admitted node can write the catalog, and what it writes must not end the others. */
+function recordsOf(value: object | null): Records {
+  return new Map(
+    Object.entries(value ?? {}).filter(([name, record]) => isClassName(name) && isClassRecord(record))
+  )
+}

@@ -1,0 +1,234 @@
+// Classes at one node (docs/classes.md). This file has the operator's commands, and connects the parts:
+//
+//   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
+//   call ──► catalog: which version? ──► a get of the instance ──► at its coordinator, sources: which code?
+import { type AnyClass, type Remote, remote } from '@halley/aso/remote'
+import { CLASS_BYTES, decodeValue, encodeValue, parseClassName, sha256, type Value } from '@halley/model'
+import { checked, errorOf, HalleyError } from '../errors.ts'
+import type {
+  CallOptions,
+  Classes,
+  ClassStatus,
+  ClassView,
+  FailedUpgrade,
+  InstancesOptions,
+  InstancesPage
+} from './api.ts'
+import { Calls, usable } from './calls.ts'
+import { Catalog, type Records } from './catalog.ts'
+import type { ClassParts } from './parts.ts'
+import {
+  type ClassRecord,
+  type Description,
+  deployed,
+  latestOf,
+  targetOf,
+  versionReader,
+  viewOf
+} from './record.ts'
+import { Sources } from './sources.ts'
+import { hashesIn, Sweeps, scan } from './sweep.ts'
+
+/** Between attempts to fetch the sources of a new catalog. */
+const PREFETCH_MS = 2_000
+
+export class NodeClasses {
+  readonly catalog: Catalog
+  readonly sources: Sources
+  readonly api: Classes
+  readonly #parts: ClassParts
+  readonly #sweeps: Sweeps
+
+  constructor(parts: ClassParts) {
+    this.#parts = parts
+    this.sources = new Sources(parts)
+    this.catalog = new Catalog(parts, (before) => this.#changed(before))
+    this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
+    const { call, watch } = new Calls(parts, this.catalog)
+    this.api = {
+      deploy: (name, { code, percent }) => this.#deploy(name, code, percent),
+      rollback: (name, version) => this.#rollback(name, version),
+      remove: (name) => this.#remove(name),
+      list: () => this.#list(),
+      status: (name) => this.#status(name),
+      instances: (name, options) => this.#instances(name, options),
+      call,
+      watch
+    }
+  }
+
+  /** A node that knew classes before its restart catches up, and resumes their sweeps. */
+  start(): void {
+    if (this.catalog.revision === 0) return
+    this.#parts.announce(this.catalog.revision)
+    void this.catalog.refresh()
+    this.#sweeps.review()
+  }
+
+  /** Each node fetches the code that new events need, so that it has that when the network splits. */
+  async #changed(before: Records): Promise<void> {
+    const { records } = this.catalog
+    const { sleep, stopping } = this.#parts
+    this.#sweeps.review()
+    const kept = hashesIn(records.values())
+    for (const hash of hashesIn(before.values())) if (!kept.has(hash)) await this.sources.forget(hash)
+    const needed = [...records.values()].flatMap((record) =>
+      record.versions.filter(({ version, hash }) => version >= record.stable && kept.has(hash))
+    )
+    while (records === this.catalog.records && !stopping.aborted) {
+      const fetched = await Promise.allSettled(needed.map(({ hash }) => this.sources.get(hash)))
+      // A call that needs a source which is still missing says why.
+      if (fetched.every((one) => one.status === 'fulfilled' || one.reason.code === 'CLASS_UNKNOWN')) return
+      await sleep(PREFETCH_MS)
+    }
+  }
+
+  async #deploy(name: string, code: string, percent = 100): Promise<ClassView> {
+    checked(() => parseClassName(name))
+    if (!Number.isInteger(percent) || percent < 1 || percent > 100)
+      throw new HalleyError(
+        'REQUEST_INVALID',
+        `the share is ${percent}; a whole number from 1 to 100 is allowed`
+      )
+    const description = await this.#describe(name, code)
+    const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
+    const change = (before: ClassRecord | undefined): ClassRecord =>
+      deployed(before, description, version, percent)
+    // A deploy that is refused must leave no source behind.
+    change((await this.catalog.read()).records.get(name))
+    return viewOf(name, await this.sources.store(code, () => this.catalog.update(name, change)))
+  }
+
+  /** Loads the code, and asks the adapter that `readObject` has put around the class. */
+  async #describe(name: string, source: string): Promise<Description> {
+    if (typeof source !== 'string' || !source.isWellFormed())
+      throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
+    const [used, allowed] = [Buffer.byteLength(source), CLASS_BYTES]
+    if (used > allowed)
+      throw new HalleyError(
+        'CODE_TOO_LARGE',
+        `the class takes ${used} bytes with all that it imports; at most ${allowed} are allowed`,
+        { used, allowed }
+      )
+    const { self, wall, evaluate } = this.#parts
+    const outcome = await evaluate({
+      ...{ key: name, source, hash: sha256(source), event: 'get', caller: { id: self } },
+      ...{ state: encodeValue({}), payload: encodeValue([]), time: wall(), seed: () => name }
+    })
+    if (!outcome.ok && outcome.failure.code !== 'HANDLER_THREW') throw errorOf(outcome.failure)
+    const reply =
+      'reply' in outcome && outcome.reply !== undefined ? decodeValue(outcome.reply, 'the reply') : null
+    const { ordered, methods } = { ...(reply as Partial<Description>) }
+    if (typeof ordered === 'boolean' && Array.isArray(methods)) return { ordered, methods }
+    throw new HalleyError(
+      'CODE_INVALID',
+      'this is not the code of a class. Write "export default class", and read the file with readObject or deploy it with "halley deploy"'
+    )
+  }
+
+  async #rollback(name: string, version?: number): Promise<ClassView> {
+    const record = await this.#record(name)
+    const { versions, percent, stable } = record
+    const number =
+      version ??
+      (percent < 100 ? stable : versions.findLast(({ hash }) => hash !== latestOf(record).hash)?.version)
+    const earlier = versions.find((one) => one.version === number)
+    if (earlier !== undefined) return this.#deploy(name, await this.sources.get(earlier.hash))
+    const wanted = version === undefined ? 'earlier code' : `version ${version}`
+    throw new HalleyError(
+      'CLASS_UNKNOWN',
+      `the class ${name} has no ${wanted}; its versions are ${versions.map((one) => one.version).join(', ')}`
+    )
+  }
+
+  async #remove(name: string): Promise<void> {
+    checked(() => parseClassName(name))
+    await this.catalog.update(name, (record) =>
+      record?.state === 'removing'
+        ? record
+        : { ...usable(name, record, this.catalog.records), state: 'removing' }
+    )
+  }
+
+  async #list(): Promise<readonly ClassView[]> {
+    // A read of the catalog would found the groups of a cluster that has none.
+    if (!(await this.#parts.hasGroups())) return []
+    const { records } = await this.catalog.read()
+    const present = [...records].filter(([, { state }]) => state !== 'removed')
+    return present.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name, record]) => viewOf(name, record))
+  }
+
+  async #status(name: string): Promise<ClassStatus> {
+    const record = await this.#record(name, true)
+    const counts = new Map<number, number>()
+    const failures: FailedUpgrade[] = []
+    const silent = new Set<string>()
+    let [instances, outdated] = [0, 0]
+    for await (const page of this.#pages(name, record)) {
+      for (const node of page.silent) silent.add(node)
+      for (const { id, version, isOutdated } of page.instances) {
+        counts.set(version, (counts.get(version) ?? 0) + 1)
+        instances++
+        if (!isOutdated) continue
+        outdated++
+        failures.push(...record.failures.filter((failure) => failure.id === id))
+      }
+    }
+    const versions = record.versions.map((one) => ({ ...one, instances: counts.get(one.version) ?? 0 }))
+    return { ...viewOf(name, record), versions, instances, outdated, failures, silent: [...silent] }
+  }
+
+  async #instances(
+    name: string,
+    { outdated = false, next: from }: InstancesOptions = {}
+  ): Promise<InstancesPage> {
+    const instances: { id: string; version: number }[] = []
+    let silent: readonly string[] = []
+    for await (const page of this.#pages(name, await this.#record(name, true), from)) {
+      for (const { id, version, isOutdated } of page.instances)
+        if (isOutdated || !outdated) instances.push({ id, version })
+      silent = page.silent
+      if (page.next !== undefined && instances.length >= PAGE) return { instances, silent, next: page.next }
+    }
+    return { instances, silent }
+  }
+
+  async *#pages(name: string, record: ClassRecord, from?: string) {
+    const versionOf = versionReader(record)
+    for await (const { objects, silent, next } of scan(this.#parts, name, record, from)) {
+      const instances = objects.flatMap(({ key, codeHashes }) => {
+        const version = versionOf(codeHashes)
+        if (version === undefined) return []
+        return {
+          id: key.slice(name.length + 1),
+          version,
+          isOutdated: version < targetOf(record, key).version
+        }
+      })
+      yield { instances, silent, next }
+    }
+  }
+
+  async #record(name: string, mayBeRemoving = false): Promise<ClassRecord> {
+    checked(() => parseClassName(name))
+    const { records } = await this.catalog.read()
+    const record = records.get(name)
+    return mayBeRemoving && record?.state === 'removing' ? record : usable(name, record, records)
+  }
+}
+
+/** A page of instances ends when it has this many. */
+const PAGE = 1_000
+
+/** `node.object`: the typed form of `call` and `watch`. */
+export function objectOf<T = AnyClass>(
+  { call, watch }: Pick<Classes, 'call' | 'watch'>,
+  name: string,
+  id: string,
+  options: CallOptions = {}
+): Remote<T> {
+  return remote({
+    call: async (method, args) => (await call(name, id, method, args as Value[], options)).value,
+    watch: (method, args) => watch(name, id, method, args as Value[], options)
+  })
+}

@@ -1,0 +1,41 @@
+// What classes need of a node. A real node and a node of the test network provide it differently.
+import type { Invocation, Outcome, Waiting } from '@halley/objects'
+import type { Client } from '../client.ts'
+
+export interface ClassParts {
+  readonly self: string
+  /** For each key space. The ordered one accepts reserved keys. */
+  readonly clients: { readonly plain: Client; readonly ordered: Client }
+  readonly scanOrdered: Scan
+  readonly scanPlain: Scan
+  /** Whether the cluster has ordered objects. Asking does not found their groups. */
+  readonly hasGroups: () => Promise<boolean>
+  /** Runs an invocation in this node's sandbox. */
+  readonly evaluate: (invocation: Invocation) => Outcome | Waiting | Promise<Outcome | Waiting>
+  /** Texts that survive a restart. A failed write only costs the next start a read over the network. */
+  readonly cache: {
+    read(name: string): string | undefined
+    write(name: string, text: string | null): Promise<void>
+  }
+  /** Tells the other nodes that this one has a new revision of the catalog. */
+  readonly announce: (revision: number) => void
+  /** Reports a failure of work in the background. */
+  readonly warn: (message: string) => void
+  readonly steady: () => number
+  readonly wall: () => number
+  /** Resolves early when the node stops. */
+  readonly sleep: (ms: number) => Promise<void>
+  readonly stopping: AbortSignal
+}
+
+/** One page of the cluster's objects whose keys have a prefix, in no particular order. A page may be empty. */
+export type Scan = (prefix: string, cursor?: string) => Promise<ScannedPage>
+
+export interface ScannedPage {
+  /** With the hash of the code of each concurrent version. */
+  readonly objects: readonly { readonly key: string; readonly codeHashes: readonly string[] }[]
+  /** Nodes that did not answer. */
+  readonly silent: readonly string[]
+  /** The cursor of the next page, if there is one. */
+  readonly next?: string | undefined
+}

@@ -1,0 +1,122 @@
+// The record of one class in the catalog, and how deploys change it. All functions are pure.
+import { type ClassVersion, sha256, stubOf } from '@halley/model'
+import { HalleyError } from '../errors.ts'
+import type { ClassView, FailedUpgrade, MethodView, VersionView } from './api.ts'
+
+export interface ClassRecord extends Omit<ClassView, 'name' | 'state'> {
+  /** A removed class keeps its latest version, so that a new class of that name continues the count. */
+  readonly state: ClassView['state'] | 'removed'
+  /** Of the last sweep. */
+  readonly failures: readonly FailedUpgrade[]
+}
+
+/** What the code of a class says about itself. */
+export interface Description {
+  readonly ordered: boolean
+  readonly methods: readonly MethodView[]
+}
+
+/** Versions that stay available for a rollback, although no instance has them. */
+const KEPT_VERSIONS = 10
+
+export function isClassRecord(value: unknown): value is ClassRecord {
+  const { ordered, versions, percent, stable, methods, state, failures } = {
+    ...(value as Partial<ClassRecord>)
+  }
+  const isList = <T>(list: readonly T[] | undefined, isItem: (item: Partial<T>) => boolean): boolean =>
+    Array.isArray(list) && list.every((item) => isItem({ ...item }))
+  const isNumber = (number: unknown): boolean =>
+    Number.isInteger(number) && Number(number) >= 1 && Number(number) < 2 ** 40
+  return (
+    typeof ordered === 'boolean' &&
+    [percent, stable, versions?.length].every(isNumber) &&
+    ['current', 'upgrading', 'removing', 'removed'].some((known) => known === state) &&
+    isList(
+      versions,
+      ({ version, hash }) => isNumber(version) && typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash)
+    ) &&
+    isList(methods, ({ name, parameters }) => typeof name === 'string' && Array.isArray(parameters)) &&
+    isList(failures, ({ id }) => typeof id === 'string')
+  )
+}
+
+export function latestOf({ versions }: Pick<ClassView, 'versions'>): VersionView {
+  return versions.at(-1) as VersionView
+}
+
+/** The version that an instance should have at least. */
+export function targetOf(record: ClassRecord, key: string): ClassVersion {
+  const { versions, percent, stable } = record
+  const isInShare = percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
+  const { version, hash } =
+    (isInShare ? undefined : versions.find((one) => one.version === stable)) ?? latestOf(record)
+  return { version, hash }
+}
+
+/** Tells the version of an instance from the hashes of its code. That is undefined for an object that is no instance. */
+export function versionReader({
+  versions
+}: ClassRecord): (codeHashes: readonly string[]) => number | undefined {
+  const byStub = new Map(versions.map((version) => [sha256(stubOf(version)), version.version]))
+  return (codeHashes) => {
+    const found = codeHashes.flatMap((hash) => byStub.get(hash) ?? [])
+    return found.length === 0 ? undefined : Math.min(...found)
+  }
+}
+
+/** @throws HalleyError CODE_INVALID, REQUEST_INVALID */
+export function deployed(
+  before: ClassRecord | undefined,
+  { ordered, methods }: Description,
+  { hash, deployedAt }: Omit<VersionView, 'version'>,
+  percent: number
+): ClassRecord {
+  const version = before === undefined ? 1 : latestOf(before).version + 1
+  const added = { version, hash, deployedAt }
+  if (before === undefined || before.state === 'removed')
+    return {
+      ordered,
+      methods,
+      versions: [added],
+      percent: 100,
+      stable: version,
+      state: 'current',
+      failures: []
+    }
+  if (before.state === 'removing')
+    throw new HalleyError('REQUEST_INVALID', 'the class is being removed; deploy it when it is gone')
+  if (before.ordered !== ordered) {
+    const message = `the instances of this class are ${before.ordered ? 'ordered' : 'always-writable'}, and cannot change their kind. Add "static ordered = ${before.ordered}" to the class, or deploy it under another name`
+    throw new HalleyError('CODE_INVALID', message)
+  }
+  const isKnown = latestOf(before).hash === hash
+  // No instance goes back to an earlier version, so a share cannot shrink.
+  if (isKnown && percent <= before.percent) return before
+  const versions = isKnown ? before.versions : [...before.versions, added]
+  const stable = percent === 100 ? latestOf({ versions }).version : before.stable
+  return { ordered, methods, versions, percent, stable, state: 'upgrading', failures: [] }
+}
+
+/** The record after a complete sweep, which has left instances of these versions. */
+export function swept(
+  record: ClassRecord,
+  inUse: ReadonlySet<number>,
+  failures: readonly FailedUpgrade[]
+): ClassRecord {
+  if (record.state === 'removing')
+    return { ...record, versions: [latestOf(record)], methods: [], state: 'removed', failures: [] }
+  const versions = record.versions.filter(
+    ({ version }, at, all) =>
+      at >= all.length - KEPT_VERSIONS || version === record.stable || inUse.has(version)
+  )
+  return { ...record, versions, state: 'current', failures }
+}
+
+/** Whether both ask for the same sweep. */
+export function isSameRollout(a: ClassRecord, b: ClassRecord | undefined): boolean {
+  return a.state === b?.state && a.percent === b.percent && latestOf(a).version === latestOf(b).version
+}
+
+export function viewOf(name: string, { failures: _, state, ...record }: ClassRecord): ClassView {
+  return { name, ...record, state: state === 'removed' ? 'removing' : state }
+}

@@ -1,0 +1,94 @@
+// The sources of classes, by their hashes. Each is one ordered value, and a node keeps each that it has needed once on its disk.
+import { CodedError, type Failure, LruMap, NO_USAGE, parseStub, RESERVED_PREFIX, sha256 } from '@halley/model'
+import type { Failed, Invocation } from '@halley/objects'
+import { HalleyError } from '../errors.ts'
+import type { ClassParts } from './parts.ts'
+import { unlessUnmet } from './unmet.ts'
+
+/** Sources in memory. */
+const REMEMBERED = 32
+
+export class Sources {
+  readonly #parts: ClassParts
+  readonly #remembered = new LruMap<string, string>(REMEMBERED)
+  readonly #fetching = new Map<string, Promise<string>>()
+
+  constructor(parts: ClassParts) {
+    this.#parts = parts
+  }
+
+  /** The invocation with the source of its class in place of an instance's stub. Any other invocation is returned as it is. */
+  resolve(invocation: Invocation): Invocation | Promise<Invocation | Failed> {
+    const hash = parseStub(invocation.source)?.hash
+    if (hash === undefined) return invocation
+    const resolved = (source: string): Invocation => ({ ...invocation, source, hash })
+    const found = this.get(hash)
+    return typeof found === 'string' ? resolved(found) : found.then(resolved, unavailable)
+  }
+
+  /** @throws HalleyError, in the promise */
+  get(hash: string): string | Promise<string> {
+    const known = this.#remembered.get(hash) ?? this.#fetching.get(hash)
+    if (known !== undefined) return known
+    const cached = this.#parts.cache.read(hash)
+    if (cached !== undefined) {
+      this.#remembered.set(hash, cached)
+      return cached
+    }
+    const fetching = this.#fetch(hash).finally(() => this.#fetching.delete(hash))
+    this.#fetching.set(hash, fetching)
+    return fetching
+  }
+
+  /**
+   * Stores a source for `publish`, which puts it into the catalog. If the source was there already, a sweep may be about to delete it.
+   * Writing it again afterwards defeats that deletion, or undoes it.
+   */
+  async store<T>(source: string, publish: () => Promise<T>): Promise<T> {
+    const { ordered } = this.#parts.clients
+    const key = keyOf(sha256(source))
+    const created = await unlessUnmet(ordered.put(key, { value: source, ifAbsent: true }))
+    const published = await publish()
+    if (created === undefined) await ordered.put(key, { value: source })
+    return published
+  }
+
+  /** Deletes a source from the cluster, unless a deploy has brought it back. */
+  async delete(hash: string, isNeeded: (hash: string) => Promise<boolean>): Promise<void> {
+    const { ordered } = this.#parts.clients
+    const { context } = await ordered.inspect(keyOf(hash))
+    if (!(await isNeeded(hash))) await unlessUnmet(ordered.delete(keyOf(hash), { ifMatch: context }))
+  }
+
+  /** Deletes this node's copy. */
+  forget(hash: string): Promise<void> {
+    this.#remembered.delete(hash)
+    return this.#parts.cache.write(hash, null)
+  }
+
+  async #fetch(hash: string): Promise<string> {
+    const { clients, cache } = this.#parts
+    const { value } = await clients.ordered.get(keyOf(hash))
+    if (typeof value !== 'string' || sha256(value) !== hash)
+      throw new HalleyError(
+        'CLASS_UNKNOWN',
+        `the cluster has no source with the hash ${hash}; deploy the class again`
+      )
+    this.#remembered.set(hash, value)
+    await cache.write(hash, value)
+    return value
+  }
+}
+
+function keyOf(hash: string): string {
+  return `${RESERVED_PREFIX}source/${hash}`
+}
+
+function unavailable(error: unknown): Failed {
+  if (!(error instanceof CodedError)) throw error
+  const failure: Failure = {
+    code: 'CLASS_UNAVAILABLE',
+    message: `the node of this instance cannot get the code of its class: ${error.message}`
+  }
+  return { ok: false, failure, usage: NO_USAGE }
+}

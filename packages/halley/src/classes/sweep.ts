@@ -1,0 +1,166 @@
+// Upgrades the idle instances of a class after a deploy, or deletes all after a removal. Every node that knows of an unfinished sweep tries to
+// take its lease, so another one continues if the holder dies. Each step is idempotent: the lease only saves work.
+import { CodedError, FAILURES, type FailureCode, RESERVED_PREFIX } from '@halley/model'
+import { HalleyError } from '../errors.ts'
+import type { FailedUpgrade } from './api.ts'
+import { clientOf } from './calls.ts'
+import type { Catalog } from './catalog.ts'
+import type { ClassParts, ScannedPage } from './parts.ts'
+import { type ClassRecord, isSameRollout, swept, targetOf, versionReader } from './record.ts'
+import type { Sources } from './sources.ts'
+import { unlessUnmet } from './unmet.ts'
+
+const LEASE_MS = 15_000
+/** Instances in flight. It leaves most of a node to its clients. */
+const AT_ONCE = 16
+/** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
+const PAUSE_MS = { first: 2_000, longest: 300_000 }
+const NAMED_FAILURES = 20
+
+/** The objects under the keys of a class's instances. */
+export async function* scan(
+  parts: ClassParts,
+  name: string,
+  { ordered }: ClassRecord,
+  from?: string
+): AsyncIterable<ScannedPage> {
+  let cursor = from
+  do {
+    const page: ScannedPage = await (ordered ? parts.scanOrdered : parts.scanPlain)(`${name}/`, cursor)
+    yield page
+    cursor = page.next
+  } while (cursor !== undefined)
+}
+
+export class Sweeps {
+  readonly #parts: ClassParts
+  readonly #catalog: Catalog
+  readonly #sources: Sources
+  /** For each class that this node sweeps or waits to, what ends its pause. */
+  readonly #running = new Map<string, () => void>()
+
+  constructor(parts: ClassParts, catalog: Catalog, sources: Sources) {
+    this.#parts = parts
+    this.#catalog = catalog
+    this.#sources = sources
+  }
+
+  /** The catalog has changed. */
+  review(): void {
+    for (const wake of this.#running.values()) wake()
+    for (const name of this.#catalog.records.keys())
+      if (this.#unswept(name) !== undefined && !this.#running.has(name)) void this.#run(name)
+  }
+
+  #unswept(name: string): ClassRecord | undefined {
+    const record = this.#catalog.records.get(name)
+    const isDue = record?.state === 'upgrading' || record?.state === 'removing'
+    return isDue && !this.#parts.stopping.aborted ? record : undefined
+  }
+
+  async #run(name: string): Promise<void> {
+    const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
+    let pauseMs = PAUSE_MS.first
+    for (let record = this.#unswept(name); record !== undefined; record = this.#unswept(name)) {
+      const woken = new Promise<void>((resolve) => this.#running.set(name, resolve))
+      let waitMs = LEASE_MS
+      try {
+        if (await lease.hold()) await this.#pass(name, record, lease).finally(() => lease.release())
+        else await this.#catalog.read()
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        if (this.#unswept(name) === undefined) break
+        waitMs = pauseMs
+        pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
+        this.#parts.warn(`the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`)
+      }
+      await Promise.race([woken, this.#parts.sleep(waitMs)])
+    }
+    this.#running.delete(name)
+  }
+
+  /** Visits all instances, unless the class changes meanwhile. @throws HalleyError if some may have been missed */
+  async #pass(name: string, record: ClassRecord, lease: Lease): Promise<void> {
+    const client = clientOf(this.#parts, record)
+    const versionOf = versionReader(record)
+    const mode = record.state === 'removing' ? 'remove' : 'upgrade'
+    const inUse = new Set<number>()
+    const failures: FailedUpgrade[] = []
+    let obstacle: CodedError | undefined
+
+    const visit = async ({ key, codeHashes }: ScannedPage['objects'][number]): Promise<void> => {
+      const version = versionOf(codeHashes) ?? 0
+      const target = targetOf(mode === 'remove' ? { ...record, percent: 100 } : record, key)
+      if (mode === 'upgrade' && version >= target.version) return void inUse.add(version)
+      try {
+        await client.get(key, {}, { ...target, mode })
+      } catch (error) {
+        if (!(error instanceof CodedError)) throw error
+        const { code, message } = error
+        if (code === 'NOT_AN_INSTANCE') return
+        inUse.add(version)
+        if (FAILURES[code as FailureCode]?.retry) obstacle = error
+        else if (failures.length < NAMED_FAILURES)
+          failures.push({
+            id: key.slice(name.length + 1),
+            code,
+            message: message.slice(0, 300).toWellFormed()
+          })
+      }
+    }
+
+    for await (const { objects, silent } of scan(this.#parts, name, record)) {
+      if (silent.length > 0) obstacle = new HalleyError('NO_REPLICA', `${silent.join(', ')} did not answer`)
+      for (let at = 0; at < objects.length; at += AT_ONCE) {
+        if (!isSameRollout(record, this.#unswept(name)) || !(await lease.hold())) return
+        await Promise.all(objects.slice(at, at + AT_ONCE).map(visit))
+      }
+    }
+    if (obstacle !== undefined) throw obstacle
+    await this.#catalog.update(name, (now) =>
+      now && isSameRollout(record, now) ? swept(now, inUse, failures) : now
+    )
+    const kept = hashesIn(this.#catalog.records.values())
+    const isNeeded = async (hash: string): Promise<boolean> =>
+      hashesIn((await this.#catalog.read()).records.values()).has(hash)
+    for (const hash of hashesIn([record])) if (!kept.has(hash)) await this.#sources.delete(hash, isNeeded)
+  }
+}
+
+/** The sources that these classes need. */
+export function hashesIn(records: Iterable<ClassRecord>): Set<string> {
+  const versions = [...records].flatMap(({ state, versions }) => (state === 'removed' ? [] : versions))
+  return new Set(versions.map(({ hash }) => hash))
+}
+
+class Lease {
+  readonly #parts: ClassParts
+  readonly #key: string
+  #held: { readonly context: string; readonly since: number } | undefined
+
+  constructor(parts: ClassParts, key: string) {
+    this.#parts = parts
+    this.#key = key
+  }
+
+  /** Takes or renews the lease. Returns false if another node has it. */
+  async hold(): Promise<boolean> {
+    const { clients, steady, self } = this.#parts
+    const [held, since] = [this.#held, steady()]
+    if (held !== undefined && since - held.since < LEASE_MS / 3) return true
+    this.#held = undefined
+    const condition = held === undefined ? { ifAbsent: true } : { ifMatch: held.context }
+    const written = await unlessUnmet(
+      clients.ordered.put(this.#key, { value: self, ttl: LEASE_MS, ...condition })
+    )
+    this.#held = written && { context: written.context, since }
+    return written !== undefined || (held !== undefined && this.hold())
+  }
+
+  async release(): Promise<void> {
+    const held = this.#held
+    this.#held = undefined
+    if (held !== undefined)
+      await unlessUnmet(this.#parts.clients.ordered.delete(this.#key, { ifMatch: held.context }))
+  }
+}

@@ -1,0 +1,62 @@
+// An instance of a class is an ordinary object under the key `CLASS/ID`. Its code is a stub that names a version of the class, and the hash of
+// that version's source. So records stay small, and storage, repair and export need to know nothing about classes.
+import { ModelError } from './errors.ts'
+import { type Key, parseKey } from './key.ts'
+import type { Dot } from './record/version.ts'
+
+export interface ClassVersion {
+  /** Counts the deploys of the class. An instance never goes back to a lower number. */
+  readonly version: number
+  /** SHA-256 of the source. */
+  readonly hash: string
+}
+
+/**
+ * - `call`: the payload names a method. The instance is created or upgraded first, in the same event
+ * - `call-existing`: the same, but a call that would create the instance fails
+ * - `upgrade`: only upgrades the instance
+ * - `remove`: deletes the instance without asking its onDelete
+ */
+export const INSTANCE_MODES = ['call', 'call-existing', 'upgrade', 'remove'] as const
+
+/** Makes a get an event of an instance. The client's node adds it, so it is neither signed nor the same for all attempts. */
+export interface InstanceTerms extends ClassVersion {
+  readonly mode: (typeof INSTANCE_MODES)[number]
+}
+
+/** The dot in the reply of an instance that does not exist yet. */
+export const UNSTORED: Dot = { actor: '0'.repeat(16), counter: 1 }
+
+/** The largest source of a class, in UTF-8 bytes. It is stored as one plain value. */
+export const CLASS_BYTES = 1024 * 1024
+
+export function isClassName(name: unknown): name is string {
+  return typeof name === 'string' && /^[a-z][\w-]{0,63}$/i.test(name)
+}
+
+/** @throws ModelError REQUEST_INVALID */
+export function parseClassName(name: unknown): string {
+  if (isClassName(name)) return name
+  throw new ModelError(
+    'REQUEST_INVALID',
+    'the name of a class has up to 64 ASCII letters, digits, hyphens and underscores, and begins with a letter'
+  )
+}
+
+/** @throws ModelError KEY_INVALID, REQUEST_INVALID */
+export function instanceKey(name: string, id: string): Key {
+  return parseKey(`${parseClassName(name)}/${parseKey(id)}`)
+}
+
+const STUB = /^throw 'version (\d{1,15}) of a class with the source ([0-9a-f]{64}) needs a newer Halley'$/
+
+/** A node that predates classes runs this text as it is. */
+export function stubOf({ version, hash }: ClassVersion): string {
+  return `throw 'version ${version} of a class with the source ${hash} needs a newer Halley'`
+}
+
+/** Undefined for any other code. */
+export function parseStub(source: string | undefined): ClassVersion | undefined {
+  const [, version, hash] = STUB.exec(source ?? '') ?? []
+  return hash === undefined ? undefined : { version: Number(version), hash }
+}

@@ -1,0 +1,187 @@
+// The event of an instance of a class (model/src/instance.ts). It is a get, with up to two stages in front:
+//
+//   no instance      ──[put]──────┐
+//   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
+//   this version, or a later one ─┘
+//
+// - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
+// - If [upgrade] fails, the instance keeps its version, and the method runs on that.
+import {
+  type Dot,
+  type Failure,
+  type GetRequest,
+  HEDGE_DECLINED,
+  type InstanceTerms,
+  NOT_THE_HANDLERS_FAULT,
+  parseStub,
+  type Sibling,
+  sha256,
+  stubOf,
+  UNSTORED
+} from '@halley/model'
+import { hasSideEffects, type Outcome, type Succeeded } from '../invocation.ts'
+import {
+  dotsOf,
+  type EventContext,
+  invoke,
+  isForWatcher,
+  localChange,
+  newIncarnation,
+  refused,
+  type Step,
+  tombstone
+} from '../step.ts'
+import { getStep } from './get.ts'
+import { keepStep, mergeStep } from './merge.ts'
+import { firstTimers, upgradedTimers } from './timers.ts'
+
+type Context = EventContext<GetRequest>
+
+function isInstance({ code }: Sibling): boolean {
+  return parseStub(code?.source) !== undefined
+}
+
+/** Whether the event may have to create or upgrade the instance. */
+export function isBehind(live: readonly Sibling[], terms: InstanceTerms): boolean {
+  return live.length === 0 || live.some((version) => isOlder(version, terms))
+}
+
+function isOlder({ code }: Sibling, { version }: InstanceTerms): boolean {
+  return (parseStub(code?.source)?.version ?? version) < version
+}
+
+export function instanceStep(whole: Context, terms: InstanceTerms): Step {
+  // A put that met no replica may have left a plain value beside the instance.
+  const ctx = { ...whole, live: whole.live.filter(isInstance) }
+  if (ctx.live.length === 0 && whole.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
+  if (terms.mode === 'remove') return removeStep(ctx, terms)
+  if (ctx.live.length > 0) return upgradeStep(ctx, terms)
+  return terms.mode === 'upgrade' ? keepStep(ctx) : createStep(ctx, terms)
+}
+
+function createStep(ctx: Context, terms: InstanceTerms): Step {
+  const { record, caller, now, setting } = ctx
+  const [created, called] = ctx.outcomes
+  const code = codeOf(terms)
+  if (created === undefined) return invoke(ctx, code, 'put', {})
+  if (!created.ok) return { do: 'fail', failure: created.failure }
+  if (created.decision === 'refuse') return refused('onPut')
+  const { handlers, state, timers = [] } = created
+  const instance: Sibling = {
+    dot: UNSTORED,
+    kind: 'value',
+    code: { ...code, handlers },
+    // Unlike a single object, an instance gets no timer `tick` that it has not asked for.
+    ...firstTimers({ handlers, timers }, [], setting),
+    state,
+    born: newIncarnation(ctx),
+    owner: caller.id,
+    writtenAt: now
+  }
+  const isKept = called?.ok === true && hasSideEffects(called) && !isForWatcher(ctx.request)
+  if (isKept && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
+  const made = new Map(isKept ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
+  return methodStep(ctx, 1, { live: [instance], made }, terms)
+}
+
+function upgradeStep(ctx: Context, terms: InstanceTerms): Step {
+  const { live, outcomes } = ctx
+  const older = live.filter((version) => isOlder(version, terms))
+  const next = older[outcomes.length]
+  if (older.length === 0) return methodStep(ctx, 0, ctx, terms)
+  if (next !== undefined) return invoke(ctx, codeOf(terms), 'upgrade', { incoming: next.state })
+  const made = new Map<Sibling, readonly Dot[]>()
+  const after = [...live]
+  for (const [at, version] of older.entries()) {
+    const outcome = outcomes[at] as Outcome
+    const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
+    if (failure !== undefined && (terms.mode === 'upgrade' || isPassing(failure)))
+      return { do: 'fail', failure }
+    if (failure !== undefined) continue
+    const upgraded = upgradedVersion(ctx, version, outcome as Succeeded, terms)
+    after[live.indexOf(version)] = upgraded
+    made.set(upgraded, dotsOf(ctx, version))
+  }
+  return methodStep(ctx, older.length, { live: after, made }, terms)
+}
+
+/** Whether the failure says nothing about the new code. */
+function isPassing({ code }: Failure): boolean {
+  return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
+}
+
+function upgradedVersion(
+  { now, setting }: Context,
+  { timers, ...version }: Sibling,
+  outcome: Succeeded,
+  terms: InstanceTerms
+): Sibling {
+  const { handlers, state } = outcome
+  // Naming onTimer here keeps the timer `tick` away.
+  const former = { timers, handlers: [...(version.code?.handlers ?? []), 'onTimer'] }
+  const code = { ...codeOf(terms), handlers }
+  return { ...version, ...upgradedTimers(outcome, former, setting), code, state, writtenAt: now }
+}
+
+/** The rest of the event, on the versions that its first `ran` invocations have made. */
+function methodStep(
+  ctx: Context,
+  ran: number,
+  { live, made }: Pick<Context, 'live' | 'made'>,
+  { mode }: InstanceTerms
+): Step {
+  const local = localChange({ ...ctx, outcomes: ctx.outcomes.slice(0, ran) })
+  // Invocations are seeded by their number, which begins at 0 again.
+  const seed = ran === 0 ? ctx.seed : (): string => `${ctx.seed()}+`
+  const merged = mergeStep({ ...ctx, ...local, live, made, seed, outcomes: ctx.outcomes.slice(ran) })
+  if ('next' in merged) return merged.next
+  const { outcomes, request } = merged.ctx
+  if (isForWatcher(request) && outcomes.some((outcome) => outcome.ok && hasSideEffects(outcome)))
+    return { do: 'fail', failure: METHOD_WRITES, rejected: METHOD_WRITES }
+  const step = mode === 'upgrade' ? keepStep(merged.ctx) : getStep(merged.ctx)
+  return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
+}
+
+/** A later version belongs to a new class of the same name, which a slow sweep must not touch. */
+function removeStep(ctx: Context, terms: InstanceTerms): Step {
+  const { now, quorum } = ctx
+  const live = ctx.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))
+  const supersedes = live.flatMap((version) => dotsOf(ctx, version))
+  const edits = live.slice(-1).map((version) => ({ supersedes, content: tombstone(now, version) }))
+  return { do: 'commit', edits, quorum, answer: ({ context }) => ({ context }) }
+}
+
+function codeOf(terms: InstanceTerms): { readonly source: string; readonly hash: string } {
+  const source = stubOf(terms)
+  return { source, hash: sha256(source) }
+}
+
+const NOT_AN_INSTANCE: Failure = {
+  code: 'NOT_AN_INSTANCE',
+  message: 'the key of this instance is taken by an object that does not belong to the class'
+}
+
+const MAY_NOT_CREATE: Failure = {
+  code: 'TOO_MANY_INSTANCES',
+  message: 'the call would create an instance, and this client has created too many lately; nothing was done'
+}
+
+const METHOD_WRITES: Failure = {
+  code: 'METHOD_WRITES',
+  message: 'the method changes its instance, so it cannot be watched; nothing was changed'
+}
+
+const NOT_UPGRADED: Failure = {
+  code: 'REFUSED',
+  message: 'the new version refused the state of the instance: its onUpgrade returned null',
+  details: { handler: 'onUpgrade' }
+}
+
+/** Requests that would get around the class: its methods are called only as such, and only a call creates an instance. */
+export function bypassFailure({ request, live }: EventContext): Failure | undefined {
+  if (request.op === 'put' && parseStub(request.code) !== undefined)
+    return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
+  const isRaw = request.op === 'get' && request.payload !== undefined && request.instance === undefined
+  if (!isRaw || !live.some(isInstance)) return undefined
+  return { code: 'REFUSED', message: 'an instance of a class takes no payload; call one of its methods' }
+}

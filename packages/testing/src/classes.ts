@@ -1,0 +1,66 @@
+// Classes at a node of the simulated network. Their work in the background takes simulated time, but does not make it pass: only a test that
+// waits does. Announcements arrive at once, also across a partition; reading the catalog then goes through the simulated network.
+import { EMPTY_RECORD, liveSiblings, merge } from '@halley/model'
+import type { Simulation } from '@halley/simulator'
+import { type Classes, type ClassParts, NodeClasses } from 'halley'
+import type { Time } from './time.ts'
+
+export function testClasses(
+  simulation: Simulation,
+  time: Time,
+  parts: Pick<ClassParts, 'self' | 'evaluate' | 'announce' | 'clients' | 'scanOrdered' | 'hasGroups'>
+): NodeClasses {
+  const cached = new Map<string, string>()
+  const wall = (): number => simulation.clock(parts.self)
+  return new NodeClasses({
+    ...parts,
+    cache: {
+      read: (name) => cached.get(name),
+      write: async (name, text) => void (text === null ? cached.delete(name) : cached.set(name, text))
+    },
+    scanPlain: async (prefix) => {
+      const keys = new Set(simulation.nodes.flatMap((node) => simulation.keys(node)))
+      const objects = [...keys].flatMap((key) => {
+        const copies = key.startsWith(prefix)
+          ? simulation.nodes.map((node) => simulation.copy(node, key).record)
+          : []
+        const live = liveSiblings(
+          copies.reduce((all, copy) => merge(all, copy), EMPTY_RECORD),
+          wall()
+        )
+        return live.length === 0 ? [] : { key, codeHashes: live.map(({ code }) => code?.hash ?? '') }
+      })
+      return { objects, silent: [] }
+    },
+    // The story shows the requests that failed.
+    warn: () => {},
+    // Closing the network stops its time, and so all waits.
+    stopping: new AbortController().signal,
+    steady: () => simulation.now,
+    wall,
+    sleep: (ms) => time.waitInBackground(() => false, simulation.now + ms)
+  })
+}
+
+/** The same commands for a test: time passes while it waits for one. */
+export function awaited(classes: Classes, time: Time): Classes {
+  const during =
+    <Args extends unknown[], Result>(command: (...args: Args) => Promise<Result>) =>
+    (...args: Args): Promise<Result> =>
+      time.during(command(...args))
+  const { deploy, rollback, remove, list, status, instances, call } = classes
+  return {
+    deploy: during(deploy),
+    rollback: during(rollback),
+    remove: during(remove),
+    list: during(list),
+    status: during(status),
+    instances: during(instances),
+    call: during(call),
+    watch: (...args) => {
+      const results = classes.watch(...args)
+      const next = during(results.next.bind(results))
+      return Object.assign(results, { next })
+    }
+  }
+}
