@@ -66,8 +66,8 @@ export const MAXIMAL_LIMITS: Limits = {
   stateBytes: 1_048_576,
   loadInstructions: 1_000_000_000,
   loadSteps: 2_000_000_000,
-  loadMemoryBytes: 4_000_000,
-  sourceBytes: 1_000_000,
+  loadMemoryBytes: 32_000_000,
+  sourceBytes: 1_048_576,
   wallClockMs: 60_000
 }
 

@@ -1,11 +1,13 @@
 // Decodes a machine's reply into the outcome that the sandbox's caller gets, and enforces the size limits.
 import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
+import { MAX_TEXT } from './machine/bootstrap.ts'
 import { chainLost } from './machine/failures.ts'
 import { splitMessages } from './machine/frame.ts'
 import { handlerName } from './machine/handlers.ts'
 import { MODULE_NAME } from './machine/interpreter.ts'
-import type { Decision, EventType, MachineReply } from './machine/outcome.ts'
+import type { Decision, EventType, InvocationError, MachineReply } from './machine/outcome.ts'
+import { SourceMap, showOrigin } from './source-map.ts'
 import { openMessage, ValueReader } from './values/decode.ts'
 import { encodedSize } from './values/size.ts'
 import {
@@ -58,9 +60,9 @@ export function finished(
   const reader = new ValueReader(openMessage(second))
   const local = within(reader, 'local', stateBytes, () => encodedSize(given.local)) as PlainObject
   const answer = within(reader, 'the reply', stateBytes, () => replySize(invocation))
-  const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[]).flatMap(
-    splitAction
-  )
+  const actions = ((reader.next('the actions', ACTION_BYTES) ?? []) as unknown as RawAction[])
+    .flatMap(splitAction)
+    .map((action) => withOrigins(action, invocation))
   // A timer or a refused event has no reply.
   const isAnswered = decision !== 'refuse' && invocation.event.type !== 'timer'
   return {
@@ -135,8 +137,10 @@ export function calls(frame: Uint8Array, { stateBytes }: Limits): Call[] {
 /** What a call may take besides its value: a key, and the ids of nodes. */
 const CALL_BYTES = 8_192
 
-/** A failed outcome, with the caller's file name in place of the default module name. */
-export function failure({ error, usage }: MachineReply & { ok: false }, { name }: Invocation): Failed {
+/** A failed outcome, with the places of the code's source map, or else with the caller's file name in place of the default module name. */
+export function failure({ error, usage }: MachineReply & { ok: false }, { name, code }: Invocation): Failed {
+  const map = error.line === undefined ? undefined : SourceMap.of(code)
+  if (map !== undefined) return { ok: false, error: atOrigin(error, map), usage }
   if (name === undefined) return { ok: false, error, usage }
   const named = (text: string) => text.replaceAll(MODULE_NAME, name)
   const { message, stack } = error
@@ -144,6 +148,26 @@ export function failure({ error, usage }: MachineReply & { ok: false }, { name }
     ok: false,
     error: { ...error, message: named(message), ...(stack === undefined ? {} : { stack: named(stack) }) },
     usage
+  }
+}
+
+function atOrigin({ line, column, ...error }: InvocationError, map: SourceMap): InvocationError {
+  const { stack = '' } = error
+  const origin = map.firstIn(stack)
+  const place =
+    origin === undefined ? '' : `, ${error.limit === undefined ? 'at' : 'near'} ${showOrigin(origin)}`
+  const message = error.message
+    .replace(`, at line ${line}, column ${column}`, '')
+    .replace(`, near ${MODULE_NAME}:${line}:${column}`, '')
+  return { ...error, message: map.translate(message) + place, stack: map.translate(stack), ...origin }
+}
+
+/** A handler may log the stack of an error that it has caught. */
+function withOrigins(action: Action, { code }: Invocation): Action {
+  if (action.type !== 'log' || !action.text.includes(MODULE_NAME)) return action
+  return {
+    ...action,
+    text: SourceMap.of(code)?.translate(action.text).slice(0, MAX_TEXT).toWellFormed() ?? action.text
   }
 }
 

@@ -9,6 +9,8 @@ export type {
   Tick,
   TimerOptions
 } from './comet.ts'
+export { SourceError, type SourceErrorCode } from './errors.ts'
+export { comet } from './global.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
-export { readObject, SourceError, type SourceErrorCode, scriptOf } from './source.ts'
+export { type ReadOptions, readObject, scriptOf } from './source.ts'
 export type { Storable, Unstorable } from './storable.ts'

@@ -1,62 +1,33 @@
-// Reads the file of an object, and returns its code as JavaScript, which is what nodes run. In a TypeScript file, the types are replaced by
-// spaces. So the lines and columns in errors are those of the file.
-import { readFile } from 'node:fs/promises'
+// Reads the file of an object, and returns its code as JavaScript, which is what nodes run. A file with imports or a class is bundled.
+// Any other keeps its text, with spaces in place of types, because pins and signatures are hashes of that text.
 import { stripTypeScriptTypes } from 'node:module'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { CodedError, decodeText } from '@halley/model'
+import { type Place, SourceError } from './errors.ts'
+import { isTypeScript, readSource } from './files.ts'
 
-/** docs/errors.md is generated from this table. */
-export const SOURCE_ERRORS = {
-  FILE_UNREADABLE: {
-    means:
-      'a file is missing or cannot be read, or a folder cannot be made; details: file, or path of the folder',
-    advice: 'The message says why.',
-    retry: false
-  },
-  CODE_INVALID: {
-    means:
-      'the file is not text, or has TypeScript that needs more than removing its types, such as an enum; details: line, column',
-    advice: 'Save it as UTF-8, and write the line in JavaScript with types.',
-    retry: false
-  }
-} as const
-
-export type SourceErrorCode = keyof typeof SOURCE_ERRORS
-
-export class SourceError extends CodedError<SourceErrorCode> {
-  override name = 'SourceError'
-  /** The line and the column begin at 1. */
-  readonly line: number | undefined
-  readonly column: number | undefined
-
-  constructor(code: SourceErrorCode, message: string, place?: Place, cause?: unknown) {
-    super(code, message, { ...place }, cause)
-    this.line = place?.line
-    this.column = place?.column
-  }
+export interface ReadOptions {
+  /** The text of the main file, if it has been read already, as from a pipe. */
+  readonly text?: string
+  /** Called with the absolute path of each imported file, except those of packages. It is also called if bundling then fails. */
+  readonly onImport?: (path: string) => void
 }
 
 /**
- * Reads the code to put from a file of JavaScript or TypeScript (`.ts`, `.mts`, in any letter case).
+ * Reads the code to put from a file of JavaScript or TypeScript (`.ts`, `.mts`, in any letter case). Imported files and npm packages are
+ * bundled, and a class is compiled to an object.
  * @throws SourceError
  */
-export async function readObject(file: string | URL): Promise<string> {
+export async function readObject(file: string | URL, options: ReadOptions = {}): Promise<string> {
   const path = file instanceof URL ? fileURLToPath(file) : file
-  try {
-    const text = decodeText(await readFile(path))
-    if (text !== undefined) return scriptOf(text, path)
-    throw new SourceError('CODE_INVALID', `${path} is not text in UTF-8 or UTF-16; save it as UTF-8`)
-  } catch (error) {
-    if (error instanceof SourceError) throw error
-    throw new SourceError(
-      'FILE_UNREADABLE',
-      `cannot read ${path}: ${(error as Error).message}`,
-      undefined,
-      error
-    )
-  }
+  const text = options.text ?? (await readSource(path))
+  // The parser and the bundler are imported on demand, so that a node never loads them.
+  if (MAY_NEED_BUNDLING.test(text) && (await import('./bundle/module.ts')).needsBundling(text, path))
+    return (await import('./bundle/bundle.ts')).bundle(path, text, options.onImport)
+  return scriptOf(text, path)
 }
+
+const MAY_NEED_BUNDLING = /\b(?:import(?!\s+type\s*\{)|class)\b|\bexport\s*[{*]/
 
 /**
  * The JavaScript of a file's text.
@@ -64,7 +35,7 @@ export async function readObject(file: string | URL): Promise<string> {
  * @throws SourceError CODE_INVALID
  */
 export function scriptOf(text: string, name: string): string {
-  if (!/\.[cm]?ts(?:\.txt)?$/i.test(name)) return text
+  if (!isTypeScript(name)) return text
   try {
     return quietly(() => stripTypeScriptTypes(text))
   } catch (error) {
@@ -73,11 +44,6 @@ export function scriptOf(text: string, name: string): string {
     const why = `${basename(name)}${where}: ${(error as Error).message}`
     throw new SourceError('CODE_INVALID', why, place, error)
   }
-}
-
-interface Place {
-  readonly line: number
-  readonly column: number
 }
 
 // Node has no properties for the position, but shows it at the beginning of the stack: `:2`, some lines of the source, and a line of `^^^`.

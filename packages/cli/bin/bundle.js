@@ -38,8 +38,8 @@ await build({
   platform: 'node',
   format: 'esm',
   target: 'node22.18',
-  // These load a native library, or WebAssembly, from their own packages.
-  external: ['lmdb', 'quickjs-emscripten', 'udx-native'],
+  // These load a native library, a program or WebAssembly from their own packages.
+  external: ['esbuild', 'lmdb', 'quickjs-emscripten', 'udx-native'],
   minifyWhitespace: true,
   // With the text of the sources, the maps would be three times as large.
   sourcemap: 'linked',

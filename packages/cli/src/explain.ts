@@ -43,7 +43,7 @@ interface Advice {
 
 const THROWN = ['HANDLER_THREW', 'CODE_INVALID']
 const VALUES = ['VALUE_INVALID', 'CODE_INVALID']
-const NO_IMPORTS = 'nothing can be imported, so put everything into one file'
+const NO_IMPORTS = "write `import … from '…'` at the top of the file, so that it is bundled"
 
 /** For globals that handlers lack. */
 const missing = (names: string, advice: string): Advice => ({

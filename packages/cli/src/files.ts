@@ -1,6 +1,6 @@
 // Reads the files that are given as arguments: text, and the code of objects.
 import { extname } from 'node:path'
-import { SourceError, scriptOf } from '@halley/aso'
+import { readObject, SourceError } from '@halley/aso'
 import { decodeText } from '@halley/model'
 import { CliError } from './errors.ts'
 import { bytesOf, inputName, isStream } from './streams.ts'
@@ -40,20 +40,22 @@ export async function readToken(file: string): Promise<string> {
 }
 
 /**
- * The code of an object, from a file of JavaScript or TypeScript.
+ * The code of an object, from a file of JavaScript or TypeScript and all that it imports.
+ * @param onImport called with the path of each imported file
  * @throws CliError FILE_UNREADABLE, FILE_INVALID, CODE_INVALID
  */
-export async function readCode(file: string): Promise<string> {
+export async function readCode(file: string, onImport: (path: string) => void = () => {}): Promise<string> {
   const text = await readText(file)
-  // The name of a pipe does not tell the language. JavaScript passes through unchanged, and the sandbox reports its faults.
+  // The name of a pipe does not tell the language, and its imports start from the working directory. JavaScript passes through unchanged,
+  // and the sandbox reports its faults.
   const mayBeTyped = extname(file) === '' && (await isStream(file))
   try {
-    return scriptOf(text, mayBeTyped ? 'input.ts' : file)
+    return await readObject(mayBeTyped ? 'input.ts' : file, { text, onImport })
   } catch (error) {
     if (!(error instanceof SourceError)) throw error
-    if (mayBeTyped) return text
+    if (mayBeTyped && error.file === undefined) return text
     const { code, message, line, column } = error
-    throw new CliError(code, message, { file, line, column }, error)
+    throw new CliError(code, message, { file: error.file ?? file, line, column }, error)
   }
 }
 

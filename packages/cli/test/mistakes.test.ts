@@ -45,16 +45,10 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
   'typographic quotes': ['export default { value: “Hello” }', /:1:25: .*; use straight quotes/],
   'an import': [
     `import _ from 'lodash'\nexport default {}`,
-    /modules cannot import; put everything into one file/
+    /:1:15: this file imports "lodash", which is not installed/
   ],
-  'an import in a handler': [
-    get(`return import('lodash')`),
-    /nothing can be imported, so put everything into one file/
-  ],
-  require: [
-    get(`return require('fs')`),
-    /:2:\d+: .*; nothing can be imported, so put everything into one file/
-  ],
+  'an import in a handler': [get(`return import('lodash')`), /at the top of the file, so that it is bundled/],
+  require: [get(`return require('fs')`), /:2:\d+: .*; write `import .* so that it is bundled/],
   fetch: [
     get(`return fetch('http://example.org')`),
     /:2:\d+: .*'fetch' is not defined; .* comet\.get and comet\.put/

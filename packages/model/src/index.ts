@@ -6,6 +6,7 @@
 //   wire/          messages and records as bytes
 //   collections/   a few data structures for the cores
 export * from './attempt.ts'
+export * from './bundle.ts'
 export * from './collections/deadlines.ts'
 export * from './collections/lru-map.ts'
 export * from './collections/transit-map.ts'

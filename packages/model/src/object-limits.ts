@@ -2,7 +2,9 @@
 //
 // The coordinator of an event applies its own limits. Every node stores, sends and loads objects up to the highest possible limits. So an
 // object that one node has accepted stays usable at all others, even after a limit is lowered.
+import { isBundle } from './bundle.ts'
 import type { Failure } from './failure.ts'
+import { CLASS_BYTES } from './instance.ts'
 import { CODE_BYTES, VALUE_BYTES } from './limits.ts'
 
 export interface ObjectLimits {
@@ -46,7 +48,9 @@ export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectL
 /** Whether the code is larger than the default limit allows. */
 export function isLargeCode(source: string): boolean {
   // A character takes at most three bytes.
-  return 3 * source.length > CODE_BYTES && Buffer.byteLength(source) > CODE_BYTES
+  return (
+    source.length > CODE_BYTES || (3 * source.length > CODE_BYTES && Buffer.byteLength(source) > CODE_BYTES)
+  )
 }
 
 /** Whether only nodes that read FORMS.largeObjects can have an object with this code and state. */
@@ -58,14 +62,28 @@ export function isLargeObject(source: string | undefined, state: Uint8Array | un
 export function codeTooLarge(source: string, { codeBytes: allowed }: ObjectLimits): Failure | undefined {
   const used = Buffer.byteLength(source)
   if (used <= allowed) return undefined
-  const message = `the code has ${used} bytes; at most ${allowed} are allowed`
+  const message = `the code has ${used} bytes; at most ${allowed} are allowed. Deploy it as a class, which may have 1 MiB, or raise --max-code`
   return { code: 'CODE_TOO_LARGE', message, details: { used, allowed } }
 }
 
 /** The limits of the sandbox for loading large code: four times the usual ones. They depend on no setting, so stored code always loads. */
-export const LARGE_CODE_LIMITS = {
+const LARGE_CODE_LIMITS = {
   sourceBytes: HIGHEST_OBJECT_LIMITS.codeBytes,
   loadInstructions: 400_000,
   loadSteps: 16_000_000,
   loadMemoryBytes: 4_000_000
 } as const
+
+/** The same for a bundle of more than 64 KiB, whose libraries also have to start. Loading takes at most half a second. */
+const LARGE_BUNDLE_LIMITS = {
+  sourceBytes: CLASS_BYTES,
+  loadInstructions: 10_000_000,
+  loadSteps: 100_000_000,
+  loadMemoryBytes: 32_000_000
+} as const
+
+/** The limits of the sandbox for loading this code; undefined if the usual ones apply. */
+export function codeLimits(source: string) {
+  if (isBundle(source)) return isLargeCode(source) ? LARGE_BUNDLE_LIMITS : LARGE_CODE_LIMITS
+  return isLargeCode(source) ? LARGE_CODE_LIMITS : undefined
+}

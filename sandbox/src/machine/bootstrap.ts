@@ -86,6 +86,9 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   const Trace = Error
   const Later = Promise
   const draw = Math.random
+  // A compiled class names its prototype under this key. The state then inherits from that, and not from the default export's methods.
+  const PROTOTYPE = Symbol.for('halley.prototype')
+  let inherited
   let methods = plain
   let actions
   let requests
@@ -93,7 +96,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   let answered
   let pure = true
   let loading = true
-  let self, bound, key, nodeID, nodeIP, places
+  let self, caller, bound, key, nodeID, nodeIP, places
 
   for (const name of ['SharedArrayBuffer', 'Atomics', 'WebAssembly', 'performance', 'navigator', 'console', 'print', 'setTimeout']) delete world[name]
 
@@ -185,6 +188,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     getNodeID () { return pure ? impure('comet.getNodeID()') : nodeID },
     getNodeIP () { return pure ? impure('comet.getNodeIP()') : nodeIP },
     coordinates () { return pure ? impure('comet.coordinates()') : coordinatesOf(1) },
+    get caller () { return caller },
     getASOKey () { return key },
     remaining,
     log (...parts) {
@@ -264,7 +268,10 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     define(found, 1, object, true, true)
     for (let index = 0; index < names.length; index++) {
       const name = names[index]
-      if (typeof name === 'symbol') continue
+      if (typeof name === 'symbol') {
+        if (name === PROTOTYPE) inherited = object[name]
+        continue
+      }
       const property = getOwnPropertyDescriptor(object, name)
       if (property === undefined || !hasOwn(property, 'value')) return [['the default export has an accessor, ' + name + '; only data and methods are allowed']]
       const { value } = property
@@ -281,6 +288,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   }
 
   const bind = (object) => {
+    if (typeof inherited === 'object') return
     const names = ownKeys(object)
     if (!isExtensible(object)) return
     for (let index = 0; index < names.length; index++) if (!getOwnPropertyDescriptor(object, names[index]).configurable) return
@@ -291,7 +299,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
 
   const receive = (object) => {
     self = bound === undefined ? object[0] : assign(bound, object[0])
-    setPrototypeOf(self, methods)
+    setPrototypeOf(self, typeof inherited === 'object' ? inherited : methods)
     nodeID = object[1]
     nodeIP = object[2]
     return self
@@ -302,7 +310,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     pure = event[3]
     world.local = event[5] ? noLocal : event[0]
     key = event[6]
-    const caller = event[event[4]]
+    caller = event[event[4]]
     if (caller !== undefined) setPrototypeOf(caller, located)
   }
 

@@ -43,7 +43,7 @@ export const SANDBOX_ERRORS = {
   },
   HANDLER_THREW: {
     means:
-      'a handler threw an error that it did not catch; details: handler, line, column, thrown, and for a put of code over other code whose: `stored` or `new`',
+      'a handler threw an error that it did not catch; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and for a put of code over other code whose: `stored` or `new`',
     advice: 'Correct the object. `halley try FILE` runs the handler without a network.',
     retry: false
   },
@@ -102,8 +102,12 @@ export interface InvocationError {
   readonly handler?: string
   /** The `code` of the error that was thrown, if it has one: at most 64 capitals, digits and underscores. */
   readonly thrown?: string
+  /** The `message` of the error that was thrown. */
+  readonly thrownMessage?: string
   /** The stack of the thrown error, at most 2,048 characters. */
   readonly stack?: string
+  /** If the code has a source map: the author's file that `line` and `column` refer to. */
+  readonly file?: string
   /** The position in the object's source. Lines and columns start at 1. */
   readonly line?: number
   readonly column?: number

@@ -133,7 +133,7 @@ function moduleError(interpreter: Interpreter, thrown: Pointer): InvocationError
   const place = position(stack)
   const at = place === undefined ? '' : `, at line ${place.line}, column ${place.column}`
   const what = message.startsWith('could not load module')
-    ? 'modules cannot import; put everything into one file'
+    ? 'modules cannot import; bundle the files, as `halley deploy` and `readObject` do'
     : message
   return {
     code: 'CODE_INVALID',

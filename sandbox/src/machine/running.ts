@@ -152,6 +152,7 @@ export function thrownError(
     message: `${handler} threw ${text}`,
     handler,
     ...thrown,
+    thrownMessage: message,
     stack,
     ...position(stack)
   }

@@ -1,5 +1,5 @@
 // Generates docs/errors.md from each package's table of error codes.
-import { SOURCE_ERRORS } from '../../../packages/aso/src/source.ts'
+import { SOURCE_ERRORS } from '../../../packages/aso/src/errors.ts'
 import { BITTORRENT_ERRORS } from '../../../packages/bittorrent/src/errors.ts'
 import { CLI_ERRORS } from '../../../packages/cli/src/errors.ts'
 import { CLIENT_ERRORS } from '../../../packages/client/src/errors.ts'

@@ -1,6 +1,6 @@
-// Watches a file with the code of an object, and reads it each time it is saved.
-import { watch } from 'node:fs'
-import { basename, dirname, resolve } from 'node:path'
+// Watches the files with the code of an object, and reads the code each time one is saved.
+import { type FSWatcher, watch } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { CliError } from '../errors.ts'
 import { readCode } from '../files.ts'
@@ -18,13 +18,15 @@ const SETTLED_MS = 30
 export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerator<string | CliError, void> {
   const first = await readCode(file).catch(asResult)
   if (first instanceof CliError && first.code !== 'CODE_INVALID') throw first
-  // A pipe has only one version, which `readCode` keeps.
-  const saves = savesOf((await isStream(file)) ? file : await resolveLinks(file), end)
+  const saves = new Saves(end)
   try {
+    // A pipe has only one version, which `readCode` keeps.
+    saves.watch((await isStream(file)) ? file : await resolveLinks(file))
     let last: string | undefined
     while (end?.aborted !== true) {
-      const version = await readCode(file).catch(asResult)
+      const version = await readCode(file, (path) => saves.watch(path)).catch(asResult)
       const shown = version instanceof CliError ? version.message : version
+      saves.ofAnyFile = version instanceof CliError
       if (shown !== last) yield version
       last = shown
       await saves.next()
@@ -35,26 +37,37 @@ export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerato
   }
 }
 
-interface Saves {
-  /** Resolves when the file is saved, or at the end. Resolves at once if it was saved since the last call. */
-  next(): Promise<void>
-  end(): void
-}
+// Folders are watched, not files, because editors replace a file by a new one.
+class Saves {
+  /** Whether every file in the watched folders counts. An import that has failed may name a file that is yet to be created. */
+  ofAnyFile = false
+  readonly #files = new Set<string>()
+  readonly #watchers = new Map<string, FSWatcher>()
+  #saved = Promise.withResolvers<void>()
 
-// The folder is watched, not the file, because editors replace the file by a new one.
-function savesOf(file: string, end?: AbortSignal): Saves {
-  let saved = Promise.withResolvers<void>()
-  end?.addEventListener('abort', () => saved.resolve())
-  const watcher = watch(dirname(resolve(file)), (_, name) => {
-    if (name === null || name === basename(file)) saved.resolve()
-  })
-  watcher.on('error', (error) => saved.reject(lost(file, error)))
-  return {
-    next: async () => {
-      await saved.promise
-      saved = Promise.withResolvers()
-    },
-    end: () => watcher.close()
+  constructor(end?: AbortSignal) {
+    end?.addEventListener('abort', () => this.#saved.resolve())
+  }
+
+  watch(file: string): void {
+    const folder = dirname(resolve(file))
+    this.#files.add(resolve(file))
+    if (this.#watchers.has(folder)) return
+    const watcher = watch(folder, (_, name) => {
+      if (name === null || this.ofAnyFile || this.#files.has(join(folder, name))) this.#saved.resolve()
+    })
+    watcher.on('error', (error) => this.#saved.reject(lost(file, error)))
+    this.#watchers.set(folder, watcher)
+  }
+
+  /** Resolves when a file is saved, or at the end. Resolves at once if one was saved since the last call. */
+  async next(): Promise<void> {
+    await this.#saved.promise
+    this.#saved = Promise.withResolvers()
+  }
+
+  end(): void {
+    for (const watcher of this.#watchers.values()) watcher.close()
   }
 }
 

@@ -3,9 +3,11 @@
 // First the module is loaded, and the given state overrides its initial data, as in a put with code and value. Then the handler runs.
 import { wallMs } from '@halley/clock'
 import {
+  CLASS_BYTES,
+  classNameOf,
+  codeLimits,
   encodeValue,
-  isLargeCode,
-  LARGE_CODE_LIMITS,
+  isBundle,
   OBJECT_LIMITS,
   type ObjectLimits,
   sandboxLimits,
@@ -63,8 +65,8 @@ export async function runEvent(
     name,
     limits: {
       ...sandboxLimits(limits),
-      ...(isLargeCode(code) ? LARGE_CODE_LIMITS : {}),
-      sourceBytes: limits.codeBytes
+      ...codeLimits(code),
+      sourceBytes: allowedBytes(code, limits)
     },
     key: NODE,
     node: { id: NODE },
@@ -94,8 +96,14 @@ export async function runEvent(
   })
 }
 
+/** A class is stored as a value, so `--max-code` does not apply to it. */
+function allowedBytes(code: string, { codeBytes }: ObjectLimits): number {
+  return classNameOf(code) === undefined ? codeBytes : CLASS_BYTES
+}
+
 /** The parser is loaded only here, so that commands which need none start faster. */
 export async function warningsAbout(code: string, { handlers }: Finished): Promise<Warning[]> {
+  if (isBundle(code)) return []
   const { warningsOf } = await import('./warnings.ts')
   return warningsOf(code, handlers)
 }
@@ -120,7 +128,7 @@ export function sharesOf(outcome: Finished | Failed, code: string, limits: Objec
     { limit: 'steps', used: steps, allowed: sandboxLimits(limits).steps + extra },
     { limit: 'memory', used: memory, allowed: limits.memoryBytes + extra },
     ...(outcome.ok ? [stored('state', outcome.state), stored('local', outcome.local)] : []),
-    { limit: 'code', used: Buffer.byteLength(code), allowed: limits.codeBytes }
+    { limit: 'code', used: Buffer.byteLength(code), allowed: allowedBytes(code, limits) }
   ]
   return shares.sort((a, b) => b.used / b.allowed - a.used / a.allowed)
 }

@@ -3,9 +3,8 @@ import { steadyMs } from '@halley/clock'
 import {
   bareKey,
   type Coordinate,
+  codeLimits,
   decodeValue,
-  isLargeCode,
-  LARGE_CODE_LIMITS,
   NO_USAGE,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
@@ -126,9 +125,10 @@ function begin(
 
 function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocation {
   const { source, state, local, withholdLocal, key } = invocation
+  const limits = codeLimits(source)
   return {
     code: source,
-    ...(isLargeCode(source) ? { limits: LARGE_CODE_LIMITS } : {}),
+    ...(limits === undefined ? {} : { limits }),
     event: eventOf(invocation, node),
     ...(state === undefined ? {} : { state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES) }),
     ...(local === undefined ? {} : { local: decodeValue(local, 'the local state', PLAIN_VALUE_BYTES) }),

@@ -1,0 +1,144 @@
+// A parsed source file, and what its top level declares, imports and exports.
+import { parse } from '@babel/parser'
+import type { Class, Identifier, Node, Statement, StringLiteral } from '@babel/types'
+import { mistakeAt, type SourceError } from '../errors.ts'
+import { isTypeScript } from '../files.ts'
+
+/** What a name stands for: a class in this file, or an export of another. */
+export type Binding = { readonly node: Class } | { readonly from: string; readonly name: string }
+
+export class Module {
+  readonly path: string
+  /** The file's name in messages. */
+  readonly name: string
+  readonly text: string
+  readonly statements: readonly Statement[]
+  /** The statements, with declarations taken out of their `export`. */
+  readonly declarations: readonly Node[]
+
+  /** @throws SourceError */
+  constructor(path: string, name: string, text: string) {
+    this.path = path
+    this.name = name
+    this.text = text
+    try {
+      this.statements = parse(text, {
+        sourceType: 'module',
+        plugins: [
+          'decorators',
+          'decoratorAutoAccessors',
+          ...(isTypeScript(path) ? ['typescript' as const] : [])
+        ]
+      }).program.body
+    } catch (error) {
+      const { message, loc } = error as Error & { loc?: { line: number; column: number } }
+      const place = { file: name, line: loc?.line ?? 1, column: (loc?.column ?? 0) + 1 }
+      throw mistakeAt(place, message.replace(/ \(\d+:\d+\)$/, ''), error)
+    }
+    this.declarations = this.statements.map((node) => ('declaration' in node && node.declaration) || node)
+  }
+
+  /** The class or the import behind an export. */
+  exported(name: string): Binding | undefined {
+    for (const node of this.statements) {
+      if (node.type === 'ExportDefaultDeclaration' && name === 'default')
+        return this.binding(node.declaration)
+      if (node.type !== 'ExportNamedDeclaration') continue
+      const declared = node.declaration ? initialiserIn(node.declaration, name) : undefined
+      if (declared !== undefined) return this.binding(declared)
+      const specifier = node.specifiers.find(({ exported }) => nameOf(exported) === name)
+      if (specifier?.type !== 'ExportSpecifier') continue
+      return node.source
+        ? { from: node.source.value, name: nameOf(specifier.local) }
+        : this.binding(specifier.local)
+    }
+    return undefined
+  }
+
+  /** The class or the import behind an expression at the top level. */
+  binding(node: Node, seen: ReadonlySet<Node> = new Set()): Binding | undefined {
+    if (node.type === 'ClassDeclaration' || node.type === 'ClassExpression') return { node }
+    if (node.type === 'TSAsExpression' || node.type === 'TSSatisfiesExpression')
+      return this.binding(node.expression, seen)
+    if (node.type === 'MemberExpression' && !node.computed && node.property.type === 'Identifier') {
+      const namespace = this.binding(node.object, seen)
+      const isNamespace = namespace !== undefined && 'from' in namespace && namespace.name === '*'
+      return isNamespace ? { from: namespace.from, name: node.property.name } : undefined
+    }
+    if (node.type !== 'Identifier' || seen.has(node)) return undefined
+    const declared = this.declarations.map((one) => initialiserIn(one, node.name)).find(Boolean)
+    return declared ? this.binding(declared, new Set([...seen, node])) : this.#imported(node.name)
+  }
+
+  /** The node's text, on one line. */
+  textOf({ start, end }: Node): string {
+    return this.text.slice(start ?? 0, end ?? 0).replace(/\s+/g, ' ')
+  }
+
+  mistake({ loc }: Node, message: string): SourceError {
+    return mistakeAt(
+      { file: this.name, line: loc?.start.line ?? 1, column: (loc?.start.column ?? 0) + 1 },
+      message
+    )
+  }
+
+  #imported(local: string): Binding | undefined {
+    for (const node of this.statements) {
+      if (node.type !== 'ImportDeclaration') continue
+      const specifier = node.specifiers.find((one) => one.local.name === local)
+      const from = node.source.value
+      if (specifier?.type === 'ImportSpecifier') return { from, name: nameOf(specifier.imported) }
+      if (specifier !== undefined)
+        return { from, name: specifier.type === 'ImportDefaultSpecifier' ? 'default' : '*' }
+    }
+    return undefined
+  }
+}
+
+/** Whether the file imports more than types, or has a class as its default export. */
+export function needsBundling(text: string, path: string): boolean {
+  let module: Module
+  try {
+    module = new Module(path, path, text)
+  } catch {
+    // Whichever way the text then takes reports the syntax error.
+    return /^\s*(?:import\s+(?!type\b)|export\s+default\s+class\b)/m.test(text)
+  }
+  return module.statements.some(importsValues) || module.exported('default') !== undefined
+}
+
+function importsValues(node: Statement): boolean {
+  if (node.type === 'ImportDeclaration') return node.importKind !== 'type'
+  const isExport = node.type === 'ExportNamedDeclaration' || node.type === 'ExportAllDeclaration'
+  return isExport && Boolean(node.source) && node.exportKind !== 'type'
+}
+
+/** The class or the initial value that a declaration gives to a name. */
+function initialiserIn(node: Node, name: string): Node | undefined {
+  if (node.type === 'ClassDeclaration') return node.id?.name === name ? node : undefined
+  if (node.type !== 'VariableDeclaration') return undefined
+  return node.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name)?.init ?? undefined
+}
+
+function nameOf(node: Identifier | StringLiteral): string {
+  return node.type === 'Identifier' ? node.name : node.value
+}
+
+/** The name of a member, with `#` if it is private. Undefined if it is computed. */
+export function keyOf({
+  key,
+  computed
+}: {
+  readonly key: Node
+  readonly computed?: boolean | null
+}): string | undefined {
+  if (key.type === 'PrivateName') return `#${key.id.name}`
+  if (key.type === 'StringLiteral') return key.value
+  return key.type === 'Identifier' && computed !== true ? key.name : undefined
+}
+
+export function childrenOf(node: Node): Node[] {
+  return Object.values(node)
+    .flat()
+    .filter((child): child is Node => typeof child?.type === 'string')
+}

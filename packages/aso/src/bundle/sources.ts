@@ -1,0 +1,64 @@
+// The files of one bundle: resolves, reads and parses each at most once, and names it independently of where the project is.
+import { basename, dirname, relative, resolve, sep } from 'node:path'
+import type { PluginBuild } from 'esbuild'
+import type MagicString from 'magic-string'
+import { packageOf, readSource } from '../files.ts'
+import { Module } from './module.ts'
+
+export class Sources {
+  /** The absolute path of the main file. */
+  readonly main: string
+  readonly root: string
+  /** Texts that the bundler takes in place of the files, by path. */
+  readonly rewritten = new Map<string, MagicString>()
+  readonly #texts = new Map<string, Promise<string>>()
+  readonly #modules = new Map<string, Module>()
+  readonly #onImport: ((path: string) => void) | undefined
+
+  constructor(main: string, text: string, onImport?: (path: string) => void) {
+    this.main = main
+    this.root = dirname(main)
+    this.#texts.set(main, Promise.resolve(text))
+    this.#onImport = onImport
+  }
+
+  /** The path from the main file's folder, with forward slashes. */
+  nameOf(path: string): string {
+    return path === this.main ? basename(path) : relative(this.root, path).split(sep).join('/')
+  }
+
+  pathOf(name: string): string {
+    return resolve(this.root, name)
+  }
+
+  /** Whether the file is the author's, and not one of an installed package. */
+  isOwn(path: string): boolean {
+    return packageOf(this.nameOf(path)) === undefined
+  }
+
+  text(path: string): Promise<string> {
+    const known = this.#texts.get(path)
+    if (known !== undefined) return known
+    if (this.isOwn(path)) this.#onImport?.(path)
+    const text = readSource(path)
+    this.#texts.set(path, text)
+    return text
+  }
+
+  async module(path: string): Promise<Module> {
+    const module = this.#modules.get(path) ?? new Module(path, this.nameOf(path), await this.text(path))
+    this.#modules.set(path, module)
+    return module
+  }
+
+  /** The module that another one imports; undefined if there is no such script. */
+  async imported(
+    bundler: PluginBuild,
+    specifier: string,
+    { path: importer }: Module
+  ): Promise<Module | undefined> {
+    const options = { kind: 'import-statement', resolveDir: dirname(importer), namespace: 'file' } as const
+    const { path, namespace } = await bundler.resolve(specifier, options)
+    return namespace === 'file' && /\.[cm]?[jt]s$/i.test(path) ? this.module(path) : undefined
+  }
+}

@@ -1,0 +1,137 @@
+// Compiles a default export that is a class. It follows `extends` through the files, because visibility and types exist only in the source:
+// from them come the table of public methods, and the checks of their arguments.
+import { basename } from 'node:path'
+import type { Class, ClassMethod } from '@babel/types'
+import type { PluginBuild } from 'esbuild'
+import { type Binding, keyOf, type Module } from '../bundle/module.ts'
+import type { Sources } from '../bundle/sources.ts'
+import { isTypeScript } from '../files.ts'
+import { ArgumentChecks } from './arguments.ts'
+import { checkFields, type Declared, renamePrivates } from './fields.ts'
+
+export interface CompiledClass {
+  readonly name: string
+  /** The module that the bundle starts from. */
+  readonly entry: string
+}
+
+const HANDLERS = [
+  'onPut',
+  'onUpdate',
+  'onUpgrade',
+  'onGet',
+  'onDelete',
+  'onTimer',
+  'onMerge',
+  'selectReplicas'
+]
+
+/**
+ * Undefined if the main file's default export is not a class. Adds the files with private names to `sources.rewritten`.
+ * @throws SourceError
+ */
+export async function compileClass(
+  sources: Sources,
+  bundler: PluginBuild
+): Promise<CompiledClass | undefined> {
+  const finder = new ClassFinder(sources, bundler)
+  const main = await sources.module(sources.main)
+  const exported = await finder.follow(main, main.exported('default'))
+  if (exported === undefined) return undefined
+  const chain = await finder.withBases(exported)
+  checkFields(chain)
+  for (const [{ path }, text] of renamePrivates(chain)) sources.rewritten.set(path, text)
+  const checks = new ArgumentChecks()
+  const methods = publicMethods(chain, sources).map(
+    ({ name, method, owner }) => `${JSON.stringify(name)}: ${checks.entryOf(method, owner)}`
+  )
+  const name = nameOf(exported)
+  const entry = `import Class from 'halley:main'
+    import { adapt, isRecord } from 'halley:adapter'
+    ${checks.functions.join('\n')}
+    export default adapt(Class, ${JSON.stringify(name)}, { __proto__: null, ${methods.join(', ')} })`
+  return { name, entry }
+}
+
+/** An anonymous class is named after its variable, or else after its file. */
+function nameOf({ node, module }: Declared): string {
+  const variable = module.declarations
+    .flatMap((one) => (one.type === 'VariableDeclaration' ? one.declarations : []))
+    .find(({ init }) => init === node)?.id
+  const id = node.id ?? variable
+  return id?.type === 'Identifier'
+    ? id.name
+    : basename(module.path)
+        .replace(/(?<=.)\..*/, '')
+        .replace(/\s/g, '-')
+}
+
+class ClassFinder {
+  readonly #sources: Sources
+  readonly #bundler: PluginBuild
+
+  constructor(sources: Sources, bundler: PluginBuild) {
+    this.#sources = sources
+    this.#bundler = bundler
+  }
+
+  /** The class behind a binding, through any number of imports. */
+  async follow(
+    module: Module,
+    binding: Binding | undefined,
+    seen = new Set<string>()
+  ): Promise<Declared | undefined> {
+    if (binding === undefined || 'node' in binding) return binding && { module, node: binding.node }
+    const { from, name } = binding
+    const other = await this.#sources.imported(this.#bundler, from, module)
+    if (other === undefined || seen.has(`${other.path} ${name}`)) return undefined
+    seen.add(`${other.path} ${name}`)
+    const stars = other.statements.flatMap((node) =>
+      node.type === 'ExportAllDeclaration' ? { from: node.source.value, name } : []
+    )
+    const direct = other.exported(name)
+    for (const next of direct !== undefined || name === 'default' ? [direct] : stars) {
+      const found = await this.follow(other, next, seen)
+      if (found !== undefined) return found
+    }
+    return undefined
+  }
+
+  /** The class, followed by its base classes. */
+  async withBases(declared: Declared, derived: readonly Declared[] = []): Promise<Declared[]> {
+    const { module, node } = declared
+    const chain = [...derived, declared]
+    if (!node.superClass) return chain
+    const base = await this.follow(module, module.binding(node.superClass))
+    if (base !== undefined && !chain.some((one) => one.node === base.node)) return this.withBases(base, chain)
+    throw module.mistake(
+      node.superClass,
+      `cannot find the class ${module.textOf(node.superClass)}; a base class must be declared at the top level of an ES module`
+    )
+  }
+}
+
+function publicMethods(chain: readonly Declared[], sources: Sources) {
+  const found: { name: string; method: ClassMethod; owner: Declared }[] = []
+  const taken = new Set(HANDLERS)
+  for (const owner of chain) {
+    const { path } = owner.module
+    // A package's JavaScript no longer shows which of its methods were private.
+    const showsVisibility = sources.isOwn(path) || isTypeScript(path)
+    for (const member of owner.node.body.body) {
+      if (!('key' in member) || member.static || member.type === 'TSDeclareMethod') continue
+      const name = keyOf(member)
+      if (name === undefined || taken.has(name)) continue
+      taken.add(name)
+      if (showsVisibility && isPublicMethod(member, name)) found.push({ name, method: member, owner })
+    }
+  }
+  return found
+}
+
+function isPublicMethod(member: Class['body']['body'][number], name: string): member is ClassMethod {
+  if (member.type !== 'ClassMethod' || member.kind !== 'method') return false
+  if (name.startsWith('_') || name.startsWith('#') || name in Object.prototype) return false
+  const isMarked = member.leadingComments?.some(({ value }) => /^\*.*@(?:private|protected)\b/s.test(value))
+  return (member.accessibility ?? 'public') === 'public' && isMarked !== true
+}

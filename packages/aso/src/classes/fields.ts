@@ -1,0 +1,85 @@
+// Makes the fields of a class storable, or refuses them.
+//
+// A stored state is not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in their names:
+// `this.#count` turns into `this['#count']`. Other classes keep their private members.
+import type { Class, Node } from '@babel/types'
+import MagicString from 'magic-string'
+import { childrenOf, keyOf, type Module } from '../bundle/module.ts'
+
+/** A class, and the file that declares it. */
+export interface Declared {
+  readonly module: Module
+  readonly node: Class
+}
+
+const STORABLE_CLASSES = new Set(['Array', 'Object', 'Uint8Array'])
+
+/** Refuses the fields whose declaration shows that they cannot be stored. The sandbox refuses other values when they occur. */
+export function checkFields(chain: readonly Declared[]): void {
+  for (const { module, node } of chain)
+    for (const member of node.body.body) {
+      if (!('value' in member) || member.static) continue
+      const name = keyOf(member) ?? module.textOf(member.key)
+      const refuse = (why: string) => module.mistake(member, `the field ${name} ${why}`)
+      const value = member.value ? withoutTypes(member.value) : undefined
+      if (member.type === 'ClassAccessorProperty') throw refuse('cannot be stored; remove `accessor`')
+      if (keyOf(member) === undefined && member.key.type !== 'NumericLiteral')
+        throw refuse('has a computed name, and may not be storable; give it a plain name')
+      if (value?.type === 'ArrowFunctionExpression' || value?.type === 'FunctionExpression')
+        throw refuse(`holds a function, which cannot be stored; write it as a method: ${name}() { … }`)
+      if (value?.type === 'NewExpression' && !STORABLE_CLASSES.has(module.textOf(value.callee)))
+        throw refuse(
+          `holds an instance of ${module.textOf(value.callee)}, which cannot be stored; use plain objects, arrays, strings and numbers`
+        )
+    }
+}
+
+function withoutTypes(node: Node): Node {
+  return node.type === 'TSAsExpression' || node.type === 'TSSatisfiesExpression'
+    ? withoutTypes(node.expression)
+    : node
+}
+
+/** The edited texts of the files in which a private member was renamed. @throws SourceError */
+export function renamePrivates(chain: readonly Declared[]): Map<Module, MagicString> {
+  const edits = new Map<Module, MagicString>()
+  const taken = new Set<string>()
+  for (const { module, node } of chain) {
+    const members = privateMembers(node).filter((member) => !member.static)
+    const clash = members.find(({ key }) => taken.has(key.id.name))
+    if (clash !== undefined)
+      throw module.mistake(
+        clash,
+        `a derived class also declares ${keyOf(clash)}; rename one, because both would be stored under that name`
+      )
+    if (members.length === 0) continue
+    const names = new Set(members.map(({ key }) => key.id.name))
+    for (const name of names) taken.add(name)
+    const text = edits.get(module) ?? new MagicString(module.text)
+    edits.set(module, text)
+    rename(node.body, names, text)
+  }
+  return edits
+}
+
+function privateMembers({ body }: Class) {
+  return body.body.filter(
+    (member) => member.type === 'ClassPrivateProperty' || member.type === 'ClassPrivateMethod'
+  )
+}
+
+function rename(node: Node, names: ReadonlySet<string>, text: MagicString): void {
+  for (const child of childrenOf(node)) {
+    if (child.type === 'PrivateName' && names.has(child.id.name)) {
+      const [start, end] = [child.start ?? 0, child.end ?? 0]
+      const quoted = JSON.stringify(`#${child.id.name}`)
+      const isAccess = node.type === 'MemberExpression' || node.type === 'OptionalMemberExpression'
+      text.update(start, end, isAccess ? `[${quoted}]` : quoted)
+      const dot = text.original.lastIndexOf('.', start)
+      if (isAccess && node.optional !== true) text.remove(dot, dot + 1)
+    } else if (child.type === 'ClassDeclaration' || child.type === 'ClassExpression') {
+      const shadowed = new Set(privateMembers(child).map(({ key }) => key.id.name))
+      rename(child, names.difference(shadowed), text)
+    } else rename(child, names, text)
+  }
+}

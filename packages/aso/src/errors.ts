@@ -1,0 +1,53 @@
+// The errors of reading and bundling an object's files.
+import { CodedError } from '@halley/model'
+
+/** docs/errors.md is generated from this table. */
+export const SOURCE_ERRORS = {
+  FILE_UNREADABLE: {
+    means:
+      'a file is missing or cannot be read, or a folder cannot be made; details: file, or path of the folder',
+    advice: 'The message says why.',
+    retry: false
+  },
+  CODE_INVALID: {
+    means:
+      'the file is not text, has a syntax error, imports what cannot be bundled, or has a class that cannot be stored; details: file, line, column',
+    advice:
+      'The message names the place. A single file without a class may only have types that can be erased, so no enum.',
+    retry: false
+  }
+} as const
+
+export type SourceErrorCode = keyof typeof SOURCE_ERRORS
+
+export class SourceError extends CodedError<SourceErrorCode> {
+  override name = 'SourceError'
+  /** In a bundle, the file of the mistake, relative to the folder of the main file. */
+  readonly file: string | undefined
+  /** The line and the column begin at 1. */
+  readonly line: number | undefined
+  readonly column: number | undefined
+
+  constructor(code: SourceErrorCode, message: string, place?: Place, cause?: unknown) {
+    super(code, message, { ...place }, cause)
+    this.file = place?.file
+    this.line = place?.line
+    this.column = place?.column
+  }
+}
+
+export interface Place {
+  readonly file?: string
+  readonly line: number
+  readonly column: number
+}
+
+/** A mistake at a place in one of a bundle's files. */
+export function mistakeAt(place: Required<Place>, message: string, cause?: unknown): SourceError {
+  return new SourceError(
+    'CODE_INVALID',
+    `${place.file}:${place.line}:${place.column}: ${message}`,
+    place,
+    cause
+  )
+}

@@ -1,0 +1,23 @@
+// Reads source files, and tells their language.
+import { readFile } from 'node:fs/promises'
+import { decodeText } from '@halley/model'
+import { SourceError } from './errors.ts'
+
+/** @throws SourceError */
+export async function readSource(path: string): Promise<string> {
+  const bytes = await readFile(path).catch((error: Error) => {
+    throw new SourceError('FILE_UNREADABLE', `cannot read ${path}: ${error.message}`, undefined, error)
+  })
+  const text = decodeText(bytes)
+  if (text !== undefined) return text
+  throw new SourceError('CODE_INVALID', `${path} is not text in UTF-8 or UTF-16; save it as UTF-8`)
+}
+
+export function isTypeScript(path: string): boolean {
+  return /\.[cm]?ts(?:\.txt)?$/i.test(path)
+}
+
+/** The name of the installed package that a file belongs to, if any. */
+export function packageOf(path: string): string | undefined {
+  return /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path.replaceAll('\\', '/'))?.[1]
+}

@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict'
+import { it } from 'node:test'
+import { classNameOf } from '@halley/model'
+import type { Value } from '@halley/sandbox'
+import { bundled, failed, instanceOf, run, succeeded } from './support.ts'
+
+const SEATS = {
+  'my séats.ts': `import { comet } from 'halley-dht/object'
+    import { Base } from './lib/index.ts'
+    export default class Seats extends Base {
+      taken: Record<number, string> = {}
+      #count = 0
+      note?: string
+      book(seat: number, note = 'none') {
+        if (this.#has(seat)) throw Object.assign(new Error('seat is taken'), { code: 'TAKEN' })
+        this.taken[seat] = comet.caller.id
+        this.audit()
+        return [++this.#count, this?.#count, #count in this, this.size, note, this instanceof Seats]
+      }
+      #has(seat: number) { return seat in this.taken }
+      private secret() {}
+      /** @private */
+      marked() {}
+      _hidden() {}
+      get size() { return Object.keys(this.taken).length }
+      static make() {}
+      toString() { return '' }
+      onTimer() {}
+    }`,
+  'lib/index.ts': "export * from './base.ts'",
+  'lib/base.ts': `export class Base {
+      #audits = 0
+      protected audit() { this.#audits++ }
+      async audits() { return this.#audits }
+    }`
+}
+
+it('a class keeps its fields, private ones too, and describes itself', async (t) => {
+  const code = await bundled(t, SEATS)
+  assert.equal(classNameOf(code), 'Seats')
+  const seats = await instanceOf(code)
+  assert.deepEqual(await seats.call('book', 12), [1, 1, true, 1, 'none', true])
+  assert.deepEqual(await seats.call('book', 13, null), [2, 2, true, 2, 'none', true])
+  assert.equal(await seats.call('audits'), 2)
+  assert.deepEqual(seats.state, { '#audits': 2, taken: { 12: 'alice', 13: 'alice' }, '#count': 2 })
+  assert.deepEqual(await seats.call(), {
+    name: 'Seats',
+    ordered: true,
+    methods: [
+      { name: 'book', parameters: ['seat: number', "note = 'none'"] },
+      { name: 'audits', parameters: [] }
+    ]
+  })
+  const { thrown, thrownMessage, file, line } = failed(await seats.attempt('book', 12))
+  assert.deepEqual([thrown, thrownMessage, file, line], ['TAKEN', 'seat is taken', 'my séats.ts', 8])
+})
+
+it('only public methods can be called, and the state is neither shown nor replaced', async (t) => {
+  const code = await bundled(t, SEATS)
+  const seats = await instanceOf(code)
+  const names =
+    'secret marked audit #has _hidden size make toString valueOf constructor __proto__ onTimer onGet taken'
+  for (const name of [...names.split(' '), ['book'], null])
+    assert.equal(failed(await seats.attempt(name)).thrown, 'METHOD_UNKNOWN', String(name))
+  assert.equal(failed(await run(code, {}, seats.state)).thrown, 'METHOD_UNKNOWN')
+  const { decision, handlers } = succeeded(await run(code, { type: 'update', incoming: {} }, seats.state))
+  assert.deepEqual([decision, handlers], ['refuse', ['onPut', 'onUpgrade', 'onGet', 'onUpdate', 'onTimer']])
+})
+
+it("the methods of a package's base class are not public, and other classes keep their private fields", async (t) => {
+  const code = await bundled(t, {
+    'a.js': `import Base from 'base'
+      class Card { #pin = 1; owner = 'bob' }
+      const Wallet = class extends Base { card() { return [new Card(), this.next()] } }
+      export { Wallet as default }`,
+    'node_modules/base/index.js': 'export default class { #n = 0; next() { return ++this.#n } }'
+  })
+  assert.equal(classNameOf(code), 'Wallet')
+  const wallet = await instanceOf(code)
+  assert.deepEqual(await wallet.call('card'), [{ owner: 'bob' }, 1])
+  assert.equal(failed(await wallet.attempt('next')).thrown, 'METHOD_UNKNOWN')
+})
+
+it('an upgrade adds new fields, keeps the old values, and runs the handler of the class', async (t) => {
+  const code = await bundled(t, {
+    'a.js': `export default class { a = 1; b = 2
+      onUpgrade(previous) { this.sum = this.a + this.b + previous.a }
+      onPut(caller) { if (caller.id !== 'alice') return null } }`
+  })
+  assert.deepEqual(succeeded(await run(code, { type: 'upgrade', incoming: { a: 5 } })).state, {
+    a: 5,
+    b: 2,
+    sum: 12
+  })
+  assert.equal(succeeded(await run(code, { type: 'put', caller: { id: 'bob' } })).decision, 'refuse')
+})
+
+it('a class is ordered unless it merges or says otherwise, and then the latest write wins', async (t) => {
+  const siblings = [2, 3, 1].map((n) => ({ state: { n }, version: `v${n}`, writtenAt: n }))
+  for (const [member, n] of [
+    ['static ordered = false', 3],
+    ['onMerge(all) { return all[0].state }', 2]
+  ] as const) {
+    const code = await bundled(t, { 'a.js': `export default class A { ${member} }` })
+    assert.deepEqual(await (await instanceOf(code)).call(), { name: 'A', ordered: false, methods: [] })
+    assert.deepEqual(succeeded(await run(code, { type: 'merge', siblings })).state, { n })
+  }
+})
+
+it('what cannot be stored is refused', async (t) => {
+  const refusals = [
+    ['{\n book = () => 1 }', /^a\.ts:2:2: the field book holds a function/],
+    ['{ #seen = new Set<string>() }', /the field #seen holds an instance of Set/],
+    ['{ accessor n = 1 }', /remove `accessor`/],
+    ['{ [Symbol.iterator] = 1 }', /computed name/],
+    ['extends B { #n = 1 }\nclass B { #n = 2 }', /also declares #n/],
+    ['extends mix(Object) {}', /cannot find the class mix\(Object\)/],
+    ['{ a( }', /^a\.ts:1:\d+: Unexpected token/]
+  ] as const
+  for (const [rest, message] of refusals)
+    await assert.rejects(bundled(t, { 'a.ts': `export default class A ${rest}` }), {
+      code: 'CODE_INVALID',
+      message
+    })
+  for (const value of ['new (class {})()', '() => 1', '[new Map()]']) {
+    const code = await bundled(t, { 'a.js': `export default class { constructor() { this.x = ${value} } }` })
+    assert.match(failed(await run(code, { type: 'put' })).message, /field x|state\.x/)
+  }
+})
+
+const TYPES = `import type { Far } from './far.ts'
+  type Colour = 'red' | 'green'
+  type Id = string & { brand: 'id' }
+  interface Named { name: string }
+  interface Tree extends Named { children?: Tree[] }
+  type T = number`
+
+const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong: Value[][]])[] = [
+  ['a: number, b?: string', [[1], [1, 'x'], [1, null]], [[], ['1'], [null], [1, 2], [1, 'x', 3]]],
+  ['a: Colour | -1 | true', [['red'], [-1], [true]], [['blue'], [1], [false]]],
+  ['a: readonly (string | null)[]', [[[]], [['x', null]]], [['x'], [[1]]]],
+  [
+    '{ x }: { x: number; y?: boolean }',
+    [[{ x: 1 }], [{ x: 1, z: 1 }]],
+    [[{}], [null], [[]], [{ x: 1, y: 1 }]]
+  ],
+  ['a: Tree', [[{ name: 'a', children: [{ name: 'b' }] }]], [[{}], [{ name: 'a', children: [{}] }]]],
+  ['a: Record<string, number[]>', [[{ x: [1] }]], [[{ x: ['1'] }], [[]]]],
+  ['a: [string, number?]', [[['x']], [['x', 1]]], [[[]], [['x', 1, 2]]]],
+  [
+    'a: Id, b: Named & { n: 1 }',
+    [['x', { name: '', n: 1 }]],
+    [
+      [1, { name: '', n: 1 }],
+      ['x', { n: 1 }]
+    ]
+  ],
+  ['a: Uint8Array, ...b: T[]', [[new Uint8Array(1), 1, 2]], [[[0]], [new Uint8Array(1), 1, '2']]],
+  ['a: string | undefined, b = 1', [[null], ['x', 2]], [[], ['x', 'y']]],
+  ['a: Far, b: unknown', [[1, null]], [[1]]]
+]
+
+it('arguments are checked against the declared parameters', async (t) => {
+  const methods = PARAMETERS.map(([declared], index) => `m${index}(${declared}) {}`).join('\n')
+  const others = 'same<T>(a: T) { return a }\nnulls(a?: string, b?: string | null) { return [typeof a, b] }'
+  const instance = await instanceOf(
+    await bundled(t, { 'a.ts': `${TYPES}\nexport default class { ${methods}\n${others} }` })
+  )
+  for (const [index, [declared, right, wrong]] of PARAMETERS.entries()) {
+    for (const args of right) await instance.call(`m${index}`, ...args)
+    for (const args of wrong) {
+      const outcome = await instance.attempt(`m${index}`, ...args)
+      assert.equal(
+        !outcome.ok && outcome.error.thrown,
+        'ARGUMENTS_INVALID',
+        `${declared}: ${JSON.stringify(args)}`
+      )
+    }
+  }
+  assert.equal(await instance.call('same', 'x'), 'x')
+  assert.deepEqual(await instance.call('nulls', null, null), ['undefined', null])
+  const { thrownMessage } = failed(await instance.attempt('m0', '1'))
+  assert.equal(thrownMessage, 'm0(a: number, b?: string) was called with a wrong value for a: number')
+})

@@ -1,0 +1,19 @@
+// The first line of a bundle, which says what the code is without running it. `readObject` writes it, and nodes and the command line read it.
+
+const BUNDLE = '// halley bundle'
+const CLASS = /^\/\/ halley bundle of class (\S{1,256})\n/
+
+/** The first line of a bundle. @param className the name of the class that was compiled, if any */
+export function bundleHeader(className?: string): string {
+  return className === undefined ? `${BUNDLE}\n` : `${BUNDLE} of class ${className}\n`
+}
+
+/** Whether the code was bundled from several files, or compiled from a class. */
+export function isBundle(code: string): boolean {
+  return code.startsWith(BUNDLE)
+}
+
+/** The name, as written, of the class that the code was compiled from. Undefined for any other code. */
+export function classNameOf(code: string): string | undefined {
+  return CLASS.exec(code)?.[1]
+}

@@ -1,0 +1,97 @@
+// Translates places in a bundle into places in its author's files, by the inline source map in the code's last line.
+//
+// The map is as hostile as the code. It is read only when an event fails or logs a stack, and one that is malformed is ignored.
+import { decode, type SourceMapMappings } from '@jridgewell/sourcemap-codec'
+import { MODULE_NAME } from './machine/interpreter.ts'
+import { LruCache } from './pool/lru.ts'
+
+/** Lines and columns start at 1. */
+export interface Origin {
+  readonly file: string
+  readonly line: number
+  readonly column: number
+}
+
+const PREFIX = '\n//# sourceMappingURL=data:application/json;base64,'
+const PLACE = new RegExp(`${MODULE_NAME.replaceAll('.', '\\.')}:(\\d+):(\\d+)`, 'g')
+const PACKAGES = 'node_modules/'
+const NAME_CHARACTERS = 200
+
+export class SourceMap {
+  /** Decoded maps by their code, up to this many characters of code. */
+  static readonly #known = new LruCache<string, { map: SourceMap | undefined; size: number }>(
+    8_000_000,
+    ({ size }) => size
+  )
+  readonly #sources: readonly unknown[]
+  readonly #lines: SourceMapMappings
+
+  private constructor(sources: readonly unknown[], mappings: string) {
+    this.#sources = sources
+    this.#lines = decode(mappings)
+  }
+
+  /** The map of the code, if it has one. */
+  static of(code: string): SourceMap | undefined {
+    const known = SourceMap.#known.get(code)
+    if (known !== undefined) return known.map
+    const map = SourceMap.#read(code)
+    SourceMap.#known.set(code, { map, size: code.length + 1_024 })
+    return map
+  }
+
+  static #read(code: string): SourceMap | undefined {
+    const start = code.lastIndexOf(PREFIX)
+    if (start < 0) return undefined
+    try {
+      const { sources, mappings } = JSON.parse(
+        Buffer.from(code.slice(start + PREFIX.length), 'base64').toString()
+      )
+      return Array.isArray(sources) && typeof mappings === 'string'
+        ? new SourceMap(sources, mappings)
+        : undefined
+    } catch {
+      return undefined
+    }
+  }
+
+  /** The place in the author's files; undefined for a place in a package or in generated code. */
+  origin(line: number, column: number): Origin | undefined {
+    const found = this.#find(line, column)
+    return found?.file.startsWith(PACKAGES) ? undefined : found
+  }
+
+  /** The first place in the author's files that a stack mentions. */
+  firstIn(stack: string): Origin | undefined {
+    return [...stack.matchAll(PLACE)]
+      .map(([, line, column]) => this.origin(Number(line), Number(column)))
+      .find(Boolean)
+  }
+
+  /** Replaces each place in a text. A place in a package becomes the package's name. */
+  translate(text: string): string {
+    return text.replace(PLACE, (_, line, column) => {
+      const found = this.#find(Number(line), Number(column))
+      if (found === undefined) return 'generated code'
+      return found.file.startsWith(PACKAGES) ? found.file.slice(PACKAGES.length) : showOrigin(found)
+    })
+  }
+
+  #find(line: number, column: number): Origin | undefined {
+    const segments = this.#lines[line - 1] ?? []
+    let [low, high] = [0, segments.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (segments[middle]![0] < column) low = middle + 1
+      else high = middle
+    }
+    const [, source = -1, ownLine = 0, ownColumn = 0] = segments[low - 1] ?? []
+    const file = this.#sources[source]
+    if (typeof file !== 'string') return undefined
+    return { file: file.slice(0, NAME_CHARACTERS).toWellFormed(), line: ownLine + 1, column: ownColumn + 1 }
+  }
+}
+
+export function showOrigin({ file, line, column }: Origin): string {
+  return `${file}:${line}:${column}`
+}
