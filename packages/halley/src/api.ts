@@ -35,7 +35,7 @@ export interface HalleyNode {
   set<T = Value>(key: string, value: Sent<T>, options?: SetOptions): Promise<WriteResult>
   /**
    * Gives an object new code and keeps its state, which the new code's onUpgrade(previous) may migrate. If there is no object, it is
-   * created. The node that put the current code may always deploy. Through any other node, the object's onUpdate decides.
+   * created. In a cluster with a secret, any node may deploy. Otherwise only the node that put the code may, unless onUpdate accepts.
    */
   deploy(key: string, options: DeployOptions): Promise<WriteResult>
   /**

@@ -31,7 +31,7 @@ export interface CreateNodeOptions extends DeclaredOptions {
   /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */
   readonly log?: (event: LogEvent) => void
   /** Advanced options: docs/options.md lists them. */
-  readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits'>>
+  readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed'>>
 }
 
 const ADDRESS_LISTS = ['listen', 'announce', 'bootstrap'] as const
@@ -92,8 +92,14 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
     limits: limitsOf(options.limits ?? {}),
     quorum: quorumOf({ n, r, w }),
     placement: placementOf(options),
-    strict: options.strict === true
+    strict: options.strict === true,
+    ...(isClosed(options) ? { isClosed: true } : {})
   }
+}
+
+/** Whether other nodes need the cluster's secret. */
+function isClosed({ secrets = [], secretOptional = false }: CreateNodeOptions): boolean {
+  return secrets.length > 0 && !secretOptional
 }
 
 function limitsOf(given: Partial<ObjectLimits>): ObjectLimits {

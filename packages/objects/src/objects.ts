@@ -293,7 +293,7 @@ export class Objects {
   #refusal(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
-    const cached = this.#refusals.cached(request, caller, now)
+    const cached = this.#refusals.cached({ request, caller, bounds: this.#init.options }, now)
     if (cached !== undefined) {
       this.counts.add('refusedUnread')
       return cached

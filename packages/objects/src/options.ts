@@ -11,6 +11,8 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   /** The limit on events that this node coordinates at a time, over all objects. Further ones fail with BUSY. */
   readonly turns: number
   readonly limits: ObjectLimits
+  /** Only nodes with the cluster's secret are admitted, so a deploy through any of them is an operator's. */
+  readonly isClosed?: boolean
 }
 
 export const OBJECTS_DEFAULTS: ObjectsOptions = {

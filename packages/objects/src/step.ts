@@ -80,6 +80,14 @@ export function deploys(request: TurnRequest): boolean {
   return request.op === 'put' && (request.over === 'deploy' || isDryRun(request))
 }
 
+/** Whether the request has the privileges of the object's owner: it comes through that node, or is a deploy in a cluster with a secret. */
+export function actsAsOwner(
+  { request, caller, bounds }: Pick<EventContext, 'request' | 'caller' | 'bounds'>,
+  owner: string | undefined
+): boolean {
+  return caller.id === owner || (bounds.isClosed === true && deploys(request))
+}
+
 /** Whether the request is a dry run of a deploy. Its event must have no lasting effect. */
 export function isDryRun(request: TurnRequest): boolean {
   return request.op === 'put' && request.over === 'rehearse'
@@ -99,7 +107,7 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
   readonly setting: TimerContext
-  readonly bounds: ReplicationBounds & { readonly limits: ObjectLimits }
+  readonly bounds: ReplicationBounds & { readonly limits: ObjectLimits; readonly isClosed?: boolean }
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */

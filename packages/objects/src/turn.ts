@@ -31,6 +31,7 @@ import type { Invocation, Outcome } from './invocation.ts'
 import {
   type Answer,
   type AnswerParts,
+  actsAsOwner,
   type EventContext,
   isForWatcher,
   reportedUsage,
@@ -144,9 +145,10 @@ export function ownedBy(
 }
 
 /** Whether the owner itself, and not another object, puts or deletes the object. */
-export function isOwnerWrite({ live, caller, request }: EventContext): boolean {
+export function isOwnerWrite(ctx: EventContext): boolean {
+  const { live, caller, request } = ctx
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false
-  return live.length > 0 && live.at(-1)?.owner === caller.id
+  return live.length > 0 && actsAsOwner(ctx, live.at(-1)?.owner)
 }
 
 /** The client's response; undefined for an event without a client. */

@@ -2,8 +2,8 @@
 //
 // Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The cache lasts for one second only, because
 // another coordinator may have changed the object meanwhile. A change at this node clears it at once.
-import { type Caller, type Failure, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
-import type { TurnRequest } from '../step.ts'
+import { type Failure, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
+import { actsAsOwner, type EventContext, type TurnRequest } from '../step.ts'
 
 interface Refusal {
   readonly failure: Failure
@@ -28,10 +28,11 @@ export class Refusals {
   }
 
   /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
-  cached(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
+  cached(event: Pick<EventContext, 'request' | 'caller' | 'bounds'>, now: Millis): Failure | undefined {
+    const { request } = event
     if (this.#recent.size === 0 || (request.op === 'get' && request.source)) return undefined
     const refusal = this.#recent.get(nameOf(request.op, request.key))
-    if (refusal === undefined || (request.op !== 'get' && caller.id === refusal.owner)) return undefined
+    if (refusal === undefined || (request.op !== 'get' && actsAsOwner(event, refusal.owner))) return undefined
     const { failure, at } = refusal
     const left = Number(failure.details?.retryAfterMs) - (now - at)
     if (now < at || now - at > TTL_MS || !(left > 0)) return undefined

@@ -6,6 +6,7 @@
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name.
 //
 // - For the owner, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
+// - In a cluster with a secret that holds for every node, so that an object can still be repaired when its owner is gone.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
@@ -21,6 +22,7 @@ import {
 } from '@halley/model'
 import type { Succeeded } from '../invocation.ts'
 import {
+  actsAsOwner,
   contextAfter,
   dotsOf,
   type EventContext,
@@ -37,10 +39,10 @@ import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
 import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
 
 export function deployStep(ctx: EventContext<PutRequest>): Step {
-  const { request, live, outcomes, caller } = ctx
+  const { request, live, outcomes } = ctx
   if (live.length === 0) return putStep(ctx)
   const code = codeOf(request, request.code ?? '')
-  const deciders = live.filter((version) => handles(version, 'onUpdate') && version.owner !== caller.id)
+  const deciders = live.filter((version) => handles(version, 'onUpdate') && !actsAsOwner(ctx, version.owner))
   const failed = outcomes.findIndex(({ ok }) => !ok)
   const failing = deciders[failed - 1]
   if (failed >= 0) {
@@ -141,7 +143,7 @@ function rejectedByOldCode(
   { owner = 'the node that made it' }: Sibling,
   failure: Failure = NOT_ACCEPTED
 ): Step {
-  const message = `${failure.message}. Deploy through ${owner}, which put the current code: there the object is not asked`
+  const message = `${failure.message}. Deploy through ${owner}, which put the current code: there the object is not asked. In a cluster with a secret, any node will do`
   return { do: 'fail', failure: { ...failure, message, details: { ...failure.details, owner } } }
 }
 
