@@ -19,8 +19,10 @@ export interface Caller {
   /** Not included in the handler's copy of the caller. The handler fetches coordinates on demand. */
   readonly coordinates?: Coordinates
   readonly payload?: Value
-  /** The public key of the user who signed the request. */
+  /** The user who made the request. */
   readonly user?: string
+  /** What an identity provider says about that user. */
+  readonly claims?: Value
   /** The id of a signed write. A retry has the same id. */
   readonly request?: string
   /** If the caller is a handler: the key of its object. `id` is then the node that runs it. */

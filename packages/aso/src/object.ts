@@ -39,9 +39,11 @@ export interface Caller<Payload = unknown> {
   readonly id: string
   /** IP address of the client, if it is known. */
   readonly address?: string
-  /** Public key of the user who signed the request (`halley-dht/client`). The signature proves it, so forwarding nodes cannot forge it. */
+  /** The public key of the user who signed the request, or `issuer#subject` of one who signed in with the JWT of an identity provider. */
   readonly user?: string
-  /** The id of that user's put or delete. A retry has the same id. */
+  /** The verified claims of that JWT, such as `sub` and `email`. */
+  readonly claims?: { readonly [name: string]: unknown }
+  /** The id of a signed put or delete. A retry has the same id. */
   readonly request?: string
   /**
    * The network coordinates that the node reports; absent until it has measured a round trip. Access the property directly: it is not

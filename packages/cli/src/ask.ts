@@ -13,6 +13,10 @@ export interface Target {
   readonly node: string
   /** The token, or `@` and a file with it. */
   readonly token?: string
+  /** The user of requests that run handlers: a JWT or `@` and a file with it, or else a name and claims to act as. */
+  readonly jwt?: string
+  readonly user?: string
+  readonly claims?: Value
 }
 
 export interface ApiRequest {
@@ -138,19 +142,25 @@ export function conditionQuery({
 }
 
 /** Resolves when the answer begins. */
-async function exchange({ node, token }: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
+async function exchange(target: Target, apiRequest: ApiRequest): Promise<IncomingMessage> {
+  const { node, token, jwt } = target
   const { method, path, body, extraMs = 0, silenceMs = ANSWER_MS + extraMs, isOneOfMany } = apiRequest
   const { hostname, port, protocol, pathname } = new URL(node)
   // Most nodes are reached without TLS, and commands start faster without loading it.
   const isSecure = protocol === 'https:'
   const send = isSecure ? (await import('node:https')).request : request
   const text = body === undefined ? undefined : JSON.stringify(body)
+  const hasUser = RUNS_HANDLERS.test(path)
+  if (hasUser && jwt !== undefined) await checkReadsJwt(target)
   const options: RequestOptions = {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port: port || (isSecure ? 443 : 80),
     method,
-    path: `${pathname.replace(/\/$/, '')}${path}`,
-    headers: headersOf(apiRequest, token?.startsWith('@') ? await readToken(token.slice(1)) : token, text),
+    path: `${pathname.replace(/\/$/, '')}${hasUser ? withActing(path, target) : path}`,
+    headers: {
+      ...headersOf(apiRequest, token && (await tokenIn(token)), text),
+      ...(hasUser && jwt !== undefined && { 'Halley-JWT': await tokenIn(jwt) })
+    },
     // This also replaces the 5 s of Node's global agent.
     timeout: silenceMs,
     ...(isOneOfMany ? {} : { agent: false })
@@ -169,6 +179,33 @@ async function exchange({ node, token }: Target, apiRequest: ApiRequest): Promis
     }
     asking.on('timeout', giveUp).end(text)
   })
+}
+
+const RUNS_HANDLERS = /^\/v1\/(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?(?:\?|$)/
+
+/** A file is read for each request, so that a watch resumes with a renewed token. */
+async function tokenIn(argument: string): Promise<string> {
+  return argument.startsWith('@') ? readToken(argument.slice(1)) : argument
+}
+
+function withActing(path: string, { user, claims }: Target): string {
+  if (user === undefined) return path
+  const query = new URLSearchParams({
+    user,
+    ...(claims !== undefined && { claims: JSON.stringify(toJson(claims)) })
+  })
+  return `${path}${path.includes('?') ? '&' : '?'}${query}`
+}
+
+/** An older node would ignore the header, and run the request without its user. */
+async function checkReadsJwt(target: Target): Promise<void> {
+  try {
+    if ((await ask(target, { method: 'GET', path: '/v1/hello' })).body.readsJwt === true) return
+  } catch (error) {
+    if (!(error instanceof CliError && error.code === 'ROUTE_UNKNOWN')) throw error
+  }
+  const message = `the node at ${target.node} runs a version that would ignore the JWT; update it`
+  throw new CliError('SIGN_IN_UNSUPPORTED', message)
 }
 
 function headersOf(

@@ -57,7 +57,7 @@ async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest):
 
 /** Failures of a retry that say nothing about earlier attempts. */
 const INCONCLUSIVE =
-  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING)$/
+  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|STOPPING|TIMEOUT|BUSY|CONNECTIONS_FULL|BUDGET_EXCEEDED|STORAGE_\w+|TOKEN_INVALID|RIGHT_MISSING|JWT_\w+|SIGN_IN_UNSUPPORTED)$/
 
 function isOutcomeUnknown(error: unknown): boolean {
   if (!(error instanceof CliError) || isMisaddressed(error)) return false

@@ -1,7 +1,8 @@
 // Options that several commands share, and helpers to describe options. docs/options.md is generated from the descriptions. Each ends with
 // the allowed range and the default in brackets, unless commander adds these itself.
-import { type Command, Option } from 'commander'
-import { integerArgument, nodeArgument } from './arguments.ts'
+import { isPlainObject } from '@halley/model'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { integerArgument, jsonArgument, nodeArgument, tokenArgument } from './arguments.ts'
 import type { Target } from './ask.ts'
 
 export const DEFAULT_NODE = 'http://127.0.0.1:7070'
@@ -52,6 +53,42 @@ function withToken(command: Command): Command {
     'token for the node, if it wants one; @FILE reads it from a file'
   )
   return command.addOption(token.argParser((text) => text.trim() || undefined).env('HALLEY_TOKEN'))
+}
+
+/** Adds `--user` and `--claims`, for commands that run handlers. */
+export function withUser(command: Command, note = ''): Command {
+  return command
+    .option(
+      '--user <id>',
+      `act as this user, whom handlers see as caller.user${note} (default: none)`,
+      tokenArgument
+    )
+    .option(
+      '--claims <json>',
+      'with --user: what handlers see as caller.claims (default: none)',
+      claimsArgument
+    )
+    .hook('preAction', () => {
+      const { user, claims } = command.opts()
+      if (claims !== undefined && user === undefined) command.error("error: option '--claims' needs --user")
+    })
+}
+
+/** Adds the same and `--jwt`, for commands that ask a running node. `ask` sends them. */
+export function withSignIn(command: Command): Command {
+  const jwt = new Option(
+    '--jwt <jwt>',
+    'sign in with this JWT of the identity provider; @FILE reads it from a file'
+  )
+  return withUser(command, '; needs the right operate').addOption(
+    jwt.argParser(tokenArgument).conflicts('user')
+  )
+}
+
+function claimsArgument(text: string): object {
+  const { value } = jsonArgument(text)
+  if (isPlainObject(value)) return value
+  throw new InvalidArgumentError('Claims are a JSON object, such as {"role": "admin"}.')
 }
 
 export function withJson(command: Command): Command {

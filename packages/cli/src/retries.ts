@@ -8,7 +8,7 @@ import { printableLine } from './print.ts'
 import type { Terminal } from './terminal.ts'
 
 /** The node has refused the request before it ran. */
-const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL', 'READ_QUORUM_UNMET'])
+const REFUSED = new Set(['BUSY', 'CONNECTIONS_FULL', 'READ_QUORUM_UNMET', 'JWT_KEYS_UNAVAILABLE'])
 
 /** The request may or may not have taken effect. */
 const UNSURE = new Set([

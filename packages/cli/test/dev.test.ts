@@ -41,6 +41,26 @@ test('a script gets the answers alone on standard output', async (t) => {
   assert.deepEqual([code, out], [0, '{"count":2}\n{"count":5}\n5'])
 })
 
+test('as chooses the user and the claims', async (t) => {
+  const who = 'export default { onGet: ({ user = null, claims = null }) => [user, claims] }'
+  const { out } = await scripted(t, who, 'as ann {role: "admin"}', 'n3 get', 'as bo', 'get', 'as', 'get')
+  assert.equal(out, '["ann",{"role":"admin"}]\n["bo",null]\n[null,null]')
+})
+
+test('dev and try take --user and --claims', async (t) => {
+  const file = await fileOf(t, 'export default { onGet: ({ user, claims }) => user + " is " + claims.role }')
+  for (const command of ['dev', 'try']) {
+    const out: string[] = []
+    await run([command, file, '--user', 'ann', '--claims', '{"role": "admin"}'], {
+      input: Readable.from(['get\n']),
+      out: (text) => out.push(text),
+      err: () => {},
+      colour: false
+    })
+    assert.match(out.join(), /ann is admin/)
+  }
+})
+
 test('values are read as people type them', async (t) => {
   const typed = {
     '5': 5,

@@ -5,6 +5,7 @@
 import { Connection, type Transport } from './connection.ts'
 import { HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
+import type { JwtSource } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
 import type { User } from './user.ts'
 
@@ -18,6 +19,8 @@ export interface ClientOptions {
   readonly token?: string
   /** Signs all requests, so that handlers know who is calling: see `createUser`. Default: nobody. */
   readonly user?: User
+  /** Instead of `user`: the JWT of an [identity provider](sign-in.md), or a function that returns a fresh one. Default: none. */
+  readonly jwt?: JwtSource
   /** Id of the cluster that the user signs for, as `halley status` shows it. Default: the one that a node reports. */
   readonly cluster?: string
   /** Milliseconds for a request, with all its attempts. Default: 10,000. */
@@ -34,14 +37,16 @@ export class Client extends KeySpace {
   readonly ordered: KeySpace
   readonly #connections: readonly Transport[]
 
-  constructor({ nodes = ownServer(), token, user, cluster, timeoutMs = 10_000 }: ClientOptions) {
+  constructor({ nodes = ownServer(), token, user, jwt, cluster, timeoutMs = 10_000 }: ClientOptions) {
     const addresses = [nodes].flat().map(addressOf)
     if (addresses.length === 0)
       throw new HalleyError('REQUEST_INVALID', 'a client needs the address of a node')
+    if (user !== undefined && jwt !== undefined)
+      throw new HalleyError('REQUEST_INVALID', 'a client has a `user` or a `jwt`, not both')
     const connection = new Connection(addresses, token)
     const hedging = new Hedging(addresses, token, timeoutMs)
-    super({ connection, isOrdered: false, user, cluster, timeoutMs })
-    this.ordered = new KeySpace({ connection: hedging, isOrdered: true, user, cluster, timeoutMs })
+    super({ connection, isOrdered: false, user, jwt, cluster, timeoutMs })
+    this.ordered = new KeySpace({ connection: hedging, isOrdered: true, user, jwt, cluster, timeoutMs })
     this.#connections = [connection, hedging]
   }
 

@@ -62,11 +62,11 @@ interface Request extends RequestOptions, LinkRequestOptions {
 }
 
 /** Transient errors that occur before any handler has changed anything. */
-const BEFORE_ANY_EFFECT = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF'])
+const BEFORE_ANY_EFFECT = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF', 'JWT_KEYS_UNAVAILABLE'])
 /** Transient errors: a retry, at another node if there is one, may succeed. */
 const TRANSIENT = new Set([...BEFORE_ANY_EFFECT, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
 /** Refusals of a retry that say nothing about earlier attempts. */
-export const INCONCLUSIVE = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|BUDGET_EXCEEDED)/
+export const INCONCLUSIVE = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|JWT_|SIGN_IN_|BUDGET_EXCEEDED)/
 
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
 const MAX_IN_FLIGHT = 256
@@ -304,6 +304,7 @@ export function isRefusal({ code, details }: HalleyError): boolean {
   return (
     code === 'BUSY' ||
     code === 'CONNECTIONS_FULL' ||
+    code === 'JWT_KEYS_UNAVAILABLE' ||
     (code === 'STOPPING' && details.retryAfterMs !== undefined)
   )
 }

@@ -1,6 +1,7 @@
 // @halley/client: the client for web pages and other programs, which talks to a node's gateway. Start reading at client.ts.
 export { Client, type ClientOptions, createClient } from './client.ts'
 export { HalleyError } from './errors.ts'
+export type { JwtSource } from './jwt.ts'
 export type { KeySpace } from './key-space.ts'
 export type {
   Change,

@@ -2,6 +2,7 @@
 import { steadyMs } from '@halley/clock'
 import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
 import { errorOf, HalleyError } from './errors.ts'
+import { askWithJwt, type JwtSource } from './jwt.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
 import { States } from './states.ts'
 import type {
@@ -38,6 +39,7 @@ interface KeySpaceInit {
   readonly connection: Transport
   readonly isOrdered: boolean
   readonly user: User | undefined
+  readonly jwt?: JwtSource | undefined
   readonly cluster: string | undefined
   readonly timeoutMs: number
 }
@@ -47,6 +49,7 @@ export class KeySpace {
   readonly #isOrdered: boolean
   readonly #timeoutMs: number
   readonly #user: User | undefined
+  readonly #jwt: JwtSource | undefined
   readonly #cluster: string | undefined
   /** The cluster's names as a node reported them, and how long they are cached. */
   #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
@@ -54,10 +57,11 @@ export class KeySpace {
   readonly #idPrefix = newId()
   #calls = 0
 
-  constructor({ connection, isOrdered, user, cluster, timeoutMs }: KeySpaceInit) {
+  constructor({ connection, isOrdered, user, jwt, cluster, timeoutMs }: KeySpaceInit) {
     this.#connection = connection
     this.#isOrdered = isOrdered
     this.#user = user
+    this.#jwt = jwt ?? undefined
     this.#cluster = cluster
     this.#timeoutMs = timeoutMs
   }
@@ -129,6 +133,7 @@ export class KeySpace {
     let last: Record<string, string> = {}
     let before: Change<T> = { found: false, context: '' }
     let isInterrupted = false
+    let hasBegun = false
     let silence: ReturnType<typeof setTimeout> | undefined
     const interrupted = () => {
       isInterrupted = true
@@ -137,6 +142,7 @@ export class KeySpace {
     }
     const onPart = (reply: Reply) => {
       clearTimeout(silence)
+      hasBegun = true
       const { status, body, headers } = reply
       // The state is still the last one that was shown.
       if (status === 304 && !isInterrupted) return
@@ -154,10 +160,13 @@ export class KeySpace {
         this.#user === undefined ? ended : AbortSignal.any([ended, AbortSignal.timeout(SIGNED_MS)])
       const terms = { isRepeatable: false, timeoutMs: Infinity, signal, onPart }
       if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
+      hasBegun = false
       try {
         await this.#ask({ method: 'GET', path, headers }, { op: 'get', key, payload, pin }, terms)
       } catch (error) {
-        const isLost = error instanceof HalleyError && WATCH_LOST.test(error.code)
+        const code = error instanceof HalleyError ? error.code : ''
+        // The node also ends a watch whose JWT is no longer valid. It resumes if there is a fresh one.
+        const isLost = WATCH_LOST.test(code) || (hasBegun && code.startsWith('JWT_'))
         if (!isLost && !signal.aborted) throw error
       } finally {
         clearTimeout(silence)
@@ -276,6 +285,7 @@ export class KeySpace {
    * @throws HalleyError unless the answer is a success, or NOT_FOUND
    */
   async #ask(http: HttpRequest, signed: Signed, terms: RequestOptions, claims?: Claims): Promise<Reply> {
+    if (this.#jwt !== undefined) return foundOrNot(await askWithJwt(this.#connection, this.#jwt, http, terms))
     const user = this.#user
     if (user === undefined) return foundOrNot(await this.#connection.ask(http, terms))
     const endMs = steadyMs() + terms.timeoutMs

@@ -48,9 +48,9 @@ export function checkBytes(used: number, what: keyof typeof LIMITS, code: string
  * check the options of puts.
  */
 const GUARDS = {
-  get: { like: /^(pin|user|idempotency.?key)$/i, own: ['pin'] },
+  get: { like: /^(pin|user|jwt|idempotency.?key)$/i, own: ['pin'] },
   delete: {
-    like: /^(pin|user|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
+    like: /^(pin|user|jwt|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
     own: ['ifMatch', 'ifNoneMatch']
   }
 }

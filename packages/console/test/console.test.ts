@@ -369,3 +369,32 @@ test('the console shows the limits of the node that apply, and warns of mistakes
   await page.getByRole('button', { name: 'Run onGet' }).click()
   await page.getByText(/^\d+ of 250,000$/).waitFor()
 })
+
+test('the console acts as a user', { skip: NO_BROWSER, timeout: 500_000 }, async (t) => {
+  const [node = ''] = await startNodes(t, 1, '--n', '1')
+  const code = 'export default { onGet: ({ user, claims }) => user + " is " + claims.role }'
+  await fetch(`${node}/v1/objects/who`, {
+    method: 'PUT',
+    headers: { 'content-type': 'text/javascript' },
+    body: code
+  })
+  const page = await openConsole(t, node)
+  const button = (name: string) => page.getByRole('button', { name, exact: true })
+  await button('Act as…').click()
+  await page.getByLabel('User', { exact: true }).fill('ann')
+  await page.getByLabel('Claims, as JSON').fill('{role: admin}')
+  await button('Apply').click()
+  await page.getByText('Claims are a JSON object.').waitFor()
+  await page.getByLabel('Claims, as JSON').fill('{"role": "admin"}')
+  await button('Apply').click()
+  await button('Acting as ann').waitFor()
+  for (const [section, action] of [
+    ['objects', 'Get'],
+    ['code', 'Run onGet']
+  ] as const) {
+    await page.goto(`${node}/console#${section}/who`)
+    if (section === 'code') await page.locator('.cm-content', { hasText: 'claims.role' }).waitFor()
+    await button(action).click()
+    await page.getByText('"ann is admin"').waitFor()
+  }
+})

@@ -208,6 +208,10 @@ interface Asked {
   readonly address?: string
   /** Proves who the user of the client is, for the handlers' `caller.user`: see docs/client.md. Default: there is none. */
   readonly proof?: string
+  /** A JWT of the node's [identity provider](sign-in.md), for the handlers' `caller.user` and `caller.claims`. Default: none. */
+  readonly jwt?: string
+  /** The handlers' `caller.user` and `caller.claims`, for a program that has checked them itself. Default: none. */
+  readonly actAs?: { readonly user: string; readonly claims?: object }
   /**
    * The name of the request in logs: up to 64 printable ASCII characters. This node logs a named request if the network fails it.
    * Default: none.
@@ -297,7 +301,7 @@ export interface GetOptions<T = Value> extends Asked {
 }
 
 export interface WatchOptions<T = Value>
-  extends Pick<GetOptions<T>, 'payload' | 'pin' | 'address' | 'proof'> {
+  extends Pick<GetOptions<T>, 'payload' | 'pin' | 'address' | 'proof' | 'jwt' | 'actAs'> {
   /** Ends the loop when it is aborted. */
   readonly signal?: AbortSignal
 }

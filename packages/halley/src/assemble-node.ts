@@ -47,6 +47,7 @@ import { Operators } from './operators.ts'
 import { type CreateNodeOptions, nodeOptions, withAddressLists } from './options.ts'
 import { orderedObjects } from './ordered.ts'
 import { RunningNode } from './running-node.ts'
+import type { Provider } from './sign-in/provider.ts'
 import { OWN_VERSION } from './versions.ts'
 
 /** Functions that close what was opened. They are called in reverse order. */
@@ -71,6 +72,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const identity = await identityOf(options)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
+  const provider = await providerOf(options, chosen.isClosed === true, health)
+  closers.push(async () => provider?.close())
+  health.provider = provider
   const storage = health.disk.watched(await storageOf(options, identity, health))
   closers.push(() => storage.close())
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
@@ -150,9 +154,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
       groups: () => requests.survey('order.survey', feed)
     })
   )
-  const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits)
+  const client = new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, undefined, provider)
   const ordered = orderedObjects({
-    client: new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, orderedKey),
+    client: new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, orderedKey, provider),
     survey: (type) => requests.survey(type, feed),
     page: (group, listing) => requests.list(group, listing, feed),
     logs,
@@ -179,6 +183,27 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
 function identityOf({ data }: CreateNodeOptions): Promise<Identity> {
   return data === undefined ? createIdentity() : loadOrCreateIdentity(join(data, 'identity.key'))
 }
+
+async function providerOf(
+  options: CreateNodeOptions,
+  isClosed: boolean,
+  { log }: Health
+): Promise<Provider | undefined> {
+  if ((options.jwtKeys ?? options.jwtIssuer ?? options.jwtAudience) === undefined) return undefined
+  // Loaded on demand, so that other nodes never load jose.
+  const { Provider } = await import('./sign-in/provider.ts')
+  const provider = await Provider.open(options, log)
+  if (!isClosed) log(SIGN_IN_OPEN)
+  return provider
+}
+
+const SIGN_IN_OPEN = {
+  level: 'warn',
+  event: 'sign-in-without-secret',
+  message:
+    'this node requires no secret, so any node that reaches it can join, and act as any user who signs in',
+  remedy: 'In production, start all nodes with --secret-file'
+} as const
 
 async function storageOf(
   { data, refill = false, compact = false, moved = false }: CreateNodeOptions,

@@ -23,6 +23,8 @@ import {
   isOrdered,
   isPlainObject,
   type Key,
+  type Login,
+  loginOf,
   type Millis,
   NO_USAGE,
   OBJECT_LIMITS,
@@ -99,6 +101,14 @@ export interface Asked {
   now(): Millis
 }
 
+/** The identity provider of a node (sign-in/provider.ts). */
+export interface SignIn {
+  /** @throws HalleyError JWT_INVALID, JWT_EXPIRED, JWT_KEYS_UNAVAILABLE */
+  verify(jwt: string): Promise<{ readonly login: Login }>
+  /** Rejects as soon as `verify` would. Resolves when the signal aborts. */
+  follow(jwt: string, signal: AbortSignal): Promise<void>
+}
+
 export class Client {
   readonly #asked: Asked
   readonly #self: string
@@ -107,6 +117,7 @@ export class Client {
   /** Checks a key, and marks it if it is that of an ordered object. */
   readonly #key: (key: string) => Key
   readonly #counters: Pick<Counters, 'add'>
+  readonly #signIn: SignIn
 
   /** @param quorum N, R and W for puts that name only some of them */
   constructor(
@@ -115,8 +126,10 @@ export class Client {
     quorum: Quorum,
     counters: Pick<Counters, 'add'>,
     limits: ObjectLimits = OBJECT_LIMITS,
-    inSpace = (key: Key): Key => key
+    inSpace = (key: Key): Key => key,
+    signIn = NO_PROVIDER
   ) {
+    this.#signIn = signIn
     this.#key = (key) => inSpace(parseKey(key))
     this.#limits = limits
     this.#asked = asked
@@ -173,21 +186,21 @@ export class Client {
 
   watch(
     key: string,
-    { payload, pin, address, proof, signal, ...others }: WatchOptions = {}
+    { payload, pin, signal, ...others }: WatchOptions = {}
   ): AsyncGenerator<Change, void, void> {
     this.#counters.add('watches')
     checkGuards(others)
     const request = checked(() => {
       return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin) }
     })
-    const caller = {
-      id: this.#self,
-      ...(address === undefined ? {} : { address }),
-      ...(proof === undefined ? {} : { proof: checkedProof(proof) })
-    }
+    const caller = callerOf(this.#self, others)
     const ended = new AbortController()
     const signals = signal === undefined ? ended.signal : AbortSignal.any([ended.signal, signal])
-    const changes = this.#changes(request, caller, signals)
+    const { jwt } = others
+    const changes =
+      jwt === undefined
+        ? this.#changes(request, caller, signals)
+        : this.#changesWhileValid(request, caller, jwt, signals)
     // Aborts first, because a generator that is waiting for a change would return only after the change.
     const end = (): Promise<IteratorResult<Change, void>> => {
       ended.abort()
@@ -204,6 +217,25 @@ export class Client {
         return this
       },
       [Symbol.asyncDispose]: async () => void (await end())
+    }
+  }
+
+  /** The changes for a user who has signed in. They end with an error as soon as the JWT is no longer valid. */
+  async *#changesWhileValid(
+    request: GetRequest,
+    caller: Caller,
+    jwt: string,
+    signal: AbortSignal
+  ): AsyncGenerator<Change, void, void> {
+    const { login } = await this.#signIn.verify(jwt)
+    const over = new AbortController()
+    const signals = AbortSignal.any([signal, over.signal])
+    this.#signIn.follow(jwt, signals).catch((error) => over.abort(error))
+    try {
+      yield* this.#changes(request, { ...caller, login }, signals)
+      over.signal.throwIfAborted()
+    } finally {
+      over.abort()
     }
   }
 
@@ -297,14 +329,16 @@ export class Client {
     options: PutOptions = {},
     waitMs?: number
   ): Promise<Exclude<ClientResponse, FailedResponse>> {
-    const { address, proof, requestId, traced = false, signal, idempotencyKey } = options
+    const { jwt, requestId, traced = false, signal, idempotencyKey } = options
     const caller: Caller = {
-      id: this.#self,
+      ...callerOf(this.#self, options),
+      ...(jwt === undefined ? {} : { login: (await this.#signIn.verify(jwt)).login }),
       ...(idempotencyKey === undefined ? {} : { attempt: attemptOf(idempotencyKey, options) }),
-      ...(address === undefined ? {} : { address }),
-      ...(proof === undefined ? {} : { proof: checkedProof(proof) }),
       ...(waitMs === undefined ? {} : { capability: this.#capability(waitMs) })
     }
+    // Verifying may have waited for the provider's keys.
+    if (jwt !== undefined && signal?.aborted)
+      throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
     const response = await this.#asked.request(request, caller, waitMs, name, signal)
     if (response.ok) return response
@@ -315,6 +349,28 @@ export class Client {
   #capability(waitMs: Millis): string {
     return capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#asked.now() + waitMs)
   }
+}
+
+/** The caller, but for the user of a JWT, whom it takes time to verify. */
+function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Caller {
+  if (Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) > 1)
+    throw new HalleyError(
+      'REQUEST_INVALID',
+      'a request has one user: give a proof, a JWT, or a user to act as'
+    )
+  return {
+    id,
+    ...(address === undefined ? {} : { address }),
+    ...(proof === undefined ? {} : { proof: checkedProof(proof) }),
+    ...(actAs === undefined ? {} : { login: checked(() => loginOf(actAs.user, actAs.claims)) })
+  }
+}
+
+const NO_PROVIDER: SignIn = { verify: refuseJwt, follow: refuseJwt }
+
+async function refuseJwt(): Promise<never> {
+  const message = 'this node has no identity provider, so it cannot verify a JWT; start it with --jwt-keys'
+  throw new HalleyError('SIGN_IN_UNSUPPORTED', message)
 }
 
 function checkedProof(proof: string): string {

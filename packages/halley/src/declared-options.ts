@@ -44,6 +44,12 @@ export interface DeclaredOptions {
   readonly operatorKeys?: readonly string[]
   /** Public key of an operator whose signatures are no longer accepted. A list. Default: none. */
   readonly revokedKeys?: readonly string[]
+  /** Public keys (JWKS) of the identity provider with whose JWTs users sign in. Default: none. */
+  readonly jwtKeys?: string
+  /** With `jwtKeys`: the exact issuer (iss) of these JWTs. */
+  readonly jwtIssuer?: string
+  /** With `jwtKeys`: an audience (aud) that these JWTs may be for. A list. */
+  readonly jwtAudience?: readonly string[]
   /** Number of threads that run handlers. From 1 to 64. Default: one fewer than the cores, at least 1. */
   readonly workers?: number
 }

@@ -28,6 +28,12 @@ export const LIBRARY_ERRORS = {
     advice: 'The message says what is allowed.',
     retry: false
   },
+  PROVIDER_INVALID: {
+    means:
+      'the keys, the issuer or the audience of the identity provider is missing, or the file is not a set of public keys',
+    advice: '[sign-in.md](sign-in.md) has examples.',
+    retry: false
+  },
   TUNING_INVALID: {
     means: 'an option in `tuning` is unknown or out of bounds',
     advice: '[options.md](options.md#tuning) lists them.',

@@ -2,7 +2,18 @@
 // method that lacks it. If that were ignored, the request would run unrestricted. Other unknown options are harmless, and stay allowed.
 import { HalleyError } from './errors.ts'
 
-const GUARDS = ['pin', 'update', 'ifAbsent', 'ifMatch', 'ifNoneMatch', 'dryRun', 'idempotencyKey', 'user']
+const GUARDS = [
+  'pin',
+  'update',
+  'ifAbsent',
+  'ifMatch',
+  'ifNoneMatch',
+  'dryRun',
+  'idempotencyKey',
+  'user',
+  'jwt',
+  'actAs'
+]
 
 const BY_LOWER_CASE = new Map(GUARDS.map((guard) => [guard.toLowerCase(), guard]))
 

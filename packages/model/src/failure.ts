@@ -195,6 +195,28 @@ export const FAILURES = {
     advice: 'Set the clock of the client. It may differ by as many seconds as `allowed` says.',
     retry: false
   },
+  JWT_INVALID: {
+    means: 'the JWT is malformed or too long, or has the wrong signature, issuer or audience; details: claim',
+    advice: 'The message says which. Compare the JWT with the [options of the node](sign-in.md).',
+    retry: false
+  },
+  JWT_EXPIRED: {
+    means: 'the JWT has expired; details: seconds',
+    advice: 'Get a fresh one. The [client](sign-in.md) does that if `jwt` is a function.',
+    retry: false
+  },
+  JWT_KEYS_UNAVAILABLE: {
+    means:
+      'the node does not have the key of this JWT, and cannot reach the identity provider; nothing was done',
+    advice: 'Try again, or ask another node. The log of the node has the cause.',
+    retry: true
+  },
+  SIGN_IN_UNSUPPORTED: {
+    means:
+      'the node has no identity provider, or a node runs a version that would not see the user; nothing was done',
+    advice: 'Start the node with [`--jwt-keys`](sign-in.md), or update the older node.',
+    retry: false
+  },
   CALLER_UNPROVEN: {
     means: 'a node passed on a request in the name of another node',
     advice: 'No client causes this. Find the node that the message names.',

@@ -161,6 +161,22 @@ export const NODE_OPTIONS = {
     default: 'none',
     text: 'public key of an operator whose signatures are no longer accepted'
   },
+  jwtKeys: {
+    flag: '--jwt-keys <url-or-file>',
+    type: 'name',
+    default: 'none',
+    text: 'public keys (JWKS) of the identity provider with whose JWTs users sign in'
+  },
+  jwtIssuer: {
+    flag: '--jwt-issuer <issuer>',
+    type: 'name',
+    text: 'with `jwtKeys`: the exact issuer (iss) of these JWTs'
+  },
+  jwtAudience: {
+    flag: '--jwt-audience <audience>',
+    type: 'list',
+    text: 'with `jwtKeys`: an audience (aud) that these JWTs may be for'
+  },
   workers: {
     flag: '--workers <count>',
     type: 'number',

@@ -42,7 +42,9 @@ export const FORMS = {
   /** Objects with more code than CODE_BYTES, or with code and more state than VALUE_BYTES, in records and requests. */
   largeObjects: 13,
   /** The message `ordered`, and the key of an ordered object in a `reply`. */
-  ordered: 14
+  ordered: 14,
+  /** The login of a caller. */
+  login: 15
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -5,6 +5,7 @@ import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'
 import { CAPABILITY_CHARACTERS } from './limits.ts'
+import type { Login } from './login.ts'
 import type { Quorum } from './quorum.ts'
 import type { ObjectRecord } from './record/record.ts'
 import type { Timer } from './record/timer.ts'
@@ -34,7 +35,9 @@ export interface Caller {
    * (packages/node/src/request/proofs.ts).
    */
   readonly proof?: string
-  /** The public key of the user, proven here. It is never sent. */
+  /** Instead of a proof: the user as the origin reports it. */
+  readonly login?: Login
+  /** The public key that the proof has proven here, or the name in the login. It is never sent. */
   readonly user?: string
   /** For a write of a user: the id in the proof. */
   readonly request?: string

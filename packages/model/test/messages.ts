@@ -143,6 +143,13 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     { ...{ type: 'request', id: 2, request: { op: 'get', key: 'k' } }, caller: { id: 'A', proof: 'x.y.z' } }
   ],
   [
+    'a get of a user who has signed in',
+    {
+      ...{ type: 'request', id: 2, request: { op: 'get', key: 'k' } },
+      caller: { id: 'A', login: { user: 'issuer#ann', claims: encodeValue({ sub: 'ann' }) } }
+    }
+  ],
+  [
     'a put of signed code',
     {
       ...{ type: 'request', id: 3 },

@@ -11,9 +11,11 @@
 //   attempt            a request's id                     the request without it; a retry fails, because the peer would not recognize it
 //                      a checked get with a proof         a forwarded get
 //                      a put that keeps the lifetime      none: CONDITIONS_UNSUPPORTED
+//   login              a user who has signed in           none: SIGN_IN_UNSUPPORTED
 //
 // Optional features are simply not used with such a peer: see request/plan.ts, and replication/src/watch.
 import {
+  type Caller,
   type ClientResponse,
   CODE_BYTES,
   carriesLargeObject,
@@ -59,6 +61,8 @@ function adaptRequest(
   whole: RequestMessage,
   { reads, lacks }: PeerForms
 ): RequestMessage | Failure {
+  const failure = loginRefusal(to, whole.caller, lacks)
+  if (failure !== undefined) return failure
   const message = 'watching' in whole.request && !reads(to, FORMS.watch) ? withoutWatching(whole) : whole
   if (!lacks(to, FORMS.attempt)) return message
   const { attempt, proof, ...caller } = message.caller
@@ -68,6 +72,13 @@ function adaptRequest(
   // The peer would take the flag of a checked get for a change to the signed request.
   const { via: _, ...forwarded } = message
   return { ...forwarded, caller: { ...caller, proof } }
+}
+
+/** A request with a login is not sent to a peer that cannot read it. Without its user, it would run as an anonymous one. */
+export function loginRefusal(to: NodeId, { login }: Caller, lacks: PeerForms['lacks']): Failure | undefined {
+  if (login === undefined || !lacks(to, FORMS.login)) return undefined
+  const message = `${to} decides about the object, and runs an older version of Halley, which would not see the user; nothing was done. Update that node`
+  return { code: 'SIGN_IN_UNSUPPORTED', message }
 }
 
 function withoutWatching(message: RequestMessage): RequestMessage {

@@ -16,7 +16,7 @@ import { Order, type OrderDisk, type OrderedEvent } from '@halley/order'
 import type { Replication } from '@halley/replication'
 import type { Effect } from './effects.ts'
 import type { Input } from './inputs.ts'
-import type { PeerForms } from './older-peers.ts'
+import { loginRefusal, type PeerForms } from './older-peers.ts'
 import type { NodeOptions } from './options.ts'
 import type { Proofs } from './request/proofs.ts'
 
@@ -71,6 +71,7 @@ export class Ordered {
           membership()?.members.some(({ id, status }) => id === node && status === 'left') === true
       },
       prove: (request, caller) => proofs.prove(request, caller),
+      refusalFor: (node, caller) => loginRefusal(node, caller, lacks),
       run: (event) => {
         const turn = nextTurn()
         this.#events.set(turn, event)

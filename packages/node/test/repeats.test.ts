@@ -229,6 +229,20 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
   })
 })
 
+it('a request with a login is refused, not sent to a node that would not see its user', () => {
+  const request = {
+    type: 'request',
+    id: 1,
+    request: LOOK,
+    caller: { id: 'A', login: { user: 'ann' } }
+  } as const
+  const sent = (forms: number) =>
+    adapt('B', request, { lacks: (_, form) => form > forms, reads: (_, form) => form <= forms })
+  for (const forms of [1, FORMS.proof, FORMS.login - 1])
+    assert.partialDeepStrictEqual(sent(forms), { code: 'SIGN_IN_UNSUPPORTED' })
+  assert.deepEqual(sent(FORMS.login), request)
+})
+
 it('a node that moves on to the next coordinator does not have a handler count twice', () => {
   let onRun = () => {}
   const { cluster, count } = counting(() => onRun())

@@ -56,6 +56,8 @@ export interface OrderInit {
   readonly wall: () => Millis
   /** Checks the proof of a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
+  /** Why a request of this caller must not be sent to that node, if so. */
+  readonly refusalFor?: (node: NodeId, caller: Caller) => Failure | undefined
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
   /** A watched key may have changed. */
@@ -260,10 +262,20 @@ export class Order {
     if (to === this.#init.self) return void this.#ownNotes.push(note)
     // A member that was downgraded could not read the note.
     if (this.#init.placement.isOutdated(to)) return
+    if (note.type === 'ask' && this.#refuses(to, note)) return
     const notes = this.#outbox.get(to)
     if (notes === undefined) this.#outbox.set(to, [note])
     else notes.push(note)
     if (!mayWait || (notes?.length ?? 0) >= WAITING_NOTES) this.#urgent.add(to)
+  }
+
+  /** Answers a request in place of a node that could not read it. */
+  #refuses(to: NodeId, { group, era, origin, id, query }: NoteOf<'ask'>): boolean {
+    const failure = query.kind === 'request' ? this.#init.refusalFor?.(to, query.caller) : undefined
+    if (failure === undefined) return false
+    const result = { kind: 'response', response: { ok: false, failure }, isRecorded: false } as const
+    this.#send(origin, { type: 'answer', group, era, origin, id, result })
+    return true
   }
 
   #take(from: NodeId, note: Note): void {

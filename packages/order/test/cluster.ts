@@ -1,7 +1,7 @@
 // Three cores in memory, with perfect links and disks, for tests that need to reach between them. Faults and timing are the simulator's
 // subject. A stand-in for the objects core stores each put as it is.
 import assert from 'node:assert/strict'
-import { type ClientRequest, type ClientResponse, NO_USAGE, type NodeId } from '@halley/model'
+import { type ClientRequest, type ClientResponse, type Failure, NO_USAGE, type NodeId } from '@halley/model'
 import type { Change, Disk, Pair, Span } from '../src/disk/journal.ts'
 import type { Founding } from '../src/disk/layout.ts'
 import type { Note } from '../src/notes.ts'
@@ -60,6 +60,8 @@ export class Cluster {
   /** Added to the wall clocks of all nodes. */
   aheadMs = 1_900_000_000_000
   founding: Founding | undefined
+  /** Set if no node can read the requests of another. */
+  refusal: Failure | undefined
   /** All notes that the nodes have sent. */
   readonly sent: { readonly from: NodeId; readonly to: NodeId; readonly note: Note }[] = []
   readonly disks = new Map(NODES.map((node) => [node, new MapDisk()]))
@@ -86,6 +88,7 @@ export class Cluster {
       now: () => this.now,
       wall: () => this.now + this.aheadMs,
       prove: (_, caller) => caller,
+      refusalFor: () => this.refusal,
       run: (event) => this.#later(self, () => run(event)),
       onChange: () => {},
       emit: (effect) => {

@@ -10,7 +10,15 @@ import {
   type Quorum
 } from '@halley/model'
 import { type Simulation, sign } from '@halley/simulator'
-import { type Asked, Client, HalleyError, type HalleyNode, type Logs, orderedObjects } from 'halley'
+import {
+  type Asked,
+  Client,
+  type GetOptions,
+  HalleyError,
+  type HalleyNode,
+  type Logs,
+  orderedObjects
+} from 'halley'
 import type { Time } from './time.ts'
 
 /** The requests that both kinds of object take. */
@@ -26,8 +34,9 @@ export interface TestNode extends TestObjects, Pick<HalleyNode, 'id' | 'coordina
   /**
    * A client of this node whose requests a user signs, so that handlers see `caller.user`.
    * @param user any name, or a user of `halley-dht/client`
+   * @param claims the handlers' `caller.claims`, as for a user who has signed in with a JWT
    */
-  as(user: string | { readonly id: string }): TestObjects & { readonly ordered: TestObjects }
+  as(user: string | { readonly id: string }, claims?: object): TestObjects & { readonly ordered: TestObjects }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
@@ -108,9 +117,13 @@ export function testNode({ id, simulation, time, quorum, limits, logs }: TestNod
       logs,
       groups: () => simulation.groups(id)
     }),
-    as: (user) => {
+    as: (user, claims) => {
       const name = typeof user === 'string' ? user : user.id
-      return { ...methodsOf(clientOf(unmarked, name)), ordered: methodsOf(clientOf(orderedKey, name)) }
+      const methodsIn = (inSpace: (key: Key) => Key) =>
+        claims === undefined
+          ? methodsOf(clientOf(inSpace, name))
+          : methodsOf(clientOf(inSpace), { actAs: { user: name, claims } })
+      return { ...methodsIn(unmarked), ordered: methodsIn(orderedKey) }
     },
     coordinates: () => simulation.coordinates(id),
     get isReachable() {
@@ -135,14 +148,15 @@ function unmarked(key: Key): Key {
   return key
 }
 
-function methodsOf(client: Client): TestObjects {
+/** @param fixed options for each request */
+function methodsOf(client: Client, fixed: Pick<GetOptions, 'actAs'> = {}): TestObjects {
   return {
-    put: (key, options) => client.put(key, options),
-    set: (key, value, options) => client.set(key, value, options),
-    deploy: (key, options) => client.deploy(key, options),
-    get: (key, options) => client.get(key, options),
-    watch: (key, options) => client.watch(key, options),
-    delete: (key, options) => client.delete(key, options),
+    put: (key, options) => client.put(key, { ...options, ...fixed }),
+    set: (key, value, options) => client.set(key, value, { ...options, ...fixed }),
+    deploy: (key, options) => client.deploy(key, { ...options, ...fixed }),
+    get: (key, options) => client.get(key, { ...options, ...fixed }),
+    watch: (key, options) => client.watch(key, { ...options, ...fixed }),
+    delete: (key, options) => client.delete(key, { ...options, ...fixed }),
     inspect: (key) => client.inspect(key),
     source: (key) => client.source(key)
   }

@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { checkContext, jsonArgument, keyArgument, type OptionValue, tokenArgument } from '../arguments.ts'
 import { matchQuery, payloadQuery } from '../ask.ts'
 import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
 import { aligned, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -47,5 +47,9 @@ export function addDelete(program: Command, terminal: Terminal): void {
       ] as const
       terminal.out(`deleted ${key}\n${aligned(rows)}`)
     })
-  example(withNode(withOrdered(command)), 'halley delete greeting', `halley delete safe --payload '"sesame"'`)
+  example(
+    withNode(withSignIn(withOrdered(command))),
+    'halley delete greeting',
+    `halley delete safe --payload '"sesame"'`
+  )
 }

@@ -11,7 +11,7 @@ import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readLimits, withFlags } from '../flags.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { example, withOrdered } from '../options.ts'
+import { example, withOrdered, withUser } from '../options.ts'
 import { plural } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
@@ -25,6 +25,8 @@ const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 interface DevCommand {
   readonly signed?: boolean
   readonly ordered?: boolean
+  readonly user?: string
+  readonly claims?: object
 }
 
 export function addDev(program: Command, terminal: Terminal): void {
@@ -37,7 +39,7 @@ export function addDev(program: Command, terminal: Terminal): void {
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .action((file: string, options: DevCommand) => develop(file, options, terminal))
   example(
-    withFlags(withOrdered(command, 'run it as an ordered object'), LIMIT_OPTIONS),
+    withFlags(withOrdered(withUser(command), 'run it as an ordered object'), LIMIT_OPTIONS),
     'halley dev counter.aso.ts',
     "echo 'get' | halley dev counter.aso.ts"
   )
@@ -58,6 +60,7 @@ async function develop(file: string, options: DevCommand, terminal: Terminal): P
     signed: options.signed === true,
     ordered: options.ordered === true,
     limits: readLimits(options),
+    actAs: options.user === undefined ? undefined : { user: options.user, claims: options.claims },
     notify
   })
   const take = async (version: string | CliError): Promise<void> => {

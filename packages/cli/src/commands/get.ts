@@ -4,7 +4,7 @@ import type { Command } from 'commander'
 import { durationArgument, jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'
 import { payloadQuery, type Reply } from '../ask.ts'
 import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
 import { aligned, columns, printable, quoted, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -40,7 +40,7 @@ export function addGet(program: Command, terminal: Terminal): void {
       else terminal.out(showOne(reply))
     })
   example(
-    withNode(withOrdered(command)),
+    withNode(withSignIn(withOrdered(command))),
     'halley get greeting',
     `halley get tracker --payload '{"port": 6881}'`,
     'halley get topic --wait 60s'

@@ -17,7 +17,7 @@ import { conditionQuery, type Reply } from '../ask.ts'
 import { readCode, readText } from '../files.ts'
 import { withQuorum } from '../flags.ts'
 import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
 import { aligned, printableLine, quoted, showUsage, versionRow } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -87,7 +87,7 @@ export function addPut(program: Command, terminal: Terminal): void {
           : showWritten(key, reply, { file: options.code })
       )
     })
-  withNode(withOrdered(withQuorum(command)))
+  withNode(withSignIn(withOrdered(withQuorum(command))))
   example(
     command,
     'halley put greeting --code examples/greeting/greeting.aso.js',

@@ -14,7 +14,7 @@ import { conditionQuery } from '../ask.ts'
 import { exactJson, typedValue } from '../dev/typed-value.ts'
 import { withQuorum } from '../flags.ts'
 import { askObject } from '../objects.ts'
-import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
+import { example, type ObjectOptions, withNode, withOrdered, withSignIn } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { showWritten } from './put.ts'
 
@@ -68,7 +68,7 @@ export function addSet(program: Command, terminal: Terminal): void {
           : showWritten(key, reply, { title })
       )
     })
-  withNode(withOrdered(withQuorum(command)))
+  withNode(withSignIn(withOrdered(withQuorum(command))))
   example(
     command,
     'halley set colour blue',

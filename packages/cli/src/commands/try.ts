@@ -9,7 +9,7 @@ import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readCode } from '../files.ts'
 import { readLimits, withFlags } from '../flags.ts'
-import { example, withJson, withOrdered } from '../options.ts'
+import { example, withJson, withOrdered, withUser } from '../options.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { failure, show } from '../trial/show.ts'
@@ -35,10 +35,6 @@ export function addTry(program: Command, terminal: Terminal): void {
       objectArgument
     )
     .option('--payload <json>', 'argument for the handler, which reads it as caller.payload', jsonArgument)
-    .option(
-      '--user <id>',
-      'user who signed the request, which the handler reads as caller.user (default: none)'
-    )
     .option('--incoming <json>', 'for update: the state that was put (default: the payload)', jsonArgument)
     .option(
       '--previous <json>',
@@ -59,7 +55,7 @@ export function addTry(program: Command, terminal: Terminal): void {
     })
   withJson(
     withFlags(
-      withOrdered(command, 'run it as an ordered object, and show what such an object cannot do'),
+      withOrdered(withUser(command), 'run it as an ordered object, and show what such an object cannot do'),
       LIMIT_OPTIONS
     )
   )

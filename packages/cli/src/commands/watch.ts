@@ -4,18 +4,17 @@ import { setTimeout } from 'node:timers/promises'
 import { wallMs } from '@halley/clock'
 import type { Command } from 'commander'
 import { jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'
-import { download, isMisaddressed, isTimeout, objectPath, payloadQuery } from '../ask.ts'
+import { download, isMisaddressed, isTimeout, objectPath, payloadQuery, type Target } from '../ask.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes, withOrdered } from '../options.ts'
+import { DEFAULT_NODE, example, type Nodes, nodesOf, withNodes, withOrdered, withSignIn } from '../options.ts'
 import { printableLine } from '../print.ts'
 import { isTransient } from '../retries.ts'
 import { outputDrained, type Terminal } from '../terminal.ts'
 
-interface WatchCommand {
+interface WatchCommand extends Omit<Target, 'node'> {
   readonly node: Nodes
-  readonly token?: string
   readonly json?: boolean
   readonly payload?: OptionValue
   readonly pin?: string
@@ -38,7 +37,7 @@ export function addWatch(program: Command, terminal: Terminal): void {
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
     .action((key: string, options: WatchCommand) => watch(key, options, terminal))
   example(
-    withNodes(withOrdered(command), DEFAULT_NODE),
+    withNodes(withSignIn(withOrdered(command)), DEFAULT_NODE),
     'halley watch greeting',
     `halley watch room --payload '{"name": "Ann"}'`
   )
@@ -46,7 +45,7 @@ export function addWatch(program: Command, terminal: Terminal): void {
 
 async function watch(
   key: string,
-  { node: named, payload, pin, ordered, json = false, ...token }: WatchCommand,
+  { node: named, payload, pin, ordered, json = false, ...credentials }: WatchCommand,
   terminal: Terminal
 ): Promise<void> {
   const path = objectPath(
@@ -65,7 +64,7 @@ async function watch(
     const apiRequest = { path, lastEvent, silenceMs, heartbeatMs: HEARTBEAT_MS, ...(pin && { pin }) }
     try {
       for await (const { id, data } of events(
-        download({ node, ...token }, 'text/event-stream', apiRequest)
+        download({ node, ...credentials }, 'text/event-stream', apiRequest)
       )) {
         hasAnswered = true
         hasWarned = false

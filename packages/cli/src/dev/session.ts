@@ -2,8 +2,14 @@
 //
 // Commands, code reloads and clock ticks run one at a time, so that each sees the effects of the previous one.
 import { wallMs } from '@halley/clock'
-import { type ObjectLimits, parseDuration, showDot, toJson, type Value } from '@halley/model'
-import { createTestNetwork, type TestNetwork, type TestNode, type TestVersion } from '@halley/testing'
+import { isPlainObject, type ObjectLimits, parseDuration, showDot, toJson, type Value } from '@halley/model'
+import {
+  createTestNetwork,
+  type TestNetwork,
+  type TestNode,
+  type TestObjects,
+  type TestVersion
+} from '@halley/testing'
 import { createOperatorKey, signCode } from 'halley'
 import { showLogged } from '../commands/logs.ts'
 import { CliError } from '../errors.ts'
@@ -15,6 +21,7 @@ const HELP = [
   ['get [PAYLOAD]', 'get the object'],
   ['put VALUE', 'put a value over it, such as {add: 2}, 5 or some text'],
   ['delete [PAYLOAD]', 'delete it'],
+  ['as [USER] [CLAIMS]', 'act as a user from now on, such as ann {role: "admin"}; without one, as nobody'],
   ['watch', 'show each new state from now on; repeat to stop'],
   ['log', 'show again what the handlers logged, and why they failed'],
   ['replicas', 'show what each node holds of the object'],
@@ -34,6 +41,11 @@ export const COMMAND_NAMES: readonly string[] = HELP.map(([usage]) => usage.spli
 /** A long wait is split into this many steps, and new log lines are printed after each. */
 const STEPS = 100
 
+interface Acting {
+  readonly user: string
+  readonly claims: object | undefined
+}
+
 export interface SessionOptions {
   /** The file of the code, for errors. */
   readonly file: string
@@ -42,6 +54,8 @@ export interface SessionOptions {
   readonly signed: boolean
   readonly ordered: boolean
   readonly limits: ObjectLimits
+  /** The user at the start. */
+  readonly actAs?: Acting | undefined
   /** Prints everything other than answers: events, log lines and new states. */
   readonly notify: (text: string) => void
 }
@@ -53,6 +67,7 @@ export class Session {
   #code: string | undefined
   /** The name of the node that is asked. */
   #asked = 'n0'
+  #acting: Acting | undefined
   readonly #down = new Set<string>()
   /** The context of each node's last answer, so that a put supersedes what its client has seen. */
   readonly #contexts = new Map<string, string>()
@@ -67,6 +82,7 @@ export class Session {
 
   constructor(options: SessionOptions) {
     this.#options = options
+    this.#acting = options.actAs
   }
 
   /** Whether some code was accepted. */
@@ -75,7 +91,7 @@ export class Session {
   }
 
   get prompt(): string {
-    return `${this.#asked}> `
+    return `${this.#acting === undefined ? '' : `${printableLine(this.#acting.user)}@`}${this.#asked}> `
   }
 
   /** Executes a command. @returns what to print; may be empty @throws an error with a code */
@@ -151,6 +167,8 @@ export class Session {
         return this.#put(typed)
       case 'delete':
         return this.#delete(typed)
+      case 'as':
+        return this.#actAs(typed)
       case 'watch':
         return this.#watch()
       case 'log':
@@ -212,6 +230,15 @@ export class Session {
     )
     this.#contexts.set(this.#asked, context)
     if (!found) throw absent()
+    return ''
+  }
+
+  #actAs(typed: string): string {
+    const [, user = '', rest = ''] = /^(\S*)\s*(.*)$/s.exec(typed) ?? []
+    const claims = typedValue(rest)
+    if (claims !== undefined && !isPlainObject(claims))
+      throw invalid('claims are an object, such as {role: "admin"}')
+    this.#acting = user === '' ? undefined : { user, claims }
     return ''
   }
 
@@ -315,9 +342,10 @@ export class Session {
     return this.#named(this.#asked)
   }
 
-  /** The object's key space at a node. */
-  #objects(node = this.#node): TestNode | TestNode['ordered'] {
-    return this.#options.ordered ? node.ordered : node
+  /** The object's key space at a node, for the current user. */
+  #objects(node = this.#node): TestObjects {
+    const client = this.#acting === undefined ? node : node.as(this.#acting.user, this.#acting.claims)
+    return this.#options.ordered ? client.ordered : client
   }
 
   #views(network: TestNetwork): TestNetwork['ordered'] {

@@ -106,7 +106,8 @@ const CALLER: readonly Completion[] = Object.entries({
   payload: 'The payload of the get or the delete',
   id: 'The node that took the request',
   address: 'The IP address of the client, if it is known',
-  user: 'The public key of the user who signed the request',
+  user: 'The user who signed the request, or signed in with a JWT',
+  claims: 'The verified claims of that JWT',
   capability: 'Lets comet.reply answer later'
 }).map(([label, info]) => ({ label, info, type: 'property' }))
 

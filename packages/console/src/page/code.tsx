@@ -3,6 +3,7 @@
 // The trial object lives in this page. Each event starts from the state that the previous one left.
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
+import { acting, asUser } from './acting.tsx'
 import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath } from './api.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
@@ -211,8 +212,11 @@ function Trials(props: {
   // Until the code is loaded, assume that every handler exists.
   const has = (name: string): boolean => loaded?.handlers.includes(name) ?? true
   const run = async () => {
+    const { user, claims } = acting()
     const values = {
       ordered: String(ordered),
+      ...(user !== undefined && { user: JSON.stringify(user) }),
+      ...(claims !== undefined && { claims }),
       ...(event !== 'upgrade' && tried.state !== undefined && { state: tried.state }),
       ...(event === 'upgrade' && { previous: tried.state ?? '{}' }),
       ...(event === 'merge' && { siblings: '[{}, {}]' }),
@@ -403,7 +407,7 @@ function Deploy(props: {
   if (!may(access, 'operate'))
     return <span class="quiet">Deploying needs a token with the right “operate”.</span>
   const send = (query: string) =>
-    ask('POST', objectPath(key, `/code${query}`), { json: JSON.stringify({ code }) })
+    ask('POST', asUser(objectPath(key, `/code${query}`)), { json: JSON.stringify({ code }) })
   const plan = async () => {
     setError(undefined)
     setDone(false)

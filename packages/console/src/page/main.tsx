@@ -1,6 +1,7 @@
 // The console's entry point: the menu of sections, and the token prompt if the node requires a token.
 import { render } from 'preact'
 import { useState } from 'preact/hooks'
+import { ActAs } from './acting.tsx'
 import { ask, findAccess, hasToken, may, setToken } from './api.ts'
 import { Code } from './code.tsx'
 import { Figures } from './figures.tsx'
@@ -51,6 +52,7 @@ function Console() {
           ))}
         </nav>
         <NodeState />
+        <ActAs />
         {hasToken() && (
           <button
             type="button"

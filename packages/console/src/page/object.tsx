@@ -5,6 +5,7 @@
 import { wallMs } from '@halley/clock'
 import { Fragment } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { asUser } from './acting.tsx'
 import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, watch } from './api.ts'
 import { Editor } from './editor.tsx'
 import { linkTo, useLoaded } from './hooks.ts'
@@ -225,7 +226,7 @@ function Actions({ name, shown, access, reload }: Part & { readonly shown: Objec
   const remove = () =>
     ask(
       'DELETE',
-      objectPath(name),
+      asUser(objectPath(name)),
       context === undefined ? {} : { headers: { 'halley-context': context } }
     ).then(() => {
       location.hash = linkTo('objects')
@@ -280,7 +281,7 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
   const get = async () => {
     try {
       const query = payload.trim() === '' ? '' : `?payload=${encodeURIComponent(payload)}`
-      const { body } = await ask('GET', objectPath(name) + query)
+      const { body } = await ask('GET', asUser(objectPath(name) + query))
       setGot({ body })
     } catch (error) {
       setGot({ error: error as ApiError })

@@ -2,6 +2,7 @@
 // (worker/world.ts).
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
+import { acting } from './acting.tsx'
 import type { ApiError, Json } from './api.ts'
 import { Editor } from './editor.tsx'
 import { Card, OrderedBox, Problem, Value } from './parts.tsx'
@@ -69,7 +70,7 @@ export function Play() {
   const workerClient = useRef<WorkerClient<Step, PlayAnswer>>(undefined)
 
   const take = useCallback(async (step: Step) => {
-    const answer = await workerClient.current?.ask(step, ({ world }) => setWorld(world))
+    const answer = await workerClient.current?.ask({ ...step, ...acting() }, ({ world }) => setWorld(world))
     if (answer === undefined) return
     setWorld(answer.world)
     // The worker itself has failed.

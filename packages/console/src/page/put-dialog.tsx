@@ -1,5 +1,6 @@
 // The dialog for editing and putting a value.
 import { useState } from 'preact/hooks'
+import { asUser } from './acting.tsx'
 import { ApiError, ask, objectPath } from './api.ts'
 import { keyIn } from './keys.ts'
 import { Dialog, KeyName, OrderedBox, Problem } from './parts.tsx'
@@ -34,7 +35,7 @@ export function PutDialog(props: PutDialogProps) {
     try {
       // An edit changes the value and nothing else.
       const isEdit = 'if-match' in condition
-      await ask('PUT', objectPath(key, isEdit ? '?set=true' : ''), {
+      await ask('PUT', asUser(objectPath(key, isEdit ? '?set=true' : '')), {
         json: `{"value": ${jsonOf(text)}${isEdit ? ', "ttl": "keep"' : ''}}`,
         headers: condition
       })

@@ -40,6 +40,9 @@ export interface PlayRequest {
   readonly node?: string
   /** For a put: JSON. */
   readonly value?: string
+  /** The user of the requests, and that user's claims as JSON. */
+  readonly user?: string
+  readonly claims?: string
   /** For `pass`: how much time. */
   readonly ms?: number
 }

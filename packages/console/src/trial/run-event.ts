@@ -36,6 +36,8 @@ export interface Trial {
   readonly payload?: Value
   /** The handlers' `caller.user`. */
   readonly user?: string
+  /** The handlers' `caller.claims`. */
+  readonly claims?: Value
   readonly incoming?: Value
   /** For an upgrade: the state that the object had with its former code. */
   readonly previous?: Value
@@ -157,7 +159,7 @@ function siblingsOf(versions: readonly PlainObject[]): Value {
 }
 
 function eventOf(type: EventType, trial: Trial, payload: Value | undefined): SandboxEvent {
-  const { incoming = payload === undefined ? {} : payload, user } = trial
+  const { incoming = payload === undefined ? {} : payload, user, claims } = trial
   const time = wallMs()
   return {
     type,
@@ -165,7 +167,8 @@ function eventOf(type: EventType, trial: Trial, payload: Value | undefined): San
       id: NODE,
       address: '127.0.0.1',
       ...(payload === undefined ? {} : { payload }),
-      ...(user === undefined ? {} : { user })
+      ...(user === undefined ? {} : { user }),
+      ...(claims === undefined ? {} : { claims })
     },
     ...(type === 'update' ? { incoming } : {}),
     ...(type === 'select' ? { neighbors: payload ?? [{ id: NODE, address: '127.0.0.1' }] } : {}),

@@ -1,7 +1,7 @@
 // The web worker of the Play section: a simulated network (packages/testing) with one object, whose nodes run the real code. The page sends
 // commands, and gets the replicas back after each step.
 import { ModelError, parseJson, toJson } from '@halley/model'
-import { createTestNetwork, type TestNetwork, type TestNode } from '@halley/testing'
+import { createTestNetwork, type TestNetwork, type TestNode, type TestObjects } from '@halley/testing'
 import { HalleyError } from 'halley'
 import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 
@@ -44,12 +44,12 @@ async function execute(request: PlayRequest, show: (world: World) => void): Prom
     isOrdered = request.ordered === true
     // Recording hours of events would fill the memory.
     network = await createTestNetwork({ nodes: NODES, story: false })
-    await putObject(network, request.code ?? '')
+    await putObject(network, request)
     return undefined
   }
   const world = network as TestNetwork
   const node = world.nodes.find(({ id }) => id === request.node)
-  const objects = isOrdered ? node?.ordered : node
+  const objects = node && objectsAt(node, request)
   switch (request.do) {
     case 'put': {
       const { value } =
@@ -79,18 +79,26 @@ async function execute(request: PlayRequest, show: (world: World) => void): Prom
   }
 }
 
+/** The object's key space at a node, for the user that the page acts as. */
+function objectsAt(node: TestNode, { user, claims }: PlayRequest): TestObjects {
+  const parsed = claims === undefined ? undefined : (parseJson(claims, 'the set of claims') as object)
+  const client = user === undefined ? node : node.as(user, parsed)
+  return isOrdered ? client.ordered : client
+}
+
 /** Keys that are tried. Most groups have their majority on the larger side. */
 const KEYS = 16
 
 /** An ordered object gets a key whose group has its majority on the larger side of a split, as people expect. */
-async function putObject(world: TestNetwork, code: string): Promise<void> {
+async function putObject(world: TestNetwork, request: PlayRequest): Promise<void> {
   const first = world.nodes[0] as TestNode
+  const put = () => objectsAt(first, request).put(key, { code: request.code ?? '' })
   key = 'object'
-  if (!isOrdered) return void (await first.put(key, { code }))
+  if (!isOrdered) return void (await put())
   const few = world.nodes.slice(0, MINORITY_SIZE).map(({ id }) => id)
   for (let at = 0; at < KEYS; at++) {
     key = `object ${at}`
-    await first.ordered.put(key, { code })
+    await put()
     await world.advance('3s') // until the group has all its members
     if ((await first.ordered.lookup(key)).filter((id) => few.includes(id)).length <= 1) return
   }

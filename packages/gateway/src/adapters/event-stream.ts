@@ -60,7 +60,12 @@ async function* formatEvents(
   // The jitter keeps the clients of a stopped node from reconnecting all at once.
   const retry = `retry: ${Math.round(GATEWAY_LIMITS.retryMs * (1 + Math.random()))}\n\n`
   yield first.error === undefined && stateTag(first) === last ? retry : retry + formatEvent(first, onFault)
-  for await (const change of changes) yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
+  try {
+    for await (const change of changes) yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
+  } catch (error) {
+    // The status has been sent, so the last event says why the watch ends, such as an expired JWT.
+    yield formatError(error, onFault)
+  }
 }
 
 /** Yields the changes, and undefined after every `ms` without one. */
@@ -118,8 +123,11 @@ async function* metered(
   }
 }
 
+function formatError(error: unknown, onFault: (fault: unknown) => void): string {
+  return `event: error\ndata: ${JSON.stringify(errorAnswer(error, onFault).body)}\n\n`
+}
+
 function formatEvent(change: Change, onFault: (fault: unknown) => void): string {
-  if (change.error !== undefined)
-    return `event: error\ndata: ${JSON.stringify(errorAnswer(change.error, onFault).body)}\n\n`
+  if (change.error !== undefined) return formatError(change.error, onFault)
   return `id: ${stateTag(change)}\ndata: ${JSON.stringify(stateBody(change))}\n\n`
 }

@@ -13,7 +13,7 @@ import { opensSocket } from '../connections/upgrades.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import { chooseRequestId, REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
-import type { RouteDescription } from '../routes/description.ts'
+import { describedFor, type RouteDescription } from '../routes/description.ts'
 import { decodeBodies } from './bodies.ts'
 import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
 import { asEventStream, EVENT_STREAM } from './event-stream.ts'
@@ -35,7 +35,8 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
     // An object can change at any moment, so HTTP caches must not store answers. A client can still revalidate with the ETag.
     reply.header('cache-control', 'no-store')
     if (!endpoint.isStopping()) reply.header(REQUEST_ID_HEADER, id)
-    const preflight = admit(endpoint, routeOptions.config.about, Credential.from(headers), {
+    const about = describedFor(routeOptions.config.about, splitUrl(request.url).query)
+    const preflight = admit(endpoint, about, Credential.from(headers), {
       request: raw,
       response: reply.raw,
       ip: () => request.ip,

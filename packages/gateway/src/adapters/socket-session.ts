@@ -26,6 +26,7 @@ import { pendingDisconnects } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { parseStrictJson } from '../parsing/read-request.ts'
 import { chooseRequestId } from '../parsing/request-ids.ts'
+import { describedFor } from '../routes/description.ts'
 import { decodeKey, type Match } from '../routes/table.ts'
 import { stateBody, stateTag } from '../routes/watching.ts'
 import type { Endpoint } from './endpoint.ts'
@@ -140,13 +141,15 @@ export class Session {
     const { method = 'GET' } = message
     const { path, query } = splitUrl(message.path ?? '')
     const match = routes.find(method, path)
-    const pending = new Pending(id, method === 'GET' ? match?.route.about.right : undefined)
+    const about = describedFor(match?.route.about, query)
+    const pending = new Pending(id, method === 'GET' ? about?.right : undefined)
     this.#inFlight.set(id, pending)
     this.#connection.requests = this.#inFlight.size
     connections.hold(this.#connection, text.length)
     let answer: Answer | undefined
     try {
-      this.#admit(match?.route, method, path)
+      this.#checkLimits(match?.route, method, path)
+      admit(this.#endpoint, about, this.#credential)
       if (method !== 'GET') {
         await pendingDisconnects()
         if (!this.#outbox.isOpen) pending.cancel()
@@ -174,8 +177,8 @@ export class Session {
     this.closeIfDue()
   }
 
-  /** Checks the limits that only a WebSocket has, and then those of every request. */
-  #admit(route: Route | undefined, method: string, path: string): void {
+  /** Checks the limits that only a WebSocket has. */
+  #checkLimits(route: Route | undefined, method: string, path: string): void {
     const endpoint = this.#endpoint
     // During a shutdown, `admit` refuses everything with STOPPING, which sends the client to another node.
     if (!endpoint.isStopping()) {
@@ -193,7 +196,6 @@ export class Session {
       // On a WebSocket, ADMIN_ONLY takes precedence over the errors about tokens.
       checkPublic(endpoint, right)
     }
-    admit(endpoint, route?.about, this.#credential)
   }
 
   #toCall({ id, signal }: Pending, match: Match, query: string, message: Message, text: string): Call {

@@ -29,6 +29,8 @@ export const STATUSES = {
   CALLER_UNPROVEN: 403,
   PROOF_INVALID: 403,
   PROOF_EXPIRED: 403,
+  JWT_INVALID: 403,
+  JWT_EXPIRED: 403,
   HOST_FOREIGN: 403,
   ORIGIN_FOREIGN: 403,
   // The thing that was asked for does not exist.
@@ -75,8 +77,9 @@ export const STATUSES = {
   RECORD_INVALID: 500,
   MESSAGE_INVALID: 500,
   MEMBERSHIP_INVALID: 500,
-  // The node that coordinates the object runs an older version, which does not support conditions.
+  // The node that coordinates the object runs an older version, or this one has no identity provider.
   CONDITIONS_UNSUPPORTED: 501,
+  SIGN_IN_UNSUPPORTED: 501,
   // The request cannot be served right now: retry it here or at another node. WALL_CLOCK_EXCEEDED belongs here, because the limits on
   // instructions and steps stop an endless loop much earlier. A handler runs out of time only on a machine that was stalled.
   WALL_CLOCK_EXCEEDED: 503,
@@ -88,6 +91,7 @@ export const STATUSES = {
   CONTEXT_AHEAD: 503,
   STORAGE_FAILED: 503,
   CLOCK_OFF: 503,
+  JWT_KEYS_UNAVAILABLE: 503,
   CLUSTER_MISMATCH: 503,
   STOPPING: 503,
   CONNECTIONS_FULL: 503,

@@ -26,6 +26,7 @@ import { CONTEXT_HEADER, contextOf, parseTags, type Tag } from './tags.ts'
 const PIN_HEADER = 'halley-pin'
 const UPDATE_HEADER = 'halley-update'
 const PROOF_HEADER = 'halley-proof'
+const JWT_HEADER = 'halley-jwt'
 
 /** @throws GatewayError KEY_TOO_LARGE, ModelError KEY_INVALID */
 export function readKey({ key }: Call): string {
@@ -40,20 +41,17 @@ export function readKey({ key }: Call): string {
 // Gets are the hot path, so the options are assigned one by one, which is cheaper than spreading.
 export function readGet(call: Call): GetOptions {
   const query = readQuery(call)
-  const { address, headers } = call
-  const { [PROOF_HEADER]: proof, [PIN_HEADER]: pin } = headers
+  const pin = call.headers[PIN_HEADER]
   const options: { -readonly [Name in keyof GetOptions]: GetOptions[Name] } = requestIdOptions(call)
-  if (address !== undefined) options.address = address
-  if (typeof proof === 'string') options.proof = proof
   if (typeof pin === 'string') options.pin = pin
   if (query.wait !== undefined) options.wait = query.wait
-  return Object.assign(options, retryOptions(call), payloadOption(query))
+  return Object.assign(options, callerOptions(call, query), retryOptions(call), payloadOption(query))
 }
 
 export function readWatch(call: Call): WatchOptions {
   const query = readQuery(call)
   return {
-    ...callerOptions(call),
+    ...callerOptions(call, query),
     ...pinOption(call),
     ...payloadOption(query)
   }
@@ -72,7 +70,7 @@ export function readDelete(call: Call): DeleteOptions {
   if (call.body !== undefined) throw invalid('a DELETE has no body')
   if (call.headers[PIN_HEADER] !== undefined) throw invalid('a DELETE cannot be pinned; use If-Match')
   return {
-    ...callerOptions(call),
+    ...callerOptions(call, query),
     ...requestIdOptions(call),
     ...retryOptions(call),
     ...contextOption(call),
@@ -89,7 +87,7 @@ export function readPut(call: Call): PutOptions {
   }
   return {
     ...(body.type === 'code' ? { code: body.text } : readPutJson(call, body)),
-    ...callerOptions(call),
+    ...callerOptions(call, query),
     ...requestIdOptions(call),
     ...retryOptions(call),
     ...contextOption(call),
@@ -116,7 +114,7 @@ export function readDeploy(call: Call): DeployOptions {
     code,
     ...optional('signature', signature, 'a string', isString),
     ...(readFlag(query, 'dryRun') ? { dryRun: true } : {}),
-    ...callerOptions(call),
+    ...callerOptions(call, query),
     ...requestIdOptions(call),
     ...retryOptions(call),
     ...pinOption(call),
@@ -217,9 +215,24 @@ function decodeQuery(text: string): string {
 }
 
 /** The options that tell handlers who the client is. */
-function callerOptions({ address, headers }: Call): { address?: string; proof?: string } {
-  const proof = headers[PROOF_HEADER]
-  return { ...(address === undefined ? {} : { address }), ...(typeof proof === 'string' ? { proof } : {}) }
+function callerOptions({ address, headers }: Call, { user, claims }: Record<string, string>): CallerOptions {
+  const { [PROOF_HEADER]: proof, [JWT_HEADER]: jwt } = headers
+  const options: CallerOptions = {}
+  if (address !== undefined) options.address = address
+  if (typeof proof === 'string') options.proof = proof
+  if (typeof jwt === 'string') options.jwt = jwt.replace(/^Bearer +/i, '')
+  // The request was admitted with the right `operate` (`describedFor`).
+  if (user !== undefined)
+    options.actAs =
+      claims === undefined
+        ? { user }
+        : { user, claims: parseStrictJson(claims, 'the parameter "claims"') as object }
+  else if (claims !== undefined) throw invalid('the parameter "claims" needs a "user"')
+  return options
+}
+
+type CallerOptions = {
+  -readonly [Name in 'address' | 'proof' | 'jwt' | 'actAs']?: NonNullable<GetOptions[Name]>
 }
 
 function contextOption(call: Call): { context?: string } {

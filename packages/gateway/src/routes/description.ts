@@ -32,6 +32,25 @@ export interface RouteDescription {
   readonly example: string
 }
 
+/** How a request names a user who has no key pair. */
+export const JWT_HEADER = {
+  'Halley-JWT':
+    'a JWT of the [identity provider](sign-in.md), for the handlers’ `caller.user` and `caller.claims`'
+}
+export const ACTING_QUERY = {
+  user: '[act as](sign-in.md#acting-as-a-user) this `caller.user`, which needs the right `operate`',
+  claims: 'with `user`: JSON for `caller.claims`'
+}
+
+/** The description that applies to a request with this query: acting as a user needs the right `operate`. */
+export function describedFor(
+  about: RouteDescription | undefined,
+  query: string
+): RouteDescription | undefined {
+  const isActing = query !== '' && about?.query?.user !== undefined && new URLSearchParams(query).has('user')
+  return isActing ? { ...about, right: 'operate' } : about
+}
+
 type AnsweredCode = keyof typeof STATUSES
 
 /** Groups of error codes that several routes have in common. */
@@ -70,6 +89,7 @@ export const ERRORS_OF = {
     'PROOF_INVALID',
     'PROOF_EXPIRED'
   ],
+  'a user who signs in': ['JWT_INVALID', 'JWT_EXPIRED', 'JWT_KEYS_UNAVAILABLE', 'SIGN_IN_UNSUPPORTED'],
   'an ordered object': ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'ORDERED_UNSUPPORTED', 'CONFLICT'],
   'a write': [
     'WRITE_QUORUM_UNMET',

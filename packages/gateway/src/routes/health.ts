@@ -27,7 +27,9 @@ const HELLO: RouteDescription = {
   right: 'read',
   statuses: { 200: 'always' },
   answer: {
-    audience: 'the claim `aud` for the proofs of [users](client.md#users); absent while the cluster has no id'
+    audience:
+      'the claim `aud` for the proofs of [users](client.md#users); absent while the cluster has no id',
+    readsJwt: '`true`. A node that does not say so ignores the header `Halley-JWT` over HTTP'
   },
   example: 'http://127.0.0.1:7070/v1/hello'
 }
@@ -69,7 +71,7 @@ export function healthRoutes(node: HalleyNode, warnings: Warnings): Route[] {
       about: HELLO,
       answer: (call) => {
         readQuery(call)
-        return { status: 200, body: { audience: node.status().audience } }
+        return { status: 200, body: { audience: node.status().audience, readsJwt: true } }
       }
     },
     {

@@ -27,7 +27,7 @@ import {
   readQuery
 } from '../parsing/read-request.ts'
 import { tagOf, type Versioned, versionHeaders } from '../parsing/tags.ts'
-import type { RouteDescription } from './description.ts'
+import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
 import { peek } from './peek.ts'
 
 // Descriptions that several routes share.
@@ -90,6 +90,7 @@ const PUT_ERRORS: RouteDescription['errors'] = [
   'a write',
   'a context or a condition',
   'a handler',
+  'a user who signs in',
   'NOT_FOUND',
   'PIN_MISMATCH',
   'CODE_INVALID',
@@ -103,13 +104,15 @@ const PUT: RouteDescription = {
   right: 'write',
   query: {
     set: '`true`: the value replaces all versions without code, whether the client has seen them or not. An `onUpdate` decides as always',
-    ...CONDITIONS
+    ...CONDITIONS,
+    ...ACTING_QUERY
   },
   headers: {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
     'Halley-Pin': PIN,
     'Halley-Proof': PROOF,
+    ...JWT_HEADER,
     ...RETRY_HEADERS,
     'Halley-Update': UPDATE
   },
@@ -134,12 +137,14 @@ const DEPLOY: RouteDescription = {
   right: 'operate',
   query: {
     dryRun: '`true`: write nothing, and answer with the state that the object would have as `value`',
-    ...CONDITIONS
+    ...CONDITIONS,
+    ...ACTING_QUERY
   },
   headers: {
     ...CONDITION_HEADERS,
     'Halley-Pin': PIN,
     'Halley-Proof': PROOF,
+    ...JWT_HEADER,
     ...RETRY_HEADERS,
     'Halley-Update': UPDATE
   },
@@ -156,11 +161,13 @@ const GET: RouteDescription = {
   right: 'read',
   query: {
     payload: PAYLOAD,
-    wait: `how long to wait if the object replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`
+    wait: `how long to wait if the object replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`,
+    ...ACTING_QUERY
   },
   headers: {
     'Halley-Pin': PIN,
     'Halley-Proof': PROOF,
+    ...JWT_HEADER,
     ...RETRY_HEADERS,
     'If-None-Match':
       'the `ETag` of an earlier answer: the status is 304 if the value is unchanged and no handler ran'
@@ -183,6 +190,7 @@ const GET: RouteDescription = {
     'the nodes that hold the object',
     'a write',
     'a handler',
+    'a user who signs in',
     'NOT_FOUND',
     'PIN_MISMATCH',
     'NO_REPLY',
@@ -239,12 +247,13 @@ const SOURCE: RouteDescription = {
 const DELETE: RouteDescription = {
   does: 'Deletes an object; its `onDelete` may refuse.',
   right: 'write',
-  query: { payload: PAYLOAD, ...CONDITIONS },
+  query: { payload: PAYLOAD, ...CONDITIONS, ...ACTING_QUERY },
   headers: {
     ...CONDITION_HEADERS,
     'Halley-Context': CONTEXT,
     'Halley-Pin': 'refused, because a delete cannot be pinned: use `If-Match`',
     'Halley-Proof': PROOF,
+    ...JWT_HEADER,
     ...RETRY_HEADERS
   },
   statuses: { 200: 'the deletion is durable at `w` nodes' },
@@ -256,6 +265,7 @@ const DELETE: RouteDescription = {
     'a write',
     'a context or a condition',
     'a handler',
+    'a user who signs in',
     'NOT_FOUND',
     'CONFLICT',
     'JSON_INVALID'

@@ -5,19 +5,23 @@ import type { Route } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readKey, readWatch } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
-import type { RouteDescription } from './description.ts'
+import { ACTING_QUERY, type RouteDescription } from './description.ts'
 
 const WATCH: RouteDescription = {
   does: 'Sends the current state of an object, and then each later one, as server-sent events (`text/event-stream`). [Watching](watching.md) has examples.',
   right: 'read',
   isEndless: true,
-  query: { payload: `JSON of at most ${PAYLOAD_BYTES} bytes, which \`onGet\` reads as \`caller.payload\`` },
+  query: {
+    payload: `JSON of at most ${PAYLOAD_BYTES} bytes, which \`onGet\` reads as \`caller.payload\``,
+    ...ACTING_QUERY
+  },
   headers: {
     'Halley-Pin':
       'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise there is an event `error` with `PIN_MISMATCH`',
     'Last-Event-ID':
       'the `id` of the last event that the client has. It is not repeated if it is still the current state',
     'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
+    'Halley-JWT': 'as for a get. The watch ends with an event `error` when the JWT expires',
     'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.minHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
   },
   answerHeaders: { 'Halley-Heartbeat': 'the interval in use, in milliseconds' },
@@ -31,7 +35,7 @@ const WATCH: RouteDescription = {
     revision: 'for an ordered object: as for a get',
     error: 'in an event `error`: why the object does not answer right now. The events continue'
   },
-  errors: ['a key', 'BUSY', 'JSON_INVALID'],
+  errors: ['a key', 'a user who signs in', 'BUSY', 'JSON_INVALID'],
   example: '-N http://127.0.0.1:7070/v1/objects/colour/watch'
 }
 

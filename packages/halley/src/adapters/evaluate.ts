@@ -216,11 +216,12 @@ function eventOf(
   { event, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
   { whereabouts }: NodeFacts
 ): SandboxEvent {
-  const { depth: _, proof: __, attempt: ___, ...known } = caller
+  const { depth: _, proof: __, attempt: ___, login, ...known } = caller
   return {
     type: event,
     caller: {
       ...known,
+      ...(login?.claims === undefined ? {} : { claims: decodeValue(login.claims, 'the set of claims') }),
       ...(payload === undefined ? {} : { payload: decodeValue(payload, 'the payload', PAYLOAD_BYTES) })
     },
     ...(incoming === undefined

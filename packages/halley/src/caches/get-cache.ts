@@ -145,6 +145,7 @@ function isSameCaller(a: Caller, b: Caller): boolean {
     a.id === b.id &&
     a.address === b.address &&
     a.user === b.user &&
+    isSameValue(a.login?.claims, b.login?.claims) &&
     a.object === b.object &&
     a.capability === b.capability &&
     a.watching === b.watching

@@ -49,6 +49,8 @@ export class Health {
   readonly refusals: Refusals
   /** Adds a line to the log. */
   readonly log: (event: UntimedEvent) => void
+  /** The identity provider, whose problem with its keys is a warning. */
+  provider: { readonly problem: string | undefined } | undefined
   readonly #watch: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
@@ -84,7 +86,13 @@ export class Health {
 
   /** Current warnings for the operator, a sentence each. */
   get warnings(): string[] {
-    return [...this.#watch.warnings.values(), ...this.#losses()]
+    return [...this.#watch.warnings.values(), ...this.#others()]
+  }
+
+  /** The warnings that do not come from the checks. */
+  #others(): string[] {
+    const problem = this.provider?.problem
+    return [...this.#losses(), ...(problem === undefined ? [] : [problem])]
   }
 
   #losses(): string[] {
@@ -126,7 +134,7 @@ export class Health {
       copies,
       ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),
-      warnings: [...warnings, ...(verdict?.warning === undefined ? [] : [verdict.warning]), ...this.#losses()]
+      warnings: [...warnings, ...(verdict?.warning === undefined ? [] : [verdict.warning]), ...this.#others()]
     }
   }
 

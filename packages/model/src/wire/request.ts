@@ -4,13 +4,16 @@
 import type { Key } from '../key.ts'
 import {
   CAPABILITY_CHARACTERS,
+  CLAIMS_BYTES,
   CONDITION_CONTEXTS,
   IDEMPOTENCY_KEY_CHARACTERS,
   LARGE_RECORD_BYTES,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
-  PROOF_CHARACTERS
+  PROOF_CHARACTERS,
+  USER_BYTES
 } from '../limits.ts'
+import { isLoginName, type Login } from '../login.ts'
 import type { Message } from '../message.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import { type ObjectRecord, ownQuorum } from '../record/record.ts'
@@ -259,17 +262,19 @@ const CALLER = {
  * flags (address, coordinates, object, depth, capability, proof, more, attempt) · id · address · coordinates · object · depth · capability
  * · proof · attempt
  *
+ * No flag is left for a login, so it follows an empty proof. No earlier version accepts such a proof.
+ *
  * @param hasMore whether the message continues after the caller
  */
 export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void {
-  const { id, address, coordinates, object, depth, capability, proof, attempt } = caller
+  const { id, address, coordinates, object, depth, capability, proof, login, attempt } = caller
   to.byte(
     (address === undefined ? 0 : CALLER.address) |
       (coordinates === undefined ? 0 : CALLER.coordinates) |
       (object === undefined ? 0 : CALLER.object) |
       (depth === undefined ? 0 : CALLER.depth) |
       (capability === undefined ? 0 : CALLER.capability) |
-      (proof === undefined ? 0 : CALLER.proof) |
+      ((login ?? proof) === undefined ? 0 : CALLER.proof) |
       (hasMore ? CALLER.more : 0) |
       (attempt === undefined ? 0 : CALLER.attempt)
   )
@@ -279,7 +284,8 @@ export function writeCaller(to: Writer, caller: Caller, hasMore: boolean): void 
   if (object !== undefined) to.text(object)
   if (depth !== undefined) to.varint(depth)
   if (capability !== undefined) to.text(capability)
-  if (proof !== undefined) to.text(proof)
+  if (login !== undefined) writeLogin(to, login)
+  else if (proof !== undefined) to.text(proof)
   if (attempt !== undefined) writeAttempt(to, attempt)
 }
 
@@ -291,9 +297,28 @@ export function readCaller(from: Reader): { readonly caller: Caller; readonly ha
   if (flags & CALLER.object) caller.object = readKey(from)
   if (flags & CALLER.depth) caller.depth = from.varint('depth')
   if (flags & CALLER.capability) caller.capability = readCapability(from)
-  if (flags & CALLER.proof) caller.proof = from.text('the proof', PROOF_CHARACTERS)
+  const proof = flags & CALLER.proof ? from.text('the proof', PROOF_CHARACTERS) : undefined
+  if (proof === '') caller.login = readLogin(from)
+  else if (proof !== undefined) caller.proof = proof
   if (flags & CALLER.attempt) caller.attempt = readAttempt(from)
   return { caller, hasMore: (flags & CALLER.more) !== 0 }
+}
+
+const LOGIN = { claims: 1 }
+
+/** an empty proof · flags (claims) · user · claims */
+function writeLogin(to: Writer, { user, claims }: Login): void {
+  to.text('')
+  to.byte(claims === undefined ? 0 : LOGIN.claims)
+  to.text(user)
+  if (claims !== undefined) to.bytes(claims)
+}
+
+function readLogin(from: Reader): Login {
+  const flags = from.flags('the login', 1)
+  const user = from.utf8('the user', USER_BYTES)
+  if (!isLoginName(user)) throw new WireError('the name of the user is empty, or looks like a public key')
+  return flags & LOGIN.claims ? { user, claims: from.bytes('the claims', CLAIMS_BYTES) } : { user }
 }
 
 const ATTEMPT = { elapsedMs: 1, ttlMs: 2 }

@@ -75,6 +75,7 @@ export class Proofs {
 
   /** Checks the proof of a request, if it has one. Returns the caller with its user. */
   prove(request: ClientRequest, caller: Caller): Caller | Failure {
+    if (caller.login !== undefined) return { ...caller, user: caller.login.user }
     if (caller.proof === undefined) return caller
     const claims = this.#claimsOf(request, caller.proof)
     if (claims === undefined)

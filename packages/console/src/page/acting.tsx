@@ -1,0 +1,88 @@
+// The user that the console acts as: in trials, in the Play section, and when it gets, puts, deploys or deletes an object at the node.
+import { useState } from 'preact/hooks'
+import { Dialog } from './parts.tsx'
+import { printable } from './text.ts'
+
+interface Acting {
+  readonly user?: string
+  /** JSON. */
+  readonly claims?: string
+}
+
+let current: Acting = {}
+
+export function acting(): Acting {
+  return current
+}
+
+/** Adds the user to the path of a request that runs handlers. */
+export function asUser(path: string): string {
+  if (current.user === undefined) return path
+  return `${path}${path.includes('?') ? '&' : '?'}${new URLSearchParams({ ...current })}`
+}
+
+/** The button in the header, and its dialog. */
+export function ActAs() {
+  const [isOpen, setOpen] = useState(false)
+  const [isWrong, setWrong] = useState(false)
+  const choose = (form: FormData) => {
+    const [user = '', claims = ''] = ['user', 'claims'].map((name) => String(form.get(name)).trim())
+    const isValid = user === '' || claims === '' || isJsonObject(claims)
+    setWrong(!isValid)
+    if (!isValid) return
+    current = user === '' ? {} : { user, ...(claims !== '' && { claims }) }
+    setOpen(false)
+  }
+  return (
+    <>
+      <button type="button" onClick={() => setOpen(true)}>
+        {current.user === undefined ? 'Act as…' : `Acting as ${printable(current.user)}`}
+      </button>
+      {isOpen && (
+        <Dialog title="Act as a user" onClose={() => setOpen(false)}>
+          <form
+            class="stack"
+            onSubmit={(event) => {
+              event.preventDefault()
+              choose(new FormData(event.currentTarget))
+            }}
+          >
+            <label>
+              User
+              <input name="user" defaultValue={current.user} placeholder="nobody" spellcheck={false} />
+            </label>
+            <label>
+              Claims, as JSON
+              <input
+                name="claims"
+                defaultValue={current.claims}
+                placeholder='{"role": "admin"}'
+                spellcheck={false}
+              />
+            </label>
+            {isWrong && (
+              <p class="bad" role="alert">
+                Claims are a JSON object.
+              </p>
+            )}
+            <p class="quiet">
+              Handlers see these as <code>caller.user</code> and <code>caller.claims</code>. For objects at
+              the node, this needs the right “operate”.
+            </p>
+            <button type="submit" class="primary">
+              Apply
+            </button>
+          </form>
+        </Dialog>
+      )}
+    </>
+  )
+}
+
+function isJsonObject(text: string): boolean {
+  try {
+    return text.startsWith('{') && JSON.parse(text) !== null
+  } catch {
+    return false
+  }
+}

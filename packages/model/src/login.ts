@@ -1,0 +1,31 @@
+// A user whom the request's origin vouches for: one who has signed in with the JWT of an identity provider, or whom an operator acts as.
+//
+// The coordinator believes the origin, as it does about the client's address. That gives a node no new power, because any admitted node can
+// replace every object. The JWT itself stays at the origin, so other nodes cannot use it elsewhere.
+import { ModelError } from './errors.ts'
+import { CLAIMS_BYTES, USER_BYTES } from './limits.ts'
+import { type EncodedValue, encodeValue, isPlainObject } from './values/value.ts'
+
+export interface Login {
+  readonly user: string
+  readonly claims?: EncodedValue
+}
+
+/** Whether a login may have this name. It must not look like a public key, because only a signature proves a user with a key pair. */
+export function isLoginName(user: string): boolean {
+  return (
+    user !== '' && user.isWellFormed() && Buffer.byteLength(user) <= USER_BYTES && !/^[\w-]{43}$/.test(user)
+  )
+}
+
+/** @throws ModelError REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE */
+export function loginOf(user: unknown, claims: unknown): Login {
+  if (typeof user !== 'string' || !isLoginName(user)) {
+    const message = `the name of a user has 1 to ${USER_BYTES} bytes, and must not look like a public key, for which only its owner can sign`
+    throw new ModelError('REQUEST_INVALID', message)
+  }
+  if (claims === undefined) return { user }
+  if (!isPlainObject(claims))
+    throw new ModelError('REQUEST_INVALID', 'claims are an object, such as {"role": "admin"}')
+  return { user, claims: encodeValue(claims, 'the set of claims', CLAIMS_BYTES) }
+}
