@@ -43,6 +43,8 @@ export const FORMS = {
   largeObjects: 13,
   /** The message `ordered`, and the key of an ordered object in a `reply`. */
   ordered: 14,
+  /** The login of a caller. */
+  login: 15,
   /** The flag `instance` of a get, and the message `catalog`. */
   classes: 16
 } as const

@@ -14,6 +14,7 @@ import {
   type Asked,
   type ClassParts,
   Client,
+  type GetOptions,
   HalleyError,
   type HalleyNode,
   type Logs,
@@ -39,8 +40,12 @@ export interface TestNode
   /**
    * A client of this node whose requests a user signs, so that handlers see `caller.user`.
    * @param user any name, or a user of `halley-dht/client`
+   * @param claims the handlers' `caller.claims`, as for a user who has signed in with a JWT
    */
-  as(user: string | { readonly id: string }): TestObjects & { readonly ordered: TestObjects }
+  as(
+    user: string | { readonly id: string },
+    claims?: object
+  ): TestObjects & Pick<HalleyNode, 'object'> & { readonly ordered: TestObjects }
   /**
    * Ends the node like `kill -9`. Writes that were not durable are lost, and open requests fail with STOPPING. With `forGood` the disk is
    * lost, too, and the node never comes back.
@@ -137,9 +142,18 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
     ordered: orderedWith('wait').api,
     classes: api,
     object: (name, instance, options) => objectOf(api, name, instance, options),
-    as: (user) => {
+    as: (user, claims) => {
       const name = typeof user === 'string' ? user : user.id
-      return { ...methodsOf(clientOf(unmarked, name)), ordered: methodsOf(clientOf(orderedKey, name)) }
+      const methodsIn = (inSpace: (key: Key) => Key) =>
+        claims === undefined
+          ? methodsOf(clientOf(inSpace, name))
+          : methodsOf(clientOf(inSpace), { actAs: { user: name, claims } })
+      const actAs = { user: name, ...(claims && { claims }) }
+      return {
+        ...methodsIn(unmarked),
+        ordered: methodsIn(orderedKey),
+        object: (of, instance, options) => objectOf(api, of, instance, { ...options, actAs })
+      }
     },
     coordinates: () => simulation.coordinates(id),
     get isReachable() {
@@ -167,14 +181,15 @@ function unmarked(key: Key): Key {
   return key
 }
 
-function methodsOf(client: Client): TestObjects {
+/** @param fixed options for each request */
+function methodsOf(client: Client, fixed: Pick<GetOptions, 'actAs'> = {}): TestObjects {
   return {
-    put: (key, options) => client.put(key, options),
-    set: (key, value, options) => client.set(key, value, options),
-    deploy: (key, options) => client.deploy(key, options),
-    get: (key, options) => client.get(key, options),
-    watch: (key, options) => client.watch(key, options),
-    delete: (key, options) => client.delete(key, options),
+    put: (key, options) => client.put(key, { ...options, ...fixed }),
+    set: (key, value, options) => client.set(key, value, { ...options, ...fixed }),
+    deploy: (key, options) => client.deploy(key, { ...options, ...fixed }),
+    get: (key, options) => client.get(key, { ...options, ...fixed }),
+    watch: (key, options) => client.watch(key, { ...options, ...fixed }),
+    delete: (key, options) => client.delete(key, { ...options, ...fixed }),
     inspect: (key) => client.inspect(key),
     source: (key) => client.source(key)
   }

@@ -1,0 +1,99 @@
+// What classes need of real nodes: announcements, the disk, and exports. The test network has the rest (packages/testing/test).
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type Counter, counterCode, MERGING } from '../../../test/support/class-code.ts'
+import { until } from '../../../test/support/wait.ts'
+import type { ExportedObject, HalleyNode, ObjectStore } from '../src/index.ts'
+import { IMPATIENT, Nodes } from './ordered-nodes.ts'
+
+const counter = (node: HalleyNode, name = 'counter') => node.object<Counter>(name, 'c')
+
+async function exportOf(space: ObjectStore): Promise<ExportedObject[]> {
+  const objects: ExportedObject[] = []
+  for (let page = await space.export(); ; page = await space.export(page.next)) {
+    objects.push(...page.objects)
+    if (page.next === undefined) return objects
+  }
+}
+
+test('a deploy reaches all nodes, also one that was down, and an export restores it elsewhere', async () => {
+  await using nodes = new Nodes()
+  await nodes.start('abcd')
+  const deploy = async (at: string, edition: number) => {
+    await nodes.at(at).classes.deploy('counter', { code: await counterCode(edition) })
+    await nodes.at(at).classes.deploy('merging', { code: await counterCode(edition, MERGING) })
+  }
+  await deploy('a', 1)
+  await nodes.whole()
+  for (const name of ['counter', 'merging']) for (const node of nodes.all) await counter(node, name).add()
+  await nodes.stop('d')
+  await deploy('b', 2)
+  await nodes.start('d')
+  await until(
+    async () => (await nodes.at('a').classes.list()).every(({ state }) => state === 'current'),
+    'the sweeps to end'
+  )
+  for (const name of ['counter', 'merging']) {
+    const { instances, outdated } = await nodes.at('c').classes.status(name)
+    assert.deepEqual([instances, outdated], [1, 0])
+    await until(
+      async () => (await nodes.at('d').object<Counter>(name, 'absent').edition()) === 2,
+      'd to know the version'
+    )
+  }
+  assert.deepEqual(
+    (await nodes.at('a').ordered.keys()).keys.map(({ key }) => key),
+    ['counter/c']
+  )
+
+  await using others = new Nodes({ n: 1, r: 1, w: 1 })
+  await others.start('x')
+  const [from, to] = [nodes.at('a'), others.at('x')]
+  for (const { key, versions } of await exportOf(from.ordered)) await to.ordered.import(key, versions)
+  for (const { key, versions } of await exportOf(from)) await to.import(key, versions)
+  for (const name of ['counter', 'merging'])
+    assert.deepEqual([await counter(to, name).add(), await counter(to, name).edition()], [5, 2])
+})
+
+test('a node that never ran a class runs it after a restart, without any majority', async () => {
+  await using nodes = new Nodes({ r: 1, w: 1 })
+  await nodes.start('abc')
+  await nodes.at('a').classes.deploy('counter', { code: await counterCode(1, MERGING) })
+  // The catalog is stored after the sources.
+  await until(
+    () => Buffer.concat([...nodes.at('c').copy()]).includes('class catalog'),
+    'c to store the class'
+  )
+  await nodes.stop()
+  await nodes.start('c', IMPATIENT)
+  await counter(nodes.at('c')).add()
+  assert.equal(await counter(nodes.at('c')).read(), 1)
+})
+
+test('a catalog that is not one ends no node, and a deploy replaces it', async () => {
+  await using nodes = new Nodes({ n: 1, r: 1, w: 1 })
+  await nodes.start('a')
+  const { classes, ordered } = nodes.at('a')
+  const version = { version: 1, hash: 'f'.repeat(64), deployedAt: 0 }
+  const record = {
+    ordered: true,
+    versions: [version],
+    percent: 100,
+    stable: 1,
+    methods: [],
+    state: 'upgrading',
+    failures: []
+  }
+  const odd = [null, 1, 'text', [], [null], [{}], { length: 1 }, 2n ** 70n, new Uint8Array(1)]
+  const records = [
+    ...odd,
+    ...Object.keys(record).flatMap((name) => odd.map((value) => ({ ...record, [name]: value })))
+  ]
+  for (const value of [...odd, Object.fromEntries(records.map((one, at) => [`c${at}`, one])), { record }]) {
+    await ordered.import('halley:classes', [{ value }])
+    await classes.list()
+  }
+  await assert.rejects(classes.call('record', 'c', 'add'), { code: 'CLASS_UNAVAILABLE' })
+  await classes.deploy('counter', { code: await counterCode(1) })
+  assert.equal(await counter(nodes.at('a')).add(), 1)
+})

@@ -1,0 +1,311 @@
+// Classes in simulated networks of five nodes, of which three hold each instance.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { stubOf } from '@halley/model'
+import { type Counter, classCode, counterCode, MERGING } from '../../../test/support/class-code.ts'
+import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
+
+const KINDS = [
+  { kind: 'ordered', members: '', placement: 'xor' },
+  { kind: 'always-writable', members: MERGING, placement: 'xor' },
+  { kind: 'always-writable', members: MERGING, placement: 'ring' }
+] as const
+
+const counter = (node: Pick<TestNode, 'object'> | undefined, id = 'c') => node!.object<Counter>('counter', id)
+const ids = (count: number) => Array.from({ length: count }, (_, at) => `c${at}`)
+
+function untilSwept(network: TestNetwork, node = network.nodes[0]!): Promise<void> {
+  return network.until(async () => (await node.classes.list()).every(({ state }) => state === 'current'))
+}
+
+async function countsOf(node: TestNode): Promise<Record<number, number>> {
+  const { versions } = await node.classes.status('counter')
+  return Object.fromEntries(versions.map(({ version, instances }) => [version, instances]))
+}
+
+for (const { kind, members, placement } of KINDS) {
+  const start = async (more = '') => {
+    const network = await createTestNetwork({ placement, story: false })
+    const [a, b, c] = network.nodes as [TestNode, TestNode, TestNode]
+    const deployed = await a.classes.deploy('counter', { code: await counterCode(1, `${members}\n${more}`) })
+    assert.equal(deployed.ordered, kind === 'ordered')
+    const deploy = async (edition: number, others = '', percent = 100) =>
+      b.classes.deploy('counter', { code: await counterCode(edition, `${members}\n${others}`), percent })
+    const space = kind === 'ordered' ? c.ordered : c
+    return { network, a, b, c, deploy, space, [Symbol.asyncDispose]: network.close }
+  }
+  const it = (title: string, run: () => Promise<void>) => test(`${title} (${kind}, ${placement})`, run)
+
+  it('an instance exists from its first change, and neither a read nor an error creates it', async () => {
+    await using world = await start(
+      `fail() { this.count++; throw Object.assign(new Error('sold out'), { code: 'BUSY' }) }`
+    )
+    const { network, a } = world
+    for (const node of network.nodes) {
+      assert.equal(await counter(node).read(), 0)
+      await assert.rejects(
+        node.classes.call('counter', 'c', 'fail'),
+        (error: Error & { code: string; details: object }) => {
+          assert.deepEqual(
+            [error.code, error.message, { ...error.details }.method],
+            ['BUSY', 'sold out', 'fail']
+          )
+          return true
+        }
+      )
+    }
+    assert.equal((await a.classes.status('counter')).instances, 0)
+    const counts = await Promise.all(network.nodes.map((node) => counter(node).add()))
+    assert.deepEqual(counts.sort(), [1, 2, 3, 4, 5])
+    assert.deepEqual((await a.classes.instances('counter')).instances, [{ id: 'c', version: 1 }])
+  })
+
+  it('a retry gets the first answer although the class has a new version', async () => {
+    await using world = await start()
+    const add = (elapsedMs: number) =>
+      world.a.classes.call('counter', 'c', 'add', [], { idempotencyKey: 'one', elapsedMs })
+    await counter(world.a).add()
+    await world.network.advance('1m')
+    assert.equal((await add(0)).value, 2)
+    await world.deploy(2)
+    assert.equal((await add(1)).value, 2)
+    assert.equal(await counter(world.c).read(), 2)
+  })
+
+  it('a new version reaches a called instance at once, and idle ones by the sweep', async () => {
+    await using world = await start()
+    const { network, a, c } = world
+    await Promise.all(ids(40).map((id) => counter(a, id).add(5)))
+    await world.deploy(
+      2,
+      'upgrades = 0\n onUpgrade() { this.count *= 10; this.upgrades++ }\n seen() { return this.upgrades }'
+    )
+    assert.equal(await counter(c, 'c39').add(), 51)
+    await untilSwept(network)
+    assert.deepEqual(await countsOf(a), { 1: 0, 2: 40 })
+    for (const id of ids(40)) assert.equal((await a.classes.call('counter', id, 'seen')).value, 1)
+  })
+
+  it('an instance whose upgrade fails is named and keeps working, until a later version takes it', async () => {
+    await using world = await start()
+    const { network, a } = world
+    await Promise.all([counter(a, 'good').add(), counter(a, 'bad').add(13)])
+    await world.deploy(2, `onUpgrade() { if (this.count > 10) throw new Error('unlucky') }`)
+    await untilSwept(network)
+    const { failures, outdated } = await a.classes.status('counter')
+    assert.deepEqual([outdated, failures.map(({ id }) => id)], [1, ['bad']])
+    assert.match(failures[0]!.message, /unlucky/)
+    assert.deepEqual((await a.classes.instances('counter', { outdated: true })).instances, [
+      { id: 'bad', version: 1 }
+    ])
+    for (const node of network.nodes) assert.equal(await counter(node, 'bad').edition(), 1)
+    assert.equal(await counter(a, 'bad').add(), 14)
+    await world.deploy(3)
+    await untilSwept(network)
+    assert.deepEqual(await countsOf(a), { 1: 0, 2: 0, 3: 2 })
+  })
+
+  it('a rollout goes to a share, grows, and is taken back', async () => {
+    await using world = await start()
+    const { network, a } = world
+    const editions = () => Promise.all(ids(60).map((id) => counter(a, id).edition()))
+    await Promise.all(ids(60).map((id) => counter(a, id).add()))
+    await world.deploy(2, '', 20)
+    await untilSwept(network)
+    const few = await editions()
+    assert.equal((await countsOf(a))[2], few.filter((edition) => edition === 2).length)
+    assert.equal((await world.deploy(2, '', 60)).versions.length, 2)
+    const more = await editions()
+    assert.ok(few.includes(2) && more.includes(1) && more.every((edition, at) => edition >= few[at]!))
+    assert.notDeepEqual(few, more)
+    await a.classes.rollback('counter')
+    await untilSwept(network)
+    assert.deepEqual(await countsOf(a), { 1: 0, 2: 0, 3: 60 })
+    assert.deepEqual(new Set(await editions()), new Set([1]))
+  })
+
+  it('another node finishes the sweep of one that dies', async () => {
+    await using world = await start()
+    const { network, a, b } = world
+    await Promise.all(ids(100).map((id) => counter(a, id).add()))
+    await world.deploy(2)
+    await network.advance(20)
+    b.crash({ forGood: true })
+    await network.advance('5s')
+    assert.ok((await a.classes.status('counter')).outdated > 0)
+    await untilSwept(network)
+    assert.deepEqual(await countsOf(a), { 1: 0, 2: 100 })
+  })
+
+  it('a removed class loses its instances despite onDelete, and its name begins again', async () => {
+    await using world = await start('onDelete() { return false }')
+    const { network, a, c, space } = world
+    await counter(a).add(7)
+    await space.put('counter/foreign', { value: 'mine' })
+    await a.classes.remove('counter')
+    await assert.rejects(counter(c).add(), { code: 'CLASS_UNKNOWN' })
+    await network.until(async () => (await a.classes.list()).length === 0)
+    assert.deepEqual(
+      [(await space.get('counter/c')).found, (await space.get('counter/foreign')).value],
+      [false, 'mine']
+    )
+    await world.deploy(2)
+    assert.equal(await counter(c).add(), 1)
+    await assert.rejects(counter(c, 'foreign').add(), { code: 'NOT_AN_INSTANCE' })
+  })
+
+  it('a watcher gets each different result, also of new code, and cannot watch a method that writes', async () => {
+    await using world = await start()
+    const { network, a } = world
+    for (const node of network.nodes)
+      await assert.rejects(counter(node).add.watch().next(), { code: 'METHOD_WRITES' })
+    await using counts = counter(world.c).read.watch()
+    await using editions = counter(world.b).edition.watch()
+    assert.deepEqual([(await counts.next()).value?.value, (await editions.next()).value?.value], [0, 1])
+    assert.equal((await a.classes.status('counter')).instances, 0)
+    await counter(a).add(3)
+    assert.equal((await counts.next()).value?.value, 3)
+    await world.deploy(2)
+    assert.equal((await editions.next()).value?.value, 2)
+    await world.space.delete('counter/c')
+    assert.equal((await counts.next()).value?.value, 0)
+  })
+
+  it('the requests for objects do not get around the methods', async () => {
+    await using world = await start()
+    const { a, space } = world
+    await counter(a).add()
+    await assert.rejects(space.get('counter/c', { payload: ['add'] }), { code: 'REFUSED' })
+    await assert.rejects(space.get('counter/c'), { code: 'HANDLER_THREW' })
+    await assert.rejects(space.put('counter/c', { value: { count: 9 } }), { code: 'REFUSED' })
+    const code = stubOf((await a.classes.list())[0]!.versions[0]!)
+    await space.put('counter/forged', { value: 0 })
+    await assert.rejects(space.put('counter/forged', { code, value: { count: 9 } }), { code: 'CODE_INVALID' })
+    for (const ask of [a.ordered.get('halley:classes'), a.ordered.put('halley:classes', { value: 0 })])
+      await assert.rejects(ask, { code: 'KEY_INVALID' })
+    assert.equal(await counter(a).read(), 1)
+  })
+
+  it('timers run, survive an upgrade, and exist only if a method has set them', async () => {
+    const timed = `later() { comet.setTimer('t', { after: '1h' }) }\n onTimer() { this.count += 100 }`
+    await using world = await start(timed)
+    const { network, a } = world
+    await Promise.all([a.classes.call('counter', 'c', 'later'), counter(a, 'quiet').add()])
+    await world.deploy(2, timed)
+    await network.advance('2h')
+    assert.deepEqual([await counter(a).read(), await counter(a, 'quiet').read()], [100, 1])
+  })
+}
+
+test('always-writable instances work on each side of a split, and merge across versions', async () => {
+  await using network = await createTestNetwork({ story: false })
+  const [small, , large] = network.nodes as [TestNode, TestNode, TestNode]
+  await large.classes.deploy('counter', { code: await counterCode(1, MERGING) })
+  await network.advance('1s')
+  await counter(large).add()
+  network.partition(network.nodes.slice(0, 2))
+  await network.advance('1m')
+  await counter(small).add(50)
+  assert.equal(await counter(small, 'new').add(), 1)
+  await counter(large).add(5)
+  network.heal()
+  await network.advance('30s')
+  await large.classes.deploy('counter', { code: await counterCode(2, MERGING) })
+  await untilSwept(network)
+  assert.ok((await counter(large).read()) >= 50)
+  assert.deepEqual(await countsOf(small), { 1: 0, 2: 2 })
+})
+
+test('a visitor creates instances at a limited rate, and keeps using those that exist', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const { classes } = network.nodes[0]!
+  await classes.deploy('counter', { code: await counterCode(1) })
+  const call = (id: string, method = 'add', address = '10.1.1.1') =>
+    classes.call('counter', id, method, [], { isVisitor: true, address })
+  const all = await Promise.allSettled(ids(120).map((id) => call(id)))
+  const refused = all.flatMap((one) => (one.status === 'rejected' ? one.reason.code : []))
+  assert.deepEqual(refused, Array(20).fill('TOO_MANY_INSTANCES'))
+  assert.equal((await classes.status('counter')).instances, 100)
+  assert.equal((await call(ids(120)[all.findIndex(({ status }) => status === 'fulfilled')]!)).value, 2)
+  assert.equal((await call('absent', 'read')).value, 0)
+  assert.equal((await call('other', 'add', '10.1.1.2')).value, 1)
+})
+
+test('methods know their user, and onPut may refuse a creation', async () => {
+  await using network = await createTestNetwork({ story: false })
+  const code = await classCode(`export default class Room {
+    owner = comet.caller.user
+    seeds = [Math.random()]
+    onPut(caller) { if (!caller.user) return null }
+    join() { this.seeds.push(Math.random()); return [this.owner, comet.caller.user, comet.caller.claims?.role, new Set(this.seeds).size] }
+  }`)
+  const [a, b] = network.nodes as [TestNode, TestNode]
+  await a.classes.deploy('room', { code })
+  await assert.rejects(a.object('room', 'r').join!(), { code: 'REFUSED' })
+  assert.deepEqual(await a.as('ann').object('room', 'r').join!(), ['ann', 'ann', null, 2])
+  assert.deepEqual(await b.as('ben', { role: 'guest' }).object('room', 'r').join!(), [
+    'ann',
+    'ben',
+    'guest',
+    3
+  ])
+})
+
+test('bad input is refused with its cause, and deploys nothing', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const { classes, ordered } = network.nodes[0]!
+  assert.deepEqual([await classes.list(), await ordered.groups()], [[], []])
+  const code = await counterCode(1)
+  await classes.deploy('counter', { code })
+  const refusals: [() => Promise<unknown>, string, RegExp][] = [
+    [() => classes.call('Counter', 'c', 'add'), 'CLASS_UNKNOWN', /but there is counter/],
+    [() => classes.call('constructor', 'c', 'add'), 'CLASS_UNKNOWN', /no class/],
+    [() => classes.call('a/b', 'c', 'add'), 'REQUEST_INVALID', /name of a class/],
+    [() => classes.call('counter', '', 'add'), 'KEY_INVALID', /at least one/],
+    [() => classes.call('counter', 'c', 'constructor'), 'METHOD_UNKNOWN', /it has add/],
+    [() => classes.call('counter', 'c', 'add', ['1']), 'ARGUMENTS_INVALID', /by/],
+    [
+      () => classes.deploy('counter', { code: 'export default { onGet() { return 1 } }' }),
+      'CODE_INVALID',
+      /not the code of a class/
+    ],
+    [() => classes.deploy('counter', { code: 'export default {' }), 'CODE_INVALID', /./],
+    [
+      () => classes.deploy('counter', { code: `${code}//${'x'.repeat(2 ** 20)}` }),
+      'CODE_TOO_LARGE',
+      /at most/
+    ],
+    [() => classes.deploy('counter', { code, percent: 0 }), 'REQUEST_INVALID', /1 to 100/],
+    [
+      async () => classes.deploy('counter', { code: await counterCode(2, MERGING) }),
+      'CODE_INVALID',
+      /static ordered = true/
+    ],
+    [() => classes.rollback('counter'), 'CLASS_UNKNOWN', /no earlier code/],
+    [() => classes.remove('other'), 'CLASS_UNKNOWN', /no class/]
+  ]
+  for (const [ask, expected, message] of refusals) await assert.rejects(ask, { code: expected, message })
+  assert.deepEqual(await countsOf(network.nodes[1]!), { 1: 0 })
+  assert.equal(
+    (
+      await ordered.export().then(async function all(page, keys: string[] = []): Promise<string[]> {
+        const found = [...keys, ...page.objects.map(({ key }) => key)]
+        return page.next === undefined ? found : all(await ordered.export(page.next), found)
+      })
+    ).length,
+    2
+  )
+})
+
+test('versions that no instance has are dropped beyond the last ten', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const node = network.nodes[0]!
+  const code = await counterCode(1, 'onUpgrade() { if (this.count === 13) return null }')
+  for (let edition = 1; edition <= 14; edition++) {
+    await node.classes.deploy('counter', { code: `${code}\n// ${edition}` })
+    if (edition === 2) await counter(node).add(13)
+    await untilSwept(network)
+  }
+  assert.deepEqual(Object.keys(await countsOf(node)).map(Number), [2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14])
+  assert.equal(await counter(network.nodes[1]).add(), 14)
+})
