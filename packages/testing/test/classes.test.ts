@@ -1,7 +1,7 @@
 // Classes in simulated networks of five nodes, of which three hold each instance.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { stubOf } from '@halley/model'
+import { sha256, stubOf } from '@halley/model'
 import { type Counter, classCode, counterCode, MERGING } from '../../../test/support/class-code.ts'
 import { createTestNetwork, type TestNetwork, type TestNode } from '../src/index.ts'
 
@@ -45,11 +45,8 @@ for (const { kind, members, placement } of KINDS) {
       assert.equal(await counter(node).read(), 0)
       await assert.rejects(
         node.classes.call('counter', 'c', 'fail'),
-        (error: Error & { code: string; details: object }) => {
-          assert.deepEqual(
-            [error.code, error.message, { ...error.details }.method],
-            ['BUSY', 'sold out', 'fail']
-          )
+        (error: Error & { code: string; details: { method: string } }) => {
+          assert.deepEqual([error.code, error.message, error.details.method], ['BUSY', 'sold out', 'fail'])
           return true
         }
       )
@@ -126,15 +123,17 @@ for (const { kind, members, placement } of KINDS) {
 
   it('another node finishes the sweep of one that dies', async () => {
     await using world = await start()
-    const { network, a, b } = world
-    await Promise.all(ids(100).map((id) => counter(a, id).add()))
+    const { network } = world
+    await Promise.all(ids(100).map((id) => counter(world.a, id).add()))
     await world.deploy(2)
     await network.advance(20)
-    b.crash({ forGood: true })
+    const holder = network.ordered.replicas('halley:sweep/counter')[0]?.versions[0]?.state
+    const other = network.nodes.find(({ id }) => id !== holder)!
+    network.nodes.find(({ id }) => id === holder)!.crash({ forGood: true })
     await network.advance('5s')
-    assert.ok((await a.classes.status('counter')).outdated > 0)
-    await untilSwept(network)
-    assert.deepEqual(await countsOf(a), { 1: 0, 2: 100 })
+    assert.ok((await other.classes.status('counter')).outdated > 0)
+    await untilSwept(network, other)
+    assert.deepEqual(await countsOf(other), { 1: 0, 2: 100 })
   })
 
   it('a removed class loses its instances despite onDelete, and its name begins again', async () => {
@@ -187,12 +186,12 @@ for (const { kind, members, placement } of KINDS) {
   })
 
   it('timers run, survive an upgrade, and exist only if a method has set them', async () => {
-    const timed = `later() { comet.setTimer('t', { after: '1h' }) }\n onTimer() { this.count += 100 }`
+    const timed = `later() { comet.setTimer('t', { after: '1m' }) }\n onTimer() { this.count += 100 }`
     await using world = await start(timed)
     const { network, a } = world
     await Promise.all([a.classes.call('counter', 'c', 'later'), counter(a, 'quiet').add()])
     await world.deploy(2, timed)
-    await network.advance('2h')
+    await network.advance('12m')
     assert.deepEqual([await counter(a).read(), await counter(a, 'quiet').read()], [100, 1])
   })
 }
@@ -237,7 +236,7 @@ test('methods know their user, and onPut may refuse a creation', async () => {
     owner = comet.caller.user
     seeds = [Math.random()]
     onPut(caller) { if (!caller.user) return null }
-    join() { this.seeds.push(Math.random()); return [this.owner, comet.caller.user, comet.caller.claims?.role, new Set(this.seeds).size] }
+    join() { this.seeds.push(Math.random()); return [this.owner, comet.caller.user, comet.caller.claims?.role ?? null, new Set(this.seeds).size] }
   }`)
   const [a, b] = network.nodes as [TestNode, TestNode]
   await a.classes.deploy('room', { code })
@@ -257,6 +256,7 @@ test('bad input is refused with its cause, and deploys nothing', async () => {
   assert.deepEqual([await classes.list(), await ordered.groups()], [[], []])
   const code = await counterCode(1)
   await classes.deploy('counter', { code })
+  const merging = await counterCode(2, MERGING)
   const refusals: [() => Promise<unknown>, string, RegExp][] = [
     [() => classes.call('Counter', 'c', 'add'), 'CLASS_UNKNOWN', /but there is counter/],
     [() => classes.call('constructor', 'c', 'add'), 'CLASS_UNKNOWN', /no class/],
@@ -276,25 +276,13 @@ test('bad input is refused with its cause, and deploys nothing', async () => {
       /at most/
     ],
     [() => classes.deploy('counter', { code, percent: 0 }), 'REQUEST_INVALID', /1 to 100/],
-    [
-      async () => classes.deploy('counter', { code: await counterCode(2, MERGING) }),
-      'CODE_INVALID',
-      /static ordered = true/
-    ],
+    [() => classes.deploy('counter', { code: merging }), 'CODE_INVALID', /static ordered = true/],
     [() => classes.rollback('counter'), 'CLASS_UNKNOWN', /no earlier code/],
     [() => classes.remove('other'), 'CLASS_UNKNOWN', /no class/]
   ]
   for (const [ask, expected, message] of refusals) await assert.rejects(ask, { code: expected, message })
   assert.deepEqual(await countsOf(network.nodes[1]!), { 1: 0 })
-  assert.equal(
-    (
-      await ordered.export().then(async function all(page, keys: string[] = []): Promise<string[]> {
-        const found = [...keys, ...page.objects.map(({ key }) => key)]
-        return page.next === undefined ? found : all(await ordered.export(page.next), found)
-      })
-    ).length,
-    2
-  )
+  assert.deepEqual(network.ordered.replicas(`halley:source/${sha256(merging)}`), [])
 })
 
 test('versions that no instance has are dropped beyond the last ten', async () => {
