@@ -185,7 +185,12 @@ const RUNS_HANDLERS = /^\/v1\/(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?(?:\
 
 /** A file is read for each request, so that a watch resumes with a renewed token. */
 async function tokenIn(argument: string): Promise<string> {
-  return argument.startsWith('@') ? readToken(argument.slice(1)) : argument
+  const token = argument.startsWith('@') ? await readToken(argument.slice(1)) : argument
+  if (/^[ -~]*$/.test(token)) return token
+  throw new CliError(
+    'REQUEST_INVALID',
+    'a token or JWT is one line of ASCII; this one may have been cut off or wrapped when it was copied'
+  )
 }
 
 function withActing(path: string, { user, claims }: Target): string {

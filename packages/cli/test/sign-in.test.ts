@@ -194,6 +194,7 @@ for (const isOrdered of [false, true]) {
       assert.match((await halley('page', command, key, '--user', 'cy')).err, /RIGHT_MISSING/)
       assert.match((await halley('page', command, key, '--jwt', 'nonsense')).err, /JWT_INVALID/)
     }
+    assert.match((await halley('page', 'get', key, '--jwt', 'eyJ…')).err, /one line of ASCII/)
     assert.match((await halley('admin', 'get', key, '--claims', '{}')).err, /needs --user/)
   })
 }

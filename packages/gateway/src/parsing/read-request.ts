@@ -226,7 +226,7 @@ function callerOptions({ address, headers }: Call, { user, claims }: Record<stri
     options.actAs =
       claims === undefined
         ? { user }
-        : { user, claims: parseStrictJson(claims, 'the parameter "claims"') as object }
+        : { user, claims: fromJson(parseStrictJson(claims, 'the parameter "claims"')) as object }
   else if (claims !== undefined) throw invalid('the parameter "claims" needs a "user"')
   return options
 }

@@ -22,6 +22,14 @@ const CACHED_JWTS = 2_048
 /** How often a watch checks its JWT, because the key may have been withdrawn, or the clock set. */
 const RECHECK_MS = 60_000
 
+const UNENCRYPTED = {
+  level: 'warn',
+  event: 'jwt-keys-unencrypted',
+  message:
+    "the identity provider's keys are fetched without TLS, so whoever controls the network can sign in as any user",
+  remedy: 'Give --jwt-keys an https URL, or a file'
+} as const
+
 interface Verified {
   readonly login: Login
   readonly expiresAt: Millis
@@ -44,6 +52,7 @@ export class Provider implements SignIn {
       const message = 'an identity provider needs all of --jwt-keys, --jwt-issuer and --jwt-audience'
       throw new HalleyError('PROVIDER_INVALID', message)
     }
+    if (/^http:\/\/(?!(?:localhost|127\.0\.0\.1|\[::1\])[:/])/i.test(jwtKeys)) log(UNENCRYPTED)
     const keySet = new KeySet(jwtKeys, log)
     const read = keySet.refresh()
     if (!keySet.isRemote) await read
