@@ -3,6 +3,9 @@
 import { FIRST_RELEASE, FORMS, type Prng } from '@halley/model'
 import type { Plan } from '../plan.ts'
 
+/** The forms that a peer may lack. Simulated clients use no later one, and a longer list would change the world of each seed. */
+const DRAWN_FORMS = Object.values(FORMS).filter((form) => form <= FORMS.ordered)
+
 /** The share of suitable plans with such nodes. */
 const MIXED = 0.3
 
@@ -18,6 +21,6 @@ export function withOlderPeers(prng: Prng, plan: Plan): Plan {
   if (needsNewForms || watchers.length > 0 || !prng.chance(MIXED)) return plan
   const older = nodes
     .filter(() => prng.chance(0.5))
-    .map((node) => [node, prng.chance(OLDEST) ? FIRST_RELEASE.forms : prng.pick(Object.values(FORMS)) - 1])
+    .map((node) => [node, prng.chance(OLDEST) ? FIRST_RELEASE.forms : prng.pick(DRAWN_FORMS) - 1])
   return { ...plan, world: { ...world, presence: { ...world.presence, forms: Object.fromEntries(older) } } }
 }
