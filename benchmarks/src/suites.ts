@@ -80,6 +80,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Ordered objects',
     load: () => import('./suites/ordered.ts')
   },
+  classes: {
+    what: 'classes beside their targets: the cost of a call and of an instance, and a rollout under load and through a partition',
+    takes: '6 min',
+    input: 'a number of instances, by default 100000',
+    heading: 'Classes',
+    load: () => import('./suites/classes.ts')
+  },
   soak: {
     what: 'whether memory or open files grow under a steady load, and whether old nodes are slower than new ones',
     takes: '33 min',

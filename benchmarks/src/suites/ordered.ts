@@ -8,8 +8,8 @@ import { type HttpClient, httpClient } from '../systems/program.ts'
 
 const NAMES = ['a', 'b', 'c']
 const CLIENTS = 64
-/** In each direction. */
-const DELAY_MS = 20
+/** Round trips between nodes. With the longer one, 64 clients that wait for their answers cannot make more than 1,067 changes a second. */
+const RTT_MS = { near: 20, far: 40 }
 const READS = 50
 
 /** By default, the budgets of one object allow some hundred changes a second. */
@@ -18,12 +18,18 @@ const BUDGETS = ['--object-cpu', '60000', '--owner-cpu', '60000', '--handler-per
 const PATH = '/v1/ordered/tickets'
 const TICKETS = 'export default { n: 0, onGet() { return this.n }, onUpdate() { comet.answer(++this.n) } }'
 
+interface Served {
+  readonly perSecond: number
+  readonly cpuMs: number
+  /** The median through a node that is not the leader. */
+  readonly readMs: number
+}
+
 export interface OrderedResult {
   /** The longest time from the fault until a write was answered, among all groups and rounds. */
   readonly resumesMs: { readonly killed: number; readonly paused: number }
-  readonly changes: { readonly perSecond: number; readonly cpuMs: number }
-  /** The median through a node that is not the leader. */
-  readonly readMs: number
+  readonly near: Served
+  readonly far: Served
   /** What one node uses beyond a node without groups. */
   readonly idle: { readonly core: number; readonly residentMb: number }
 }
@@ -42,17 +48,19 @@ export async function bench(_input?: string, isShort = false): Promise<OrderedRe
     await clusters.pop()?.close()
 
     await put(cluster, 'a', PATH, { code: TICKETS })
-    await cluster.proxies.weather(NAMES, NAMES, { delayMs: DELAY_MS })
-    const readMs = await timeReads(cluster)
     await change(cluster, 10 * shorter)
-    const changes = await change(cluster, 20 * shorter)
+    const serve = async (rttMs: number): Promise<Served> => {
+      await cluster.proxies.weather(NAMES, NAMES, { delayMs: rttMs / 2 })
+      return { ...(await change(cluster, 20 * shorter)), readMs: await timeReads(cluster) }
+    }
+    const [near, far] = [await serve(RTT_MS.near), await serve(RTT_MS.far)]
     await cluster.proxies.weather(NAMES, NAMES, {})
 
     const resumesMs = { killed: 0, paused: 0 }
     for (const name of NAMES.slice(0, isShort ? 1 : undefined))
       for (const how of ['killed', 'paused'] as const)
         resumesMs[how] = Math.max(resumesMs[how], await timeFailover(cluster, name, how))
-    return { resumesMs, changes, readMs, idle }
+    return { resumesMs, near, far, idle }
   } finally {
     for (const cluster of clusters) await cluster.close()
   }
@@ -93,7 +101,7 @@ async function timeReads(cluster: Cluster): Promise<number> {
 }
 
 /** The clients are spread over all nodes, and each has one request in flight. */
-function change(cluster: Cluster, forSeconds: number): Promise<OrderedResult['changes']> {
+function change(cluster: Cluster, forSeconds: number): Promise<Omit<Served, 'readMs'>> {
   const names = Array.from({ length: CLIENTS }, (_, at) => NAMES[at % NAMES.length] as string)
   return withClients(cluster, names, async (clients) => {
     const end = performance.now() + 1_000 * forSeconds
@@ -156,17 +164,20 @@ function pidsOf(cluster: Cluster): number[] {
   return NAMES.map((name) => cluster.pid(name) as number)
 }
 
-export function show({ resumesMs, changes, readMs, idle }: OrderedResult): string {
+export function show({ resumesMs, near, far, idle }: OrderedResult): string {
   return [
-    `Three nodes, asked over HTTP. For changes and reads, messages between nodes take ${DELAY_MS} ms each way, and ${CLIENTS} clients use all nodes. Budgets are raised: \`${BUDGETS.join(' ')}\`. Idle nodes are compared with those of a cluster without groups.`,
+    `Three nodes, asked over HTTP. For changes, ${CLIENTS} clients use all nodes. Proxies set the round trip between nodes. Budgets are raised: \`${BUDGETS.join(' ')}\`. Idle nodes are compared with those of a cluster without groups.`,
     table(
       ['', 'measured', 'target'],
       [
         ['service resumes after a leader is killed, at worst', `${count(resumesMs.killed)} ms`, '3,000 ms'],
         ['after it is paused', `${count(resumesMs.paused)} ms`, '3,000 ms'],
-        ['changes a second of one object with a handler', changes.perSecond, 1_000],
-        ['CPU of all nodes for one change', `${count(changes.cpuMs)} ms`, ''],
-        ['round trips of a read through a follower, median', figure(readMs / (2 * DELAY_MS)), 2],
+        [`changes a second of one object with a handler, round trip ${RTT_MS.near} ms`, near.perSecond, 1_000],
+        [`… ${RTT_MS.far} ms`, far.perSecond, ''],
+        ['CPU of all nodes for one change', `${count(near.cpuMs)} ms`, ''],
+        [`median read through a follower, round trip ${RTT_MS.near} ms`, `${count(near.readMs)} ms`, ''],
+        [`… ${RTT_MS.far} ms`, `${count(far.readMs)} ms`, ''],
+        ['round trips of a read, from the difference', figure((far.readMs - near.readMs) / (RTT_MS.far - RTT_MS.near)), 2],
         ['idle groups: CPU of a node', `${percent(idle.core)} of a core`, '0.2 %'],
         ['idle groups: memory of a node', `${count(idle.residentMb)} MB`, '10 MB']
       ]

@@ -23,7 +23,7 @@ export interface HalleyNode {
   readonly classes: Classes
   /**
    * An instance of a class, whose methods are called as in `await node.object<Seats>('seats', 'concert').book(12)`. This sends nothing yet.
-   * @param options for each call
+   * @param options for each call. An `idempotencyKey` names one call, so use such an object only once
    */
   object<T = AnyClass>(name: string, id: string, options?: CallOptions): Remote<T>
   /**

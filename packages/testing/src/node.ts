@@ -76,7 +76,8 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   const answered = (wait: Wait, isOver: () => boolean, waitMs = 0): Promise<void> =>
     time[wait](isOver, Math.max(simulation.now, awakeAt) + waitMs + ANSWER_MS)
 
-  const prove = (request: ClientRequest, caller: Caller, user: string | undefined): Caller => {
+  const prove = (request: ClientRequest, caller: Caller, signer: string | undefined): Caller => {
+    const user = caller.proof?.startsWith(UNSIGNED) ? caller.proof.slice(UNSIGNED.length) : signer
     if (user === undefined) return caller
     const ttlMs =
       request.op === 'put' && request.expiresAt !== undefined ? request.expiresAt - now() : undefined
@@ -148,11 +149,11 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
         claims === undefined
           ? methodsOf(clientOf(inSpace, name))
           : methodsOf(clientOf(inSpace), { actAs: { user: name, claims } })
-      const actAs = { user: name, ...(claims && { claims }) }
+      const acting = claims === undefined ? { proof: UNSIGNED + name } : { actAs: { user: name, claims } }
       return {
         ...methodsIn(unmarked),
         ordered: methodsIn(orderedKey),
-        object: (of, instance, options) => objectOf(api, of, instance, { ...options, actAs })
+        object: (of, instance, options) => objectOf(api, of, instance, { ...options, ...acting })
       }
     },
     coordinates: () => simulation.coordinates(id),
@@ -168,6 +169,9 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   }
   return { node, classes }
 }
+
+/** Stands in for the proof of a call, which can be signed only when the classes have made its request. */
+const UNSIGNED = 'to be signed by '
 
 type Wait = 'wait' | 'waitInBackground'
 
