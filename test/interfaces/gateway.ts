@@ -73,7 +73,7 @@ export async function surveyGateway(): Promise<GatewaySurvey> {
         lines.push(`${name}: route`)
         continue
       }
-      const at = path.replace(':key', 'key')
+      const at = path.replaceAll(':', '')
       const sent = method === 'PUT' || method === 'POST'
       read.clear()
       const { headers, text } = await ask(

@@ -2,11 +2,15 @@
 //
 //   const client = createClient({ nodes: ['https://node1.example', 'https://node2.example'], token })
 //   await client.update('visits', (count = 0) => count + 1)
+//   await client.object<Seats>('seats', 'concert-7').book(12)
+import type { AnyClass, Remote } from '@halley/aso/remote'
 import { Connection, type Transport } from './connection.ts'
 import { HalleyError } from './errors.ts'
 import { Hedging } from './hedging.ts'
+import { Instances } from './instances.ts'
 import type { JwtSource } from './jwt.ts'
 import { KeySpace } from './key-space.ts'
+import type { ObjectOptions } from './types.ts'
 import type { User } from './user.ts'
 
 export interface ClientOptions {
@@ -35,6 +39,7 @@ export function createClient(options: ClientOptions = {}): Client {
 export class Client extends KeySpace {
   /** The same methods for [ordered objects](ordered.md). Each call takes effect once, and is retried after any failure of a node. */
   readonly ordered: KeySpace
+  readonly #instances: Instances
   readonly #connections: readonly Transport[]
 
   constructor({ nodes = ownServer(), token, user, jwt, cluster, timeoutMs = 10_000 }: ClientOptions) {
@@ -47,7 +52,16 @@ export class Client extends KeySpace {
     const hedging = new Hedging(addresses, token, timeoutMs)
     super({ connection, isOrdered: false, user, jwt, cluster, timeoutMs })
     this.ordered = new KeySpace({ connection: hedging, isOrdered: true, user, jwt, cluster, timeoutMs })
+    this.#instances = new Instances({ connection: hedging, user, jwt, cluster, timeoutMs })
     this.#connections = [connection, hedging]
+  }
+
+  /**
+   * An instance of a class, whose methods are called as in `await client.object<Seats>('seats', 'concert-7').book(12)`, and watched as in
+   * `seats.free.watch()`. This sends nothing yet. A call is retried after any failure of a node, but not after an error of its method.
+   */
+  object<T = AnyClass>(name: string, id: string, options: ObjectOptions = {}): Remote<T> {
+    return this.#instances.object(name, id, options)
   }
 
   /** Closes the connections. Requests in flight fail with STOPPING. */

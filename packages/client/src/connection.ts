@@ -20,11 +20,20 @@ export interface HttpRequest {
   readonly body?: unknown
 }
 
+export const CLASSES_PATH = '/v1/classes/'
+
+/** Whether the request calls or watches a method. */
+export function isForClass({ path }: HttpRequest): boolean {
+  return path.startsWith(CLASSES_PATH)
+}
+
 export interface RequestOptions extends Pick<LinkRequestOptions, 'onPart'> {
   /** The request is idempotent. */
   readonly isRepeatable: boolean
   /** The caller retries, so the first failure ends the request. */
   readonly isSentOnce?: boolean
+  /** The next node is asked only after this one has failed. */
+  readonly isUnhedged?: boolean
   /** The id by which nodes recognize a retry. */
   readonly idempotencyKey?: string | undefined
   /** Milliseconds until it fails, all attempts included. Infinity if the node enforces the timeout. */
@@ -66,7 +75,8 @@ const BEFORE_ANY_EFFECT = new Set(['NO_REPLICA', 'READ_QUORUM_UNMET', 'CLOCK_OFF
 /** Transient errors: a retry, at another node if there is one, may succeed. */
 const TRANSIENT = new Set([...BEFORE_ANY_EFFECT, 'TIMEOUT', 'WRITE_QUORUM_UNMET', 'STOPPING'])
 /** Refusals of a retry that say nothing about earlier attempts. */
-export const INCONCLUSIVE = /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|JWT_|SIGN_IN_|BUDGET_EXCEEDED)/
+export const INCONCLUSIVE =
+  /^(TOKEN_INVALID|RIGHT_MISSING|PROOF_|JWT_|SIGN_IN_|BUDGET_EXCEEDED|TOO_MANY_INSTANCES)/
 
 /** Requests in flight at once, not counting those that wait for a later reply. The others wait here. */
 const MAX_IN_FLIGHT = 256
@@ -323,11 +333,14 @@ function lastError({ http, mayHaveRun }: Request, error: HalleyError): HalleyErr
   return mayHaveRun && http.method !== 'GET' ? unknownOutcome(http) : error
 }
 
-export function unknownOutcome({ method, path }: HttpRequest): HalleyError {
+export function unknownOutcome(http: HttpRequest): HalleyError {
+  const { method, path } = http
   const message =
     method === 'GET'
       ? `no node answered ${path.slice(0, 200)} in time`
-      : 'the answer to the write was lost, so it may or may not have been made; get the object before you repeat it'
+      : isForClass(http)
+        ? 'the answer to the call was lost, so the method may or may not have run'
+        : 'the answer to the write was lost, so it may or may not have been made; get the object before you repeat it'
   return new HalleyError('TIMEOUT', message, { outcome: 'unknown' })
 }
 

@@ -3,6 +3,11 @@
 
 /** Codes that the client adds to those of nodes. docs/errors.md is generated from this table. */
 export const CLIENT_ERRORS = {
+  CLASSES_ABSENT: {
+    means: 'the node runs a version without classes',
+    advice: 'Update that node, or ask another one.',
+    retry: false
+  },
   CRYPTO_MISSING: {
     means: 'the page may not use cryptography, or the browser has no Ed25519, so no user can sign',
     advice: 'Serve the page over HTTPS, or from localhost. Update the browser: all have Ed25519 since 2025.',
@@ -41,8 +46,24 @@ export class HalleyError extends Error {
   }
 }
 
+interface Answer {
+  readonly status: number
+  readonly body: Readonly<Record<string, unknown>>
+}
+
 /** The error in an answer of a node. */
-export function errorOf({ body }: { readonly body: Readonly<Record<string, unknown>> }): HalleyError {
+export function errorOf({ body }: Pick<Answer, 'body'>): HalleyError {
   const { code, message, ...details } = body.error as { code: string; message: string } & Details
   return new HalleyError(code, message, details)
+}
+
+/** @throws HalleyError if the answer is an error */
+export function checked<T extends Answer>(reply: T): T {
+  if (reply.status >= 400) throw errorOf(reply)
+  return reply
+}
+
+/** @throws HalleyError if the answer is an error other than NOT_FOUND */
+export function foundOrNot<T extends Answer>(reply: T): T {
+  return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
 }

@@ -1,13 +1,16 @@
-// Sends requests for ordered objects. A request with an id takes effect once, wherever its attempts arrive, so every failure is retried.
+// Sends requests for ordered objects and for classes. A request with an id takes effect once, wherever its attempts arrive, so every failure is retried.
 //
 // A node without a majority looks healthy, and needs most of a request's time to refuse. So the client does not wait for that: it hedges,
 // by sending the request to the next node as well. The node that answers first gets the next requests.
+//
+// The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
 import { steadyMs } from '@halley/clock'
 import {
   backoffMs,
   Connection,
   type HttpRequest,
   INCONCLUSIVE,
+  isForClass,
   isRefusal,
   type Reply,
   type RequestOptions,
@@ -68,7 +71,7 @@ class Call {
   readonly #startMs = steadyMs()
   /** The attempts in flight, by the index of their node. */
   readonly #attempts = new Map<number, AbortController>()
-  /** Nodes of a version without ordered objects. */
+  /** Nodes of a version without ordered objects, or without classes. */
   readonly #outdated = new Set<number>()
   #resolve = (_: Reply) => {}
   #reject = (_: unknown) => {}
@@ -145,7 +148,7 @@ class Call {
     }
     connections[at]?.ask(http, terms).then(ended, ended)
     // A watch or a later reply belongs to one connection.
-    if (timeoutMs < Infinity && connections.length > 1) this.#sendIn(HEDGE_MS)
+    if (timeoutMs < Infinity && connections.length > 1 && !this.#terms.isUnhedged) this.#sendIn(HEDGE_MS)
   }
 
   #sendIn(ms: number): void {
@@ -159,14 +162,17 @@ class Call {
       const isLost = /^(TIMEOUT|NODE_UNREACHABLE|CONNECTIONS_FULL|STOPPING)$/.test(outcome.code)
       return isLost && !this.#nodes.isClosed ? this.#retry(at, outcome) : this.#giveUp(outcome)
     }
-    if (outcome.status >= 400) {
-      const error = errorOf(outcome)
-      if (error.code === 'ROUTE_UNKNOWN' && this.#http.path.startsWith('/v1/ordered/')) {
+    const error = ownError(outcome)
+    const isCall = isForClass(this.#http)
+    if (error !== undefined) {
+      if (error.code === 'ROUTE_UNKNOWN' && (isCall || this.#http.path.startsWith('/v1/ordered/'))) {
         this.#outdated.add(at)
-        return this.#retry(at, outdated())
+        return this.#retry(at, outdated(isCall))
       }
       // With `outcome`, a TIMEOUT is what every retry would get.
       const isLate = error.code === 'TIMEOUT' && error.details.outcome === undefined
+      // So is this error of an always-writable instance, which has kept the change.
+      if (error.code === 'WRITE_QUORUM_UNMET') return this.fail(error)
       if (outcome.status === 503 || error.code === 'BUSY' || isLate) return this.#retry(at, error)
       // Nodes do not record these failures, so another attempt may still succeed.
       const isUnrecorded = INCONCLUSIVE.test(error.code) || outcome.status === 500 || outcome.status === 507
@@ -174,7 +180,7 @@ class Call {
     }
     // Nor do they record a first get that changes nothing. A later attempt might take something that nobody would receive, so its answer
     // is the one that counts.
-    if (isFirst && this.#http.method === 'GET' && this.#isInDoubt) {
+    if (isFirst && (isCall || this.#http.method === 'GET') && this.#isInDoubt) {
       this.#mayHaveRun = true
       this.#next = at
       return this.#sendIn(0)
@@ -190,9 +196,8 @@ class Call {
     if (nodes.preferred === at) nodes.preferred = (at + 1) % count
     if (this.#hasBegun) return this.fail(error)
     const { code, details } = error
-    const isUntouched = /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|ORDERED_ABSENT)$/.test(code)
-    this.#mayHaveRun ||= details.outcome !== undefined || !(isUntouched || isRefusal(error))
-    if (this.#reason === undefined || !UNINFORMATIVE.test(code) || this.#reason.code === 'ORDERED_ABSENT')
+    this.#mayHaveRun ||= details.outcome !== undefined || !(UNTOUCHED.test(code) || isRefusal(error))
+    if (this.#reason === undefined || !UNINFORMATIVE.test(code) || this.#reason.code.endsWith('_ABSENT'))
       this.#reason = error
     this.#firstFailureMs ??= steadyMs()
     const { timeoutMs, onPart } = this.#terms
@@ -227,16 +232,24 @@ class Call {
 
 const LEADERLESS = /^(NO_MAJORITY|FOUNDER_UNREACHABLE)$/
 
-/** Failures that say nothing about the cluster. */
-const UNINFORMATIVE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|ORDERED_ABSENT)$/
+/** Failures before any effect. */
+const UNTOUCHED =
+  /^(NO_MAJORITY|FOUNDER_UNREACHABLE|NODE_UNREACHABLE|NO_REPLICA|READ_QUORUM_UNMET|CLASS_UNAVAILABLE|\w+_ABSENT)$/
 
-function isLeaderless(reply: Reply): boolean {
-  return reply.status >= 400 && LEADERLESS.test(errorOf(reply).code)
+/** Failures that say nothing about the cluster. */
+const UNINFORMATIVE = /^(TIMEOUT|NODE_UNREACHABLE|STOPPING|\w+_ABSENT)$/
+
+/** The error in an answer, unless a method threw it: that is a result like any other, whatever its code. */
+function ownError(reply: Reply): HalleyError | undefined {
+  const error = reply.status >= 400 ? errorOf(reply) : undefined
+  return error?.details.method === undefined ? error : undefined
 }
 
-function outdated(): HalleyError {
-  return new HalleyError(
-    'ORDERED_ABSENT',
-    'the node runs a version of Halley without ordered objects; update it'
-  )
+function isLeaderless(reply: Reply): boolean {
+  return LEADERLESS.test(ownError(reply)?.code ?? '')
+}
+
+function outdated(isCall: boolean): HalleyError {
+  const [code, what] = isCall ? ['CLASSES_ABSENT', 'classes'] : ['ORDERED_ABSENT', 'ordered objects']
+  return new HalleyError(code, `the node runs a version of Halley without ${what}; update it`)
 }

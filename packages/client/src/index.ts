@@ -1,4 +1,5 @@
 // @halley/client: the client for web pages and other programs, which talks to a node's gateway. Start reading at client.ts.
+export type { Remote, Watched } from '@halley/aso/remote'
 export { Client, type ClientOptions, createClient } from './client.ts'
 export { HalleyError } from './errors.ts'
 export type { JwtSource } from './jwt.ts'
@@ -9,6 +10,7 @@ export type {
   DeployOptions,
   GetOptions,
   GetResult,
+  ObjectOptions,
   PutOptions,
   SetOptions,
   Updated,

@@ -1,10 +1,9 @@
-// The methods for objects, in either key space: they turn a call into a request, sign it, and decode its answer.
+// The methods for objects, in either key space: they turn a call into a request, and decode its answer.
 import { steadyMs } from '@halley/clock'
-import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
-import { errorOf, HalleyError } from './errors.ts'
-import { askWithJwt, type JwtSource } from './jwt.ts'
+import { Caller, type CallerInit } from './caller.ts'
+import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'
+import { checked, errorOf, foundOrNot, HalleyError } from './errors.ts'
 import { checkGuards, checkKey, checkText } from './limits.ts'
-import { States } from './states.ts'
 import type {
   Change,
   DeleteOptions,
@@ -20,50 +19,30 @@ import type {
   WriteResult
 } from './types.ts'
 import { type Inspected, type KeyOperations, update } from './update.ts'
-import { type Terms as Claims, newId, prove, type Signed, type User } from './user.ts'
+import { type Terms as Claims, newId, type Signed } from './user.ts'
 import { fromJson, toJson, type Value } from './values.ts'
-
-/** A watch is signed again after this long, in milliseconds. Signatures are valid for five minutes. */
-const SIGNED_MS = 240_000
-
-/** After these errors a watch continues at another node. */
-const WATCH_LOST = /^(TIMEOUT|STOPPING|NODE_UNREACHABLE|NO_MAJORITY|FOUNDER_UNREACHABLE)$/
-
-/** A node that reports no cluster name is asked again after this many milliseconds, because it may have been updated. */
-const UNNAMED_MS = 60_000
 
 /** A proof names an ordered key with this in front, so that it is not valid for the always-writable object of the same name. */
 const ORDERED_MARK = '\u0001'
 
-interface KeySpaceInit {
-  readonly connection: Transport
+interface KeySpaceInit extends CallerInit {
   readonly isOrdered: boolean
-  readonly user: User | undefined
-  readonly jwt?: JwtSource | undefined
-  readonly cluster: string | undefined
-  readonly timeoutMs: number
 }
 
 export class KeySpace {
   readonly #connection: Transport
   readonly #isOrdered: boolean
   readonly #timeoutMs: number
-  readonly #user: User | undefined
-  readonly #jwt: JwtSource | undefined
-  readonly #cluster: string | undefined
-  /** The cluster's names as a node reported them, and how long they are cached. */
-  #audience: { readonly names: Promise<Claims['aud']>; untilMs: number } | undefined
+  readonly #caller: Caller
   /** A request id is this prefix and a counter. */
   readonly #idPrefix = newId()
   #calls = 0
 
-  constructor({ connection, isOrdered, user, jwt, cluster, timeoutMs }: KeySpaceInit) {
-    this.#connection = connection
-    this.#isOrdered = isOrdered
-    this.#user = user
-    this.#jwt = jwt ?? undefined
-    this.#cluster = cluster
-    this.#timeoutMs = timeoutMs
+  constructor(init: KeySpaceInit) {
+    this.#connection = init.connection
+    this.#isOrdered = init.isOrdered
+    this.#timeoutMs = init.timeoutMs
+    this.#caller = new Caller(init)
   }
 
   /** Gets an object: the answer of its `onGet`, or its state. If there is none, `found` is false. */
@@ -108,71 +87,19 @@ export class KeySpace {
     key: string,
     options: WatchOptions<Sent<P>> = {}
   ): AsyncIterableIterator<Change<T>, void> {
-    const left = new AbortController()
-    const states = new States<Change<T>>(() => left.abort())
-    const signals = [left.signal, ...(options.signal === undefined ? [] : [options.signal])]
-    const ended = AbortSignal.any(signals)
-    ended.addEventListener('abort', () => states.end())
-    this.#follow(key, options, ended, states).then(
-      () => states.end(),
-      (error) => states.end({ error })
-    )
-    return states
-  }
-
-  async #follow<T>(
-    key: string,
-    options: WatchOptions<unknown>,
-    ended: AbortSignal,
-    states: States<Change<T>>
-  ): Promise<void> {
-    checkGuards(options, 'get')
-    const { pin } = options
-    const payload = payloadOf(options)
-    const path = this.#pathOf(key, { payload }, '/watch')
-    let last: Record<string, string> = {}
-    let before: Change<T> = { found: false, context: '' }
-    let isInterrupted = false
-    let hasBegun = false
-    let silence: ReturnType<typeof setTimeout> | undefined
-    const interrupted = () => {
-      isInterrupted = true
-      const message = 'no node answers at present; the watch resumes when one does'
-      states.show({ ...before, error: new HalleyError('NODE_UNREACHABLE', message) })
+    const request = () => {
+      checkGuards(options, 'get')
+      const { pin } = options
+      const payload = payloadOf(options)
+      const path = this.#pathOf(key, { payload }, '/watch')
+      return { path, headers: headersOf({ pin }), signed: this.#marked({ op: 'get', key, payload, pin }) }
     }
-    const onPart = (reply: Reply) => {
-      clearTimeout(silence)
-      hasBegun = true
-      const { status, body, headers } = reply
-      // The state is still the last one that was shown.
-      if (status === 304 && !isInterrupted) return
-      isInterrupted = status >= 400
-      if (status < 300) {
-        last = { ...headers }
-        before = stateOf<T>(body, body.context as string)
-      }
-      states.show(status < 400 ? before : { ...before, error: errorOf(reply) })
-    }
-    while (!ended.aborted && !this.#connection.isClosed) {
-      const headers = { ...headersOf({ pin }), ...last }
-      // The node ends the watch when the signature is too old.
-      const signal =
-        this.#user === undefined ? ended : AbortSignal.any([ended, AbortSignal.timeout(SIGNED_MS)])
-      const terms = { isRepeatable: false, timeoutMs: Infinity, signal, onPart }
-      if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
-      hasBegun = false
-      try {
-        await this.#ask({ method: 'GET', path, headers }, { op: 'get', key, payload, pin }, terms)
-      } catch (error) {
-        const code = error instanceof HalleyError ? error.code : ''
-        // The node also ends a watch whose JWT is no longer valid. It resumes if there is a fresh one.
-        const isLost = WATCH_LOST.test(code) || (hasBegun && code.startsWith('JWT_'))
-        if (!isLost && !signal.aborted) throw error
-      } finally {
-        clearTimeout(silence)
-      }
-      await pause(0)
-    }
+    return this.#caller.watch<Change<T>>({
+      request,
+      initial: { found: false, context: '' },
+      decode: (body) => stateOf<T>(body, body.context as string),
+      signal: options.signal
+    })
   }
 
   /** Stores a value, or an object with code. */
@@ -280,50 +207,13 @@ export class KeySpace {
     return reply.status === 404 ? { versions: [] } : (reply.body as unknown as Inspected)
   }
 
-  /**
-   * Sends a request, signed if there is a user.
-   * @throws HalleyError unless the answer is a success, or NOT_FOUND
-   */
-  async #ask(http: HttpRequest, signed: Signed, terms: RequestOptions, claims?: Claims): Promise<Reply> {
-    if (this.#jwt !== undefined) return foundOrNot(await askWithJwt(this.#connection, this.#jwt, http, terms))
-    const user = this.#user
-    if (user === undefined) return foundOrNot(await this.#connection.ask(http, terms))
-    const endMs = steadyMs() + terms.timeoutMs
-    const named = this.#isOrdered ? { ...signed, key: ORDERED_MARK + signed.key } : signed
-    const ask = async () => {
-      const aud = this.#cluster === undefined ? await this.#namesOfCluster() : [this.#cluster]
-      const headers = { ...http.headers, 'halley-proof': await prove(user, named, { ...claims, aud }) }
-      return this.#connection.ask({ ...http, headers }, { ...terms, timeoutMs: endMs - steadyMs() })
-    }
-    const reply = await ask()
-    if (reply.status !== 403 || errorOf(reply).details.claim !== 'aud') return foundOrNot(reply)
-    // The cluster has other names now, for example because its secret was replaced.
-    this.#audience = undefined
-    return foundOrNot(await ask())
+  /** @throws HalleyError unless the answer is a success, or NOT_FOUND */
+  #ask(http: HttpRequest, signed: Signed, terms: RequestOptions, claims?: Claims): Promise<Reply> {
+    return this.#caller.ask(http, this.#marked(signed), terms, claims)
   }
 
-  /**
-   * The cluster names to sign for (the claim `aud`). Undefined if the node reports none: it runs an earlier version, or has only just
-   * started.
-   */
-  #namesOfCluster(): Promise<Claims['aud']> {
-    if (this.#audience !== undefined && steadyMs() < this.#audience.untilMs) return this.#audience.names
-    const terms = { isRepeatable: true, timeoutMs: this.#timeoutMs, signal: undefined }
-    const names = this.#connection
-      .ask({ method: 'GET', path: '/v1/hello' }, terms)
-      .then((reply) => (reply.status === 404 ? undefined : (checked(reply).body.audience as Claims['aud'])))
-    const audience = { names, untilMs: Infinity }
-    this.#audience = audience
-    names.then(
-      (found) => {
-        if (found === undefined) audience.untilMs = steadyMs() + UNNAMED_MS
-      },
-      // The requests that wait for the names get the error.
-      () => {
-        audience.untilMs = 0
-      }
-    )
-    return names
+  #marked(signed: Signed): Signed {
+    return this.#isOrdered ? { ...signed, key: ORDERED_MARK + signed.key } : signed
   }
 }
 
@@ -376,15 +266,4 @@ function tagsOf(contexts: string | readonly string[]): string {
 
 function contextOf({ headers }: Reply): string {
   return headers?.['halley-context'] ?? ''
-}
-
-/** @throws HalleyError if the answer is an error */
-function checked(reply: Reply): Reply {
-  if (reply.status >= 400) throw errorOf(reply)
-  return reply
-}
-
-/** @throws HalleyError if the answer is an error other than NOT_FOUND */
-function foundOrNot(reply: Reply): Reply {
-  return reply.status === 404 && errorOf(reply).code === 'NOT_FOUND' ? reply : checked(reply)
 }

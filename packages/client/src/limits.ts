@@ -49,6 +49,7 @@ export function checkBytes(used: number, what: keyof typeof LIMITS, code: string
  */
 const GUARDS = {
   get: { like: /^(pin|user|jwt|idempotency.?key)$/i, own: ['pin'] },
+  call: { like: /^(pin|user|jwt|act.?as|idempotency.?key)$/i, own: [] as string[] },
   delete: {
     like: /^(pin|user|jwt|idempotency.?key|dry.?run|if.?(absent|match|none.?match))$/i,
     own: ['ifMatch', 'ifNoneMatch']

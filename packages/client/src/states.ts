@@ -1,6 +1,6 @@
 // The async iterator of a watch. It buffers one state: if the consumer is slow, only the latest state is kept.
 
-export class States<T> implements AsyncIterableIterator<T, void> {
+export class States<T> implements AsyncGenerator<T, void, void> {
   readonly #left: () => void
   #last: { readonly state: T } | undefined
   #end: { readonly error?: unknown } | undefined
@@ -44,6 +44,15 @@ export class States<T> implements AsyncIterableIterator<T, void> {
     this.#last = undefined
     this.#left()
     return { done: true, value: undefined }
+  }
+
+  async throw(error: unknown): Promise<never> {
+    await this.return()
+    throw error
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return()
   }
 
   [Symbol.asyncIterator](): this {

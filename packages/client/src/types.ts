@@ -81,6 +81,14 @@ export type UpdateOptions = Pick<PutOptions, 'ttl' | 'n' | 'r' | 'w' | 'signal'>
 
 export type WatchOptions<T = Value> = Pick<GetOptions<T>, 'payload' | 'pin' | 'signal'>
 
+/** They apply to each call and watch of the instance. */
+export interface ObjectOptions {
+  /** How long to wait if a method replies later: `60s` or milliseconds, at most ten minutes. */
+  readonly wait?: string | number
+  /** Aborts the calls in flight, which may already have run, and ends the watches. */
+  readonly signal?: AbortSignal
+}
+
 interface Answer {
   /** Names the versions in this answer, for a write that is based on it. */
   readonly context: string

@@ -80,7 +80,7 @@ export async function prove(user: User, signed: Signed, terms: Terms = {}): Prom
   if (key === undefined) throw new HalleyError('SECRET_INVALID', 'a user has to come from `createUser`')
   const { subtle } = crypto
   const hash = await subtle.digest('SHA-256', bytesOf(textOf(signed)))
-  const req = Array.from(new Uint8Array(hash), (byte) => byte.toString(16).padStart(2, '0')).join('')
+  const req = hexOf(new Uint8Array(hash))
   const claims = { sub: user.id, iat: Math.floor(wallMs() / 1_000), jti: newId(), req, ...terms }
   // Nodes of earlier versions accept no other header.
   const text = `${base64Url('{"alg":"EdDSA"}')}.${base64Url(JSON.stringify(claims))}`
@@ -91,6 +91,10 @@ export async function prove(user: User, signed: Signed, terms: Terms = {}): Prom
 /** 96 random bits. */
 export function newId(): string {
   return base64Url(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(12))))
+}
+
+export function hexOf(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 }
 
 function textOf({

@@ -9,12 +9,11 @@
 //   adapters/       write the Answer
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import type { Change } from 'halley'
 import type { RouteDescription } from './routes/description.ts'
 
 export interface Route {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
-  /** A pattern with at most one parameter: `/v1/objects/:key`. */
+  /** A pattern whose parameters are whole segments: `/v1/objects/:key`. */
   readonly path: string
   readonly about: RouteDescription
   readonly answer: (call: Call) => Answer | Promise<Answer>
@@ -34,8 +33,8 @@ export interface Call {
   readonly method: string
   /** The description of the route, which lists the query parameters and body properties that are allowed. */
   readonly about: RouteDescription
-  /** The parameter in the path, percent-decoded but not yet validated. Empty if the route has none. */
-  readonly key: string
+  /** The parameters in the path, in order: percent-decoded, but not yet validated. */
+  readonly params: readonly string[]
   /** The URL after the `?`, still encoded. */
   readonly query: string
   /** Names are in lower case. */
@@ -44,6 +43,8 @@ export interface Call {
   readonly body: Body | undefined
   /** The client's IP address, if it is known. */
   readonly address: string | undefined
+  /** Whether the client's token has only the right `call`. A token can change while a watch runs. */
+  readonly isVisitor: () => boolean
   /** Creates a signal that aborts if the client stops waiting. It is a function because gets need none, and signals are expensive. */
   readonly signal: () => AbortSignal
 }
@@ -63,8 +64,13 @@ export interface Answer {
   /** Sent unchanged, with the `content-type` in `headers`. Only HTTP can carry it. */
   readonly content?: string | Buffer | Readable
   /** The states of a watched object. Each adapter streams them in its own format. */
-  readonly changes?: AsyncGenerator<Change, void, void>
+  readonly changes?: AsyncGenerator<State, void, void>
 }
+
+/** One event of a watch. A client that reconnects sends the `tag` of the last state that it has. */
+export type State =
+  | { readonly tag: string; readonly body: object; readonly error?: undefined }
+  | { readonly error: Error }
 
 /** Splits a URL at its `?`. */
 export function splitUrl(url: string): { readonly path: string; readonly query: string } {

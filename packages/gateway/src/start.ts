@@ -23,7 +23,7 @@ import { Incidents } from './connections/incidents.ts'
 import { serveInOrder } from './connections/pipelining.ts'
 import { connectionMetrics } from './connections/request-limits.ts'
 import { type Address, answerClientErrors, createServer, listen } from './connections/server.ts'
-import { errorAnswer } from './errors/error-answers.ts'
+import { errorAnswer, kindOf } from './errors/error-answers.ts'
 import { GATEWAY_LIMITS } from './limits.ts'
 import { LastHour } from './monitoring/last-hour.ts'
 import { createMetrics, type ExternalMetric } from './monitoring/metrics.ts'
@@ -91,7 +91,7 @@ export async function startGateway(node: HalleyNode, options: GatewayOptions): P
   const routes = new RouteTable(allRoutes(node, { metrics, hour, warnings, http }, watches.signal))
   const failed = (error: unknown) => {
     const answer = errorAnswer(error, onFault)
-    metrics.failed(answer.body.error.code)
+    metrics.failed(kindOf(answer.body.error))
     return answer
   }
 

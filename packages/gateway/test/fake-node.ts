@@ -8,6 +8,7 @@ import {
   type ExportPage,
   type GetOptions,
   type GetResult,
+  HalleyError,
   type HalleyNode,
   type HealthView,
   type HintsView,
@@ -125,7 +126,16 @@ export class FakeNode implements HalleyNode {
   }
 
   /** Classes are tested with real nodes. */
-  readonly classes = {} as HalleyNode['classes']
+  readonly classes: HalleyNode['classes'] = {
+    deploy: noClass,
+    rollback: noClass,
+    remove: noClass,
+    status: noClass,
+    instances: noClass,
+    call: noClass,
+    watch: noClass,
+    list: async () => []
+  }
   readonly object: HalleyNode['object'] = () => {
     throw new Error('a fake node has no classes')
   }
@@ -326,4 +336,8 @@ export class FakeNode implements HalleyNode {
   }
 
   async stop() {}
+}
+
+function noClass(name: string): never {
+  throw new HalleyError('CLASS_UNKNOWN', `there is no class ${name}`)
 }

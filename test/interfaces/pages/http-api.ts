@@ -26,11 +26,11 @@ ${MADE}
 
 A node serves HTTP/1.1 at the address that \`halley start --http\` names, \`127.0.0.1:7070\` by default. If it has
 [tokens](security.md#tokens), send one as \`Authorization: Bearer TOKEN\`. It has to give the right of the route, or a later one in
-the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}.
+the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}. The right \`call:CLASS\` allows only the routes that name it.
 
 - Each route under \`/v1/objects/{key}\` also exists under \`/v1/ordered/{key}\`, for ordered objects. There, answers have a
   \`revision\`, there are no concurrent versions, and the errors of [an ordered object](#${groupId('an ordered object')}) may occur.
-- A key in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
+- A key or id in a path is percent-encoded as UTF-8: \`a/b\` is \`a%2Fb\`.
 - What JSON lacks is written as an object with one property, such as \`{"$bytes": "aGk="}\`: see [values.md](objects/values.md).
 - A route that takes parameters refuses those that are not listed here, so that no misspelt one is ignored.
 - Each path that takes GET also takes HEAD, except that of a watch.
@@ -38,7 +38,11 @@ the order ${RIGHTS.map((right) => `\`${right}\``).join(', ')}.
 
 ${table(
   ['route', 'right', 'what it does'],
-  described.map((route) => [`[\`${titleOf(route)}\`](#${idOf(route)})`, route.about.right, route.about.does])
+  described.map((route) => [
+    `[\`${titleOf(route)}\`](#${idOf(route)})`,
+    route.about.right + (route.about.isForVisitors ? ', or call' : ''),
+    route.about.does
+  ])
 )}
 
 ${described.map(section).join('\n\n')}
@@ -72,7 +76,7 @@ function idOf(route: Route): string {
 function section(route: Described): string {
   const { does, query, headers, body, statuses, answerHeaders, answer, errors = [], example } = route.about
   const parameters = [
-    ...rows('path', route.path.includes(':key') ? { key: 'name of the object' } : {}),
+    ...rows('path', route.path.includes(':key') ? { key: 'name of the object' } : route.about.path),
     ...rows('query', query),
     ...rows('header', headers),
     ...rows('body', body)

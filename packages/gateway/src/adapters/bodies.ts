@@ -12,9 +12,11 @@ const TYPES = {
 
 export function decodeBodies(app: FastifyInstance): void {
   // Fastify rejects a Content-Type with spaces around `=`, or with a harmless malformed parameter. Only the charset matters here.
-  app.addHook('onRequest', ({ headers }, _, done) => {
-    const [type = '', ...parameters] = headers['content-type']?.split(';') ?? []
-    if (parameters.length > 0) {
+  app.addHook('onRequest', ({ headers, routeOptions }, _, done) => {
+    const [given = '', ...parameters] = headers['content-type']?.split(';') ?? []
+    const assumed = routeOptions.config.about?.assumedType
+    const type = assumed === undefined || Object.hasOwn(TYPES, given.trim().toLowerCase()) ? given : assumed
+    if (parameters.length > 0 || type !== given) {
       const [, charset] = /charset\s*=\s*["']?([^"';\s]+)/i.exec(parameters.join(';')) ?? []
       headers['content-type'] = charset === undefined ? type : `${type}; charset=${charset}`
     }

@@ -11,18 +11,17 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Readable } from 'node:stream'
-import { type Change, HalleyError } from 'halley'
-import type { Answer } from '../call.ts'
+import { HalleyError } from 'halley'
+import type { Answer, State } from '../call.ts'
 import type { Connections } from '../connections/connections.ts'
 import { errorAnswer } from '../errors/error-answers.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
-import { stateBody, stateTag } from '../routes/watching.ts'
 import type { Endpoint } from './endpoint.ts'
 
 export const EVENT_STREAM = 'text/event-stream'
 
 export async function asEventStream(
-  changes: AsyncGenerator<Change, void, void>,
+  changes: AsyncGenerator<State, void, void>,
   request: IncomingMessage,
   { connections, onFault }: Endpoint
 ): Promise<Answer> {
@@ -52,14 +51,14 @@ function readHeartbeat({ headers }: IncomingMessage): number {
 
 /** @param last the id of the last event that the client has */
 async function* formatEvents(
-  first: Change,
-  changes: AsyncIterable<Change | undefined>,
+  first: State,
+  changes: AsyncIterable<State | undefined>,
   last: string | string[] | undefined,
   onFault: (fault: unknown) => void
 ): AsyncGenerator<string, void, void> {
   // The jitter keeps the clients of a stopped node from reconnecting all at once.
   const retry = `retry: ${Math.round(GATEWAY_LIMITS.retryMs * (1 + Math.random()))}\n\n`
-  yield first.error === undefined && stateTag(first) === last ? retry : retry + formatEvent(first, onFault)
+  yield first.error === undefined && first.tag === last ? retry : retry + formatEvent(first, onFault)
   try {
     for await (const change of changes) yield change === undefined ? ':\n\n' : formatEvent(change, onFault)
   } catch (error) {
@@ -70,13 +69,13 @@ async function* formatEvents(
 
 /** Yields the changes, and undefined after every `ms` without one. */
 async function* withHeartbeats(
-  changes: AsyncGenerator<Change, void, void>,
+  changes: AsyncGenerator<State, void, void>,
   ms: number
-): AsyncGenerator<Change | undefined, void, void> {
+): AsyncGenerator<State | undefined, void, void> {
   for (;;) {
     // Promise.race would leak a little memory for each timer until the next change.
-    const waiting: { take?: () => IteratorResult<Change, void>; wake(): void } = { wake: () => {} }
-    const arrived = (take: () => IteratorResult<Change, void>): void => {
+    const waiting: { take?: () => IteratorResult<State, void>; wake(): void } = { wake: () => {} }
+    const arrived = (take: () => IteratorResult<State, void>): void => {
       waiting.take = take
       waiting.wake()
     }
@@ -127,7 +126,7 @@ function formatError(error: unknown, onFault: (fault: unknown) => void): string 
   return `event: error\ndata: ${JSON.stringify(errorAnswer(error, onFault).body)}\n\n`
 }
 
-function formatEvent(change: Change, onFault: (fault: unknown) => void): string {
+function formatEvent(change: State, onFault: (fault: unknown) => void): string {
   if (change.error !== undefined) return formatError(change.error, onFault)
-  return `id: ${stateTag(change)}\ndata: ${JSON.stringify(stateBody(change))}\n\n`
+  return `id: ${change.tag}\ndata: ${JSON.stringify(change.body)}\n\n`
 }

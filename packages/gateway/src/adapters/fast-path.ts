@@ -96,8 +96,8 @@ function isAdmitted(endpoint: Endpoint, { route, credential }: Template): boolea
 }
 
 async function serve(
-  { connections, metrics, isStopping, nextId, failed }: Endpoint,
-  { route, headers, address }: Template,
+  { connections, metrics, tokens, isStopping, nextId, failed }: Endpoint,
+  { route, headers, address, credential }: Template,
   key: string,
   response: ServerResponse
 ): Promise<void> {
@@ -125,11 +125,12 @@ async function serve(
         id,
         method: 'GET',
         about,
-        key,
+        params: [key],
         query: '',
         headers,
         body: undefined,
         address,
+        isVisitor: () => credential.isVisitor(tokens?.()),
         signal
       })
     )

@@ -13,7 +13,7 @@ import { opensSocket } from '../connections/upgrades.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import { readQuery } from '../parsing/read-request.ts'
 import { chooseRequestId, REQUEST_ID_HEADER } from '../parsing/request-ids.ts'
-import { describedFor, type RouteDescription } from '../routes/description.ts'
+import { needOf, type RouteDescription } from '../routes/description.ts'
 import { decodeBodies } from './bodies.ts'
 import { defaultRetryAfter, disconnectSignal, type Endpoint } from './endpoint.ts'
 import { asEventStream, EVENT_STREAM } from './event-stream.ts'
@@ -35,8 +35,8 @@ function admitRequests(app: FastifyInstance, endpoint: Endpoint): void {
     // An object can change at any moment, so HTTP caches must not store answers. A client can still revalidate with the ETag.
     reply.header('cache-control', 'no-store')
     if (!endpoint.isStopping()) reply.header(REQUEST_ID_HEADER, id)
-    const about = describedFor(routeOptions.config.about, splitUrl(request.url).query)
-    const preflight = admit(endpoint, about, Credential.from(headers), {
+    const need = needOf(routeOptions.config.about, splitUrl(request.url).query, paramsOf(request))
+    const preflight = admit(endpoint, need, Credential.from(headers), {
       request: raw,
       response: reply.raw,
       ip: () => request.ip,
@@ -61,7 +61,7 @@ function dropAbandonedWrites(app: FastifyInstance): void {
 function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets): void {
   const { connections } = endpoint
   const serve = async ({ about, answer }: Route, request: FastifyRequest, reply: FastifyReply) => {
-    const call = toCall(request, reply, about)
+    const call = toCall(request, reply, about, endpoint)
     if (opensSocket(request.raw)) {
       readQuery(call)
       return sockets.open(reply, call)
@@ -89,17 +89,27 @@ function serveRoutes(app: FastifyInstance, endpoint: Endpoint, sockets: Sockets)
   }
 }
 
-function toCall(request: FastifyRequest, reply: FastifyReply, about: RouteDescription): Call {
-  const [key = ''] = Object.values(request.params as Record<string, string>)
+function paramsOf({ params }: FastifyRequest): string[] {
+  return Object.values(params as Record<string, string>)
+}
+
+function toCall(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  about: RouteDescription,
+  { tokens }: Endpoint
+): Call {
+  const credential = Credential.from(request.headers)
   return {
     id: request.id,
     method: request.method,
     about,
-    key,
+    params: paramsOf(request),
     query: splitUrl(request.url).query,
     headers: request.headers,
     body: request.body as Body | undefined,
     address: clientAddress(request.ip),
+    isVisitor: () => credential.isVisitor(tokens?.()),
     signal: () => disconnectSignal(reply.raw)
   }
 }

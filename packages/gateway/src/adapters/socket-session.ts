@@ -15,20 +15,19 @@
 import type { Socket } from 'node:net'
 import { steadyMs } from '@halley/clock'
 import { ModelError } from '@halley/model'
-import { type Change, HalleyError } from 'halley'
+import { HalleyError } from 'halley'
 import type { WebSocket } from 'ws'
 import { admit, checkPublic } from '../admission/admit.ts'
-import { Credential, type Right } from '../admission/tokens.ts'
-import { type Answer, type Call, type Route, splitUrl } from '../call.ts'
+import { Credential, type Need } from '../admission/tokens.ts'
+import { type Answer, type Call, type Route, type State, splitUrl } from '../call.ts'
 import type { Connection } from '../connections/connections.ts'
 import { GatewayError } from '../errors/errors.ts'
 import { pendingDisconnects } from '../event-loop.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { parseStrictJson } from '../parsing/read-request.ts'
 import { chooseRequestId } from '../parsing/request-ids.ts'
-import { describedFor } from '../routes/description.ts'
-import { decodeKey, type Match } from '../routes/table.ts'
-import { stateBody, stateTag } from '../routes/watching.ts'
+import { needOf } from '../routes/description.ts'
+import { decodeParams, type Match } from '../routes/table.ts'
 import type { Endpoint } from './endpoint.ts'
 import { Outbox } from './socket-frames.ts'
 import { type Message, readHeaders, readMessage } from './socket-messages.ts'
@@ -37,11 +36,11 @@ import { type Message, readHeaders, readMessage } from './socket-messages.ts'
 class Pending {
   readonly id: number
   /** The right that the request needs for as long as it runs. A write that has started cannot be undone, so it needs none. */
-  readonly needs: Right | 'none'
+  readonly needs: Need
   isCancelled = false
   #aborter: AbortController | undefined
 
-  constructor(id: number, needs: Right | 'none' = 'none') {
+  constructor(id: number, needs: Need) {
     this.id = id
     this.needs = needs
   }
@@ -141,15 +140,16 @@ export class Session {
     const { method = 'GET' } = message
     const { path, query } = splitUrl(message.path ?? '')
     const match = routes.find(method, path)
-    const about = describedFor(match?.route.about, query)
-    const pending = new Pending(id, method === 'GET' ? about?.right : undefined)
+    // The name of a class never needs percent-encoding.
+    const need = needOf(match?.route.about, query, match?.encoded ?? [])
+    const pending = new Pending(id, method === 'GET' || need.isWaiting ? need : { right: 'none' })
     this.#inFlight.set(id, pending)
     this.#connection.requests = this.#inFlight.size
     connections.hold(this.#connection, text.length)
     let answer: Answer | undefined
     try {
       this.#checkLimits(match?.route, method, path)
-      admit(this.#endpoint, about, this.#credential)
+      admit(this.#endpoint, need, this.#credential)
       if (method !== 'GET') {
         await pendingDisconnects()
         if (!this.#outbox.isOpen) pending.cancel()
@@ -210,28 +210,26 @@ export class Session {
       id: chooseRequestId(headers, `${this.#opening.id}-${id}`),
       method,
       about,
-      key: decodeKey(match),
+      params: decodeParams(match),
       query,
       headers,
       body: body === undefined ? undefined : { type: 'parsed', json: body },
       address: this.#opening.address,
+      isVisitor: () => this.#credential.isVisitor(this.#endpoint.tokens?.()),
       signal
     }
   }
 
   /** Sends each state of a watched object as an answer with `more`. The next state is only fetched when the client has room for it. */
-  async #stream(pending: Pending, changes: AsyncIterable<Change>, { headers }: Call): Promise<void> {
+  async #stream(pending: Pending, changes: AsyncIterable<State>, { headers }: Call): Promise<void> {
     // After a reconnect, the client may already have the first state.
     let known = headers['last-event-id']
     for await (const change of changes) {
       if (pending.isCancelled || !this.#outbox.isOpen) return
       let answer: Answer
       if (change.error === undefined) {
-        const tag = stateTag(change)
-        answer =
-          tag === known
-            ? { status: 304 }
-            : { status: 200, headers: { 'last-event-id': tag }, body: stateBody(change) }
+        const { tag, body } = change
+        answer = tag === known ? { status: 304 } : { status: 200, headers: { 'last-event-id': tag }, body }
         known = undefined
       } else {
         const { status, body } = this.#endpoint.failed(change.error)
@@ -255,7 +253,7 @@ export class Session {
     const { tokens, connections } = this.#endpoint
     if (tokens === undefined) return
     if (token !== this.#credential.token) this.#credential = new Credential(token)
-    if (this.#credential.right(tokens()) !== undefined) {
+    if (this.#credential.grant(tokens()) !== undefined) {
       connections.seat(this.#connection)
       connections.trust(this.#connection)
     }
@@ -268,7 +266,7 @@ export class Session {
     const credential = this.#credential
     if (tokens === undefined || credential.token === undefined || !connections.isTrusted(this.#connection))
       return
-    this.#revoked = credential.right(tokens()) === undefined ? credential.invalid() : undefined
+    this.#revoked = credential.grant(tokens()) === undefined ? credential.invalid() : undefined
     for (const pending of this.#inFlight.values()) {
       const refusal = pending.isCancelled ? undefined : credential.refusal(pending.needs, tokens())
       if (refusal === undefined) continue

@@ -5,7 +5,7 @@ import type { Answer } from '../call.ts'
 import { type Connection, type Connections, sourceAt } from '../connections/connections.ts'
 import { opensSocket } from '../connections/upgrades.ts'
 import { GatewayError } from '../errors/errors.ts'
-import type { RouteDescription } from '../routes/description.ts'
+import type { RequestNeed } from '../routes/description.ts'
 import type { CheckPage, SetHeader } from './foreign-pages.ts'
 import type { Credential, Right, Tokens } from './tokens.ts'
 
@@ -31,32 +31,30 @@ interface UncheckedRequest {
 }
 
 /**
- * @param about undefined if no route matches. There is then nothing to protect, and the adapter answers with an error.
  * @param http absent for a WebSocket message and on the fast path: an earlier request on the same connection has passed these checks
  * @returns the answer to a CORS preflight request, which runs no route
  * @throws the reason for a refusal
  */
 export function admit(
   gate: AdmissionRules,
-  about: RouteDescription | undefined,
+  need: RequestNeed,
   credential: Credential,
   http?: UncheckedRequest
 ): Answer | undefined {
   const { tokens, connections } = gate
-  const needed = about?.right ?? 'none'
   // `retryAfterMs` tells the client of a WebSocket that the request was not started.
   if (gate.isStopping())
     throw new HalleyError('STOPPING', 'this node is shutting down', http ? {} : { retryAfterMs: 0 })
-  const preflight = http && gate.checkPage(http.request, about, http.setHeader)
+  const preflight = http && gate.checkPage(http.request, need, http.setHeader)
   if (preflight !== undefined) return preflight
   if (tokens !== undefined) {
-    if (http) bindToToken(connections, http, needed, credential, tokens)
-    const refusal = credential.refusal(needed, tokens())
+    if (http) bindToToken(connections, http, need, credential, tokens)
+    const refusal = credential.refusal(need, tokens())
     if (refusal !== undefined) throw refusal
   }
   // This comes after the token, so that a client without one cannot take another client's seat.
-  if (http) takeSeat(connections, http, needed)
-  checkPublic(gate, needed)
+  if (http) takeSeat(connections, http, need.right)
+  checkPublic(gate, need.right)
   return undefined
 }
 
@@ -70,18 +68,19 @@ export function checkPublic({ isPublic }: AdmissionRules, needed: Right | 'none'
 function bindToToken(
   connections: Connections,
   { request, response, setHeader }: UncheckedRequest,
-  needed: Right | 'none',
+  need: RequestNeed,
   credential: Credential,
   tokens: () => Tokens
 ): void {
   const before = tokens()
   const connection = connections.of(request.socket)
-  if (credential.right(before) === undefined) setHeader('connection', 'close')
+  if (credential.grant(before) === undefined) setHeader('connection', 'close')
   else connections.trust(connection)
   connection.recheck = () => {
     // A write that has started cannot be undone, so its client is told the outcome.
-    const isWriting = request.method !== 'GET' && request.method !== 'HEAD' && request.complete
-    if (!isWriting && credential.refusal(needed, tokens()) !== undefined) connections.close(connection)
+    const isWriting =
+      request.method !== 'GET' && request.method !== 'HEAD' && request.complete && !need.isWaiting
+    if (!isWriting && credential.refusal(need, tokens()) !== undefined) connections.close(connection)
   }
   response.once('finish', () => {
     connection.recheck = idleRecheck(connections, connection, credential, tokens)
@@ -97,7 +96,7 @@ function idleRecheck(
   tokens: () => Tokens
 ): () => void {
   return () => {
-    if (credential.right(tokens()) === undefined) connections.distrust(connection)
+    if (credential.grant(tokens()) === undefined) connections.distrust(connection)
   }
 }
 

@@ -45,7 +45,7 @@ export type SetHeader = (name: string, value: string) => void
  */
 export type CheckPage = (
   request: IncomingMessage,
-  about: RouteDescription | undefined,
+  about: Pick<RouteDescription, 'isForAllPages'>,
   setHeader: SetHeader
 ) => Answer | undefined
 
@@ -57,7 +57,7 @@ export function pageChecker({ names, origins, hasTokens, isProxy }: TrustedSites
   /** Cache of the last allowed Host of each connection. Later requests nearly always repeat it. */
   const hosts = new WeakMap<Socket, string>()
   return (request, about, setHeader) => {
-    const isForAllPages = about?.isForAllPages === true
+    const isForAllPages = about.isForAllPages === true
     const { socket } = request
     const { host, origin, 'sec-fetch-site': site } = request.headers
     const isProxied = !hasTokens && isProxy(socket.remoteAddress)

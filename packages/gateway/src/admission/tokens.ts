@@ -4,18 +4,34 @@
 //   read     2c26b46b68ffc68ff99b453c
 //   write    486ea46224d1bb4fb680f34f      # the shop
 //   operate  9f86d081884c7d659a2feaa0
+//   call:seats,chat  b5bb9d8014a0f9b1d61e21e7      # a web page
 //
-// Each right includes those above it. A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.
+// Each of the first four rights includes those above it. `call` stands apart: its holders, the visitors, can only call and watch the
+// methods of the named classes.
+//
+// A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.
 import { createHmac, randomBytes } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
+import { isClassName } from '@halley/model'
 import { GatewayError } from '../errors/errors.ts'
 
 /** From weakest to strongest. Each route states which one it needs. */
 export const RIGHTS = ['monitor', 'read', 'write', 'operate'] as const
 export type Right = (typeof RIGHTS)[number]
 
-/** Looks up the right that a token grants. Undefined if the token is unknown. */
-export type Tokens = (token: string) => Right | undefined
+type Grant = { readonly right: Right } | { readonly right: 'call'; readonly classes: readonly string[] }
+
+/** Looks up what a token grants. Undefined if the token is unknown. */
+export type Tokens = (token: string) => Grant | undefined
+
+export interface Need {
+  /** The right that the client's token must grant. */
+  readonly right: Right | 'none'
+  /** The right `call` is enough, too. */
+  readonly isForVisitors?: true
+  /** The class that this right must name. Absent if the request concerns no class. */
+  readonly className?: string | undefined
+}
 
 /**
  * @param mayBeEmpty accept a text without tokens, which locks everybody out
@@ -25,28 +41,40 @@ export function parseTokens(text: string, mayBeEmpty = false): Tokens {
   // Tokens are looked up by their HMAC under a random secret, which prevents timing attacks.
   const secret = randomBytes(32)
   const hashOf = (token: string) => createHmac('sha256', secret).update(token).digest('base64')
-  const rights = new Map<string, Right>()
+  const rights = new Map<string, Grant>()
   for (const [at, line] of text.split(/\r\n?|\n/).entries()) {
     const entry = line.replace(/(?:^|\s)#.*$/, '').trim()
     if (entry === '') continue
-    const [, name = '', typed = ''] = /^(\w+)[:=]?\s+(\S+)$/.exec(entry) ?? []
-    const right = RIGHTS.find((one) => one === name.toLowerCase())
+    const [, name = '', typed = ''] = /^(.*?[\w-])[:=]?\s+(\S+)$/.exec(entry) ?? []
+    const grant = parseGrant(name)
     const token = typed.replace(/^["']|["']$/g, '')
-    if (right === undefined || !/^[!-~]+$/.test(token))
-      throw new Error(`line ${at + 1} is not a right (${RIGHTS.join(', ')}) and a token behind it`)
+    if (grant === undefined || !/^[!-~]+$/.test(token))
+      throw new Error(
+        `line ${at + 1} is not a right (${RIGHTS.join(', ')}, call:CLASS,CLASS) and a token behind it`
+      )
     const hash = hashOf(token)
     if (rights.has(hash)) throw new Error(`line ${at + 1} repeats a token`)
-    rights.set(hash, right)
+    rights.set(hash, grant)
   }
   if (rights.size === 0 && !mayBeEmpty) throw new Error('it has no tokens')
   return (token) => rights.get(hashOf(token))
+}
+
+function parseGrant(text: string): Grant | undefined {
+  const classes = /^call\s*:(.*)$/i
+    .exec(text)?.[1]
+    ?.split(',')
+    .map((name) => name.trim())
+  if (classes !== undefined) return classes.every(isClassName) ? { right: 'call', classes } : undefined
+  const right = RIGHTS.find((one) => one === text.toLowerCase())
+  return right && { right }
 }
 
 /** The token that a client presented, if any. Its right is cached until the tokens are reloaded, because each lookup computes an HMAC. */
 export class Credential {
   readonly token: string | undefined
   #tokens: Tokens | undefined
-  #right: Right | undefined
+  #grant: Grant | undefined
 
   constructor(token: string | undefined) {
     this.token = token
@@ -57,20 +85,31 @@ export class Credential {
   }
 
   /** Undefined if the token is missing or unknown. */
-  right(tokens: Tokens): Right | undefined {
+  grant(tokens: Tokens): Grant | undefined {
     if (tokens !== this.#tokens) {
       this.#tokens = tokens
-      this.#right = this.token === undefined ? undefined : tokens(this.token)
+      this.#grant = this.token === undefined ? undefined : tokens(this.token)
     }
-    return this.#right
+    return this.#grant
   }
 
-  /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants the right. */
-  refusal(needed: Right | 'none', tokens: Tokens): GatewayError | undefined {
+  /** A token that has just been removed counts as a visitor's. @param tokens undefined if clients need none */
+  isVisitor(tokens: Tokens | undefined): boolean {
+    return tokens !== undefined && (this.grant(tokens)?.right ?? 'call') === 'call'
+  }
+
+  /** TOKEN_INVALID or RIGHT_MISSING, or undefined if the token grants what is needed. */
+  refusal({ right: needed, isForVisitors, className }: Need, tokens: Tokens): GatewayError | undefined {
     if (needed === 'none') return undefined
-    const right = this.right(tokens)
-    if (right === undefined) return this.invalid()
-    if (RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return undefined
+    const grant = this.grant(tokens)
+    if (grant === undefined) return this.invalid()
+    const { right } = grant
+    if (right === 'call' && isForVisitors) {
+      if (className === undefined || grant.classes.includes(className)) return undefined
+      const message = `the token may call ${grant.classes.join(', ')}, but not the class ${JSON.stringify(className.slice(0, 64))}`
+      return new GatewayError('RIGHT_MISSING', message, { right, needed })
+    }
+    if (right !== 'call' && RIGHTS.indexOf(right) >= RIGHTS.indexOf(needed)) return undefined
     const message = `the token gives the right "${right}", but this request needs "${needed}"`
     return new GatewayError('RIGHT_MISSING', message, { right, needed })
   }

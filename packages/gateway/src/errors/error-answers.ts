@@ -27,12 +27,20 @@ export function errorAnswer(thrown: unknown, report: (fault: unknown) => void): 
     )
   }
   const { code, message, details } = error
+  const kind = kindOf({ ...details, code })
   return {
-    status: statusOf(code),
-    headers: errorHeaders(error, details),
+    status: statusOf(kind),
+    headers: kind === code ? errorHeaders(error, details) : undefined,
     // `details` comes first, so that none of its properties can replace the code or the message.
     body: { error: { ...details, code, message } }
   }
+}
+
+/** The code that decides the status and labels the metrics. A method can throw any code, including one of Halley's. */
+export function kindOf({ code, method }: ErrorDetails & { readonly code: string }): string {
+  return method === undefined || code === 'METHOD_UNKNOWN' || code === 'ARGUMENTS_INVALID'
+    ? code
+    : 'METHOD_THREW'
 }
 
 function errorHeaders(error: { readonly code: string }, { retryAfterMs }: ErrorDetails): Answer['headers'] {

@@ -4,7 +4,13 @@ import type { ErrorCode } from '@halley/sandbox'
 import type { GatewayErrorCode } from './errors.ts'
 
 /** Codes that the library adds to the model's. */
-type LibraryCode = 'CODE_TOO_LARGE' | 'COMPACTION_REFUSED'
+type LibraryCode =
+  | 'CODE_TOO_LARGE'
+  | 'COMPACTION_REFUSED'
+  | 'CLASS_UNKNOWN'
+  | 'METHOD_UNKNOWN'
+  | 'ARGUMENTS_INVALID'
+  | 'METHOD_THREW'
 
 /** Codes for a gateway that fails to start. They never appear in an HTTP answer. */
 type StartCode = 'PORT_IN_USE' | 'LISTEN_FAILED' | 'TOKENS_INVALID' | 'CERTIFICATE_INVALID'
@@ -18,6 +24,7 @@ export const STATUSES = {
   QUORUM_INVALID: 400,
   CONTEXT_INVALID: 400,
   DURATION_INVALID: 400,
+  ARGUMENTS_INVALID: 400,
   JSON_INVALID: 400,
   URL_INVALID: 400,
   HTTP_INVALID: 400,
@@ -37,6 +44,8 @@ export const STATUSES = {
   NOT_FOUND: 404,
   ROUTE_UNKNOWN: 404,
   MEMBER_UNKNOWN: 404,
+  CLASS_UNKNOWN: 404,
+  METHOD_UNKNOWN: 404,
   METHOD_NOT_ALLOWED: 405,
   REQUEST_SLOW: 408,
   // The request conflicts with the current state of the object, the ring or the disk. The client has to check that state first.
@@ -59,6 +68,7 @@ export const STATUSES = {
   MEDIA_TYPE_UNSUPPORTED: 415,
   // The object's code failed, or did something that is not allowed. The same request would fail again.
   HANDLER_THREW: 422,
+  METHOD_THREW: 422,
   PROMISE_PENDING: 422,
   TIMER_INVALID: 422,
   STATE_NOT_REPLICAS: 422,

@@ -2,13 +2,14 @@
 import { steadyMs, wallMs } from '@halley/clock'
 import type { HalleyNode } from 'halley'
 import { OBJECT_PATH, ORDERED_PATH } from '../routes/key-spaces.ts'
+import { METHOD_PATH } from '../routes/methods.ts'
 
 const EVERY_MS = 10_000
 const SAMPLES = 360
 
 export const COLUMNS = {
   at: 'end of the ten seconds, in milliseconds since 1970',
-  requests: 'gets, puts and deletes over HTTP and WebSockets, per second',
+  requests: 'gets, puts, deletes and calls over HTTP and WebSockets, per second',
   failed: 'those of them that the node could not serve: status 429, or 500 and above',
   medianMs: 'their median latency in milliseconds; `null` if there were none',
   slowMs: 'their p99 latency',
@@ -54,7 +55,7 @@ export class LastHour {
 
   /** Records an answered request. @param route its pattern */
   answered(route: string, status: number, seconds: number): void {
-    if (route !== OBJECT_PATH && route !== ORDERED_PATH) return
+    if (route !== OBJECT_PATH && route !== ORDERED_PATH && route !== METHOD_PATH) return
     const bucket = Math.ceil(Math.log((seconds * 1_000) / SHORTEST_MS) / Math.log(GROWTH))
     this.#durations[Math.min(BUCKETS - 1, Math.max(0, bucket))]!++
     if (status === 429 || status >= 500) this.#failed++

@@ -29,7 +29,7 @@ const PROOF_HEADER = 'halley-proof'
 const JWT_HEADER = 'halley-jwt'
 
 /** @throws GatewayError KEY_TOO_LARGE, ModelError KEY_INVALID */
-export function readKey({ key }: Call): string {
+export function readKey({ params: [key = ''] }: Call): string {
   const used = Buffer.byteLength(key)
   if (used > KEY_BYTES) {
     const message = `the key has ${used} bytes; at most ${KEY_BYTES} are allowed`
@@ -168,7 +168,7 @@ export function readProperties(call: Call, wanted: string): Record<string, unkno
 }
 
 function checkProperties(call: Call, body: Body, advice = ''): Record<string, unknown> {
-  const json = body.type === 'parsed' ? body.json : parseStrictJson(body.text, 'the body')
+  const json = jsonOf(body)
   if (typeof json !== 'object' || json === null || Array.isArray(json))
     throw invalid(`the body is JSON, but not an object${advice}`)
   const allowed = Object.keys(call.about.body ?? {})
@@ -176,6 +176,10 @@ function checkProperties(call: Call, body: Body, advice = ''): Record<string, un
   if (unknown === undefined) return json as Record<string, unknown>
   const name = JSON.stringify(unknown.slice(0, 100))
   throw invalid(`the body has an unknown property ${name}; allowed: ${allowed.join(', ')}`)
+}
+
+export function jsonOf(body: Body): unknown {
+  return body.type === 'parsed' ? body.json : parseStrictJson(body.text, 'the body')
 }
 
 // A repeated name or a number that would be rounded is an error, so that nothing is lost silently. `fromJson` limits the nesting.
@@ -215,13 +219,16 @@ function decodeQuery(text: string): string {
 }
 
 /** The options that tell handlers who the client is. */
-function callerOptions({ address, headers }: Call, { user, claims }: Record<string, string>): CallerOptions {
+export function callerOptions(
+  { address, headers }: Call,
+  { user, claims }: Record<string, string>
+): CallerOptions {
   const { [PROOF_HEADER]: proof, [JWT_HEADER]: jwt } = headers
   const options: CallerOptions = {}
   if (address !== undefined) options.address = address
   if (typeof proof === 'string') options.proof = proof
   if (typeof jwt === 'string') options.jwt = jwt.replace(/^Bearer +/i, '')
-  // The request was admitted with the right `operate` (`describedFor`).
+  // The request was admitted with the right `operate` (`needOf`).
   if (user !== undefined)
     options.actAs =
       claims === undefined
@@ -330,6 +337,6 @@ function isNumber(thing: unknown): thing is number {
   return typeof thing === 'number'
 }
 
-function invalid(message: string): ModelError {
+export function invalid(message: string): ModelError {
   return new ModelError('REQUEST_INVALID', message)
 }

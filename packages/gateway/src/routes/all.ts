@@ -1,6 +1,7 @@
 // All routes of the gateway, in the order of docs/http-api.md.
 import type { HalleyNode } from 'halley'
 import type { Route } from '../call.ts'
+import { classRoutes } from './classes.ts'
 import { CLIENT_ROUTE } from './client-file.ts'
 import { CONSOLE_ROUTES } from './console.ts'
 import { exportRoutes } from './exports.ts'
@@ -8,6 +9,7 @@ import { groupRoutes } from './groups.ts'
 import { healthRoutes } from './health.ts'
 import { keySpaceRoutes } from './key-spaces.ts'
 import { keysRoutes } from './keys.ts'
+import { methodRoutes } from './methods.ts'
 import { type Monitoring, operatorRoutes } from './operators.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
@@ -18,6 +20,8 @@ export function allRoutes(node: HalleyNode, monitoring: Monitoring, stopping: Ab
   return [
     ...keySpaceRoutes(node, stopping),
     ...keysRoutes(node),
+    ...methodRoutes(node.classes, stopping),
+    ...classRoutes(node.classes),
     SOCKET_ROUTE,
     CLIENT_ROUTE,
     ...CONSOLE_ROUTES,

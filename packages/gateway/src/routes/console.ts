@@ -49,7 +49,7 @@ export const CONSOLE_ROUTES: readonly Route[] = [
     path: '/console/:file',
     about: FILE,
     answer: (call) =>
-      call.key === '' ? { status: 302, headers: { location: '../console' } } : serveFile(call.key, call)
+      call.params[0] ? serveFile(call.params[0], call) : { status: 302, headers: { location: '../console' } }
   }
 ]
 

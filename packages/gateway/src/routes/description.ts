@@ -1,26 +1,28 @@
 // The description that each route carries. The gateway refuses query parameters and body properties that are not described, and
 // docs/http-api.md is generated from the descriptions.
-import type { Right } from '../admission/tokens.ts'
+import type { Need } from '../admission/tokens.ts'
 import type { STATUSES } from '../errors/statuses.ts'
 
 /** Maps names to their documentation. */
 type Texts = Readonly<Record<string, string>>
 
-export interface RouteDescription {
+export interface RouteDescription extends Omit<Need, 'className'> {
   readonly does: string
-  /** The right that the client's token must grant. */
-  readonly right: Right | 'none'
   /** The answer is a stream that does not end by itself. */
   readonly isEndless?: true
   /** The route is the twin, for ordered objects, of one under /v1/objects. The manual describes both at once. */
   readonly isOrdered?: true
   /** Pages of any origin may request it. */
   readonly isForAllPages?: true
+  /** Parameters in the path, except `key`. */
+  readonly path?: Texts
   /** Query parameters. */
   readonly query?: Texts
   readonly headers?: Texts
   /** Properties of a JSON body. */
   readonly body?: Texts
+  /** The media type of a body that does not declare one of ours, as with `curl -d`. Default: such a body is refused. */
+  readonly assumedType?: 'application/json' | 'text/javascript'
   /** The meaning of each status that is not an error. */
   readonly statuses: Readonly<Record<number, string>>
   readonly answerHeaders?: Texts
@@ -42,13 +44,27 @@ export const ACTING_QUERY = {
   claims: 'with `user`: JSON for `caller.claims`'
 }
 
-/** The description that applies to a request with this query: acting as a user needs the right `operate`. */
-export function describedFor(
+/** What one request needs from its token. */
+export interface RequestNeed extends Need, Pick<RouteDescription, 'isForAllPages'> {
+  /** The request may wait for minutes for a later reply. */
+  readonly isWaiting?: boolean
+}
+
+/**
+ * @param about undefined if no route matches. There is then nothing to protect, and the adapter answers with an error.
+ * @param params of the path. On a route for visitors, the first names the class
+ */
+export function needOf(
   about: RouteDescription | undefined,
-  query: string
-): RouteDescription | undefined {
-  const isActing = query !== '' && about?.query?.user !== undefined && new URLSearchParams(query).has('user')
-  return isActing ? { ...about, right: 'operate' } : about
+  query: string,
+  params: readonly string[]
+): RequestNeed {
+  if (about === undefined) return { right: 'none' }
+  const has = (name: string) =>
+    query !== '' && about.query?.[name] !== undefined && new URLSearchParams(query).has(name)
+  if (has('user')) return { right: 'operate', isWaiting: has('wait') }
+  const { right, isForVisitors } = about
+  return isForVisitors ? { right, isForVisitors, className: params[0], isWaiting: has('wait') } : about
 }
 
 type AnsweredCode = keyof typeof STATUSES
@@ -91,6 +107,8 @@ export const ERRORS_OF = {
   ],
   'a user who signs in': ['JWT_INVALID', 'JWT_EXPIRED', 'JWT_KEYS_UNAVAILABLE', 'SIGN_IN_UNSUPPORTED'],
   'an ordered object': ['NO_MAJORITY', 'FOUNDER_UNREACHABLE', 'ORDERED_UNSUPPORTED', 'CONFLICT'],
+  'a class': ['CLASS_UNKNOWN', 'CLASS_UNAVAILABLE', 'NO_MAJORITY', 'FOUNDER_UNREACHABLE'],
+  'a method': ['METHOD_UNKNOWN', 'ARGUMENTS_INVALID', 'METHOD_THREW', 'NOT_AN_INSTANCE'],
   'a write': [
     'WRITE_QUORUM_UNMET',
     'CONTEXT_AHEAD',

@@ -25,6 +25,7 @@ const READY: RouteDescription = {
 const HELLO: RouteDescription = {
   does: 'Tells a client what it has to know before it signs or retries a request. A node without this route ignores `Idempotency-Key`.',
   right: 'read',
+  isForVisitors: true,
   statuses: { 200: 'always' },
   answer: {
     audience:

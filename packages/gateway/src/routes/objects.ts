@@ -49,7 +49,7 @@ const CONDITION_HEADERS = {
   'If-None-Match':
     '`*`: write only if there is no object. An `ETag`: write only if the object has changed since that answer'
 }
-const RETRY_HEADERS = {
+export const RETRY_HEADERS = {
   'Idempotency-Key':
     'a random id, such as a UUID: a [retry](client.md#retries) with the same id gets the first answer',
   'Halley-Elapsed':
@@ -62,7 +62,7 @@ const ANSWER_HEADERS = {
 }
 const TAG = { ETag: 'identifies this answer, for `If-Match` and `If-None-Match`' }
 const REVISION = 'for an ordered object: a number that grows with each change, and serves as a fencing token'
-const WORK = {
+export const WORK = {
   revision: REVISION,
   usage: 'what the handlers used: `instructions`, `steps`, and `memory` in bytes',
   coordinator: 'id of the node that coordinated the request'

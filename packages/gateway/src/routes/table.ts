@@ -4,16 +4,14 @@ import { GatewayError } from '../errors/errors.ts'
 
 export interface Match {
   readonly route: Route
-  /** The parameter in the path, still percent-encoded. */
-  readonly encodedKey: string
+  /** The parameters in the path, still percent-encoded. */
+  readonly encoded: readonly string[]
 }
 
 interface Entry {
   readonly method: string
   /** The route's path, split at its slashes. */
   readonly parts: readonly string[]
-  /** Index of the parameter in `parts`, or -1. */
-  readonly keyAt: number
   readonly route: Route
 }
 
@@ -25,9 +23,8 @@ export class RouteTable {
     this.all = routes
     this.#entries = routes.flatMap((route) => {
       const parts = route.path.split('/')
-      const keyAt = parts.findIndex((part) => part.startsWith(':'))
       const methods = route.method === 'GET' && !route.about.isEndless ? ['GET', 'HEAD'] : [route.method]
-      return methods.map((method) => ({ method, parts, keyAt, route }))
+      return methods.map((method) => ({ method, parts, route }))
     })
   }
 
@@ -35,7 +32,7 @@ export class RouteTable {
   find(method: string, path: string): Match | undefined {
     const parts = path.split('/')
     const entry = this.#entries.find((entry) => entry.method === method && matches(entry, parts))
-    return entry && { route: entry.route, encodedKey: parts[entry.keyAt] ?? '' }
+    return entry && { route: entry.route, encoded: parts.filter((_, at) => entry.parts[at]?.startsWith(':')) }
   }
 
   /** Explains why there is no route: the path is unknown, or it takes other methods, which `details.allowed` lists. */
@@ -49,24 +46,24 @@ export class RouteTable {
       const message = `this path does not take ${method}, only ${allowed}`
       return new GatewayError('METHOD_NOT_ALLOWED', message, { allowed })
     }
-    return new GatewayError(
-      'ROUTE_UNKNOWN',
-      'there is no such path; an object is at /v1/objects/{key} or /v1/ordered/{key}, with the key percent-encoded'
-    )
+    const advice = path.startsWith('/v1/classes/')
+      ? 'a method is at /v1/classes/{class}/{id}/{method}, with the id percent-encoded'
+      : 'an object is at /v1/objects/{key} or /v1/ordered/{key}, with the key percent-encoded'
+    return new GatewayError('ROUTE_UNKNOWN', `there is no such path; ${advice}`)
   }
 }
 
-function matches({ parts, keyAt }: Entry, path: readonly string[]): boolean {
+function matches({ parts }: Entry, path: readonly string[]): boolean {
   return (
     parts.length === path.length &&
-    parts.every((part, at) => (at === keyAt ? path[at] !== '' : part === path[at]))
+    parts.every((part, at) => (part.startsWith(':') ? path[at] !== '' : part === path[at]))
   )
 }
 
 /** @throws GatewayError URL_INVALID */
-export function decodeKey({ encodedKey }: Match): string {
+export function decodeParams({ encoded }: Match): string[] {
   try {
-    return decodeURIComponent(encodedKey)
+    return encoded.map(decodeURIComponent)
   } catch {
     throw new GatewayError('URL_INVALID', 'the path has a malformed percent-encoding')
   }

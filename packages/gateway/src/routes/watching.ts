@@ -1,13 +1,21 @@
 // The route that watches an object. The adapters stream its states: as server-sent events over HTTP, or as messages on a WebSocket.
 import { PAYLOAD_BYTES } from '@halley/model'
 import { type Change, type HalleyNode, toJson } from 'halley'
-import type { Route } from '../call.ts'
+import type { Route, State } from '../call.ts'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import { readKey, readWatch } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
 import { ACTING_QUERY, type RouteDescription } from './description.ts'
 
-const WATCH: RouteDescription = {
+export const WATCH_HEADERS = {
+  'Last-Event-ID':
+    'the `id` of the last event that the client has. It is not repeated if it is still the current state',
+  'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
+  'Halley-JWT': 'as for a get. The watch ends with an event `error` when the JWT expires',
+  'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.minHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
+}
+
+export const WATCH: RouteDescription = {
   does: 'Sends the current state of an object, and then each later one, as server-sent events (`text/event-stream`). [Watching](watching.md) has examples.',
   right: 'read',
   isEndless: true,
@@ -18,11 +26,7 @@ const WATCH: RouteDescription = {
   headers: {
     'Halley-Pin':
       'SHA-256 of the code that the object must have, as `inspect` shows it; otherwise there is an event `error` with `PIN_MISMATCH`',
-    'Last-Event-ID':
-      'the `id` of the last event that the client has. It is not repeated if it is still the current state',
-    'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
-    'Halley-JWT': 'as for a get. The watch ends with an event `error` when the JWT expires',
-    'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.minHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
+    ...WATCH_HEADERS
   },
   answerHeaders: { 'Halley-Heartbeat': 'the interval in use, in milliseconds' },
   statuses: { 200: 'the events follow, until the client disconnects or the node stops' },
@@ -47,16 +51,24 @@ export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopp
     about: WATCH,
     answer: (call) => ({
       status: 200,
-      changes: store.watch(readKey(call), {
-        ...readWatch(call),
-        signal: AbortSignal.any([stopping, call.signal()])
-      })
+      changes: statesOf(
+        store.watch(readKey(call), {
+          ...readWatch(call),
+          signal: AbortSignal.any([stopping, call.signal()])
+        })
+      )
     })
   }
 }
 
-/** A state as JSON. */
-export function stateBody({ found, value, version, siblings, context, revision }: Change): object {
+async function* statesOf(changes: AsyncIterable<Change>): AsyncGenerator<State, void, void> {
+  for await (const change of changes)
+    yield change.error === undefined
+      ? { tag: stateTag(change), body: stateBody(change) }
+      : { error: change.error }
+}
+
+function stateBody({ found, value, version, siblings, context, revision }: Change): object {
   return {
     found,
     ...(found ? { value: toJson(value ?? null), version } : {}),
@@ -69,6 +81,6 @@ export function stateBody({ found, value, version, siblings, context, revision }
 }
 
 /** The id of a state, which equals the ETag of a get. */
-export function stateTag({ found, siblings, context }: Change): string {
+function stateTag({ found, siblings, context }: Change): string {
   return tagOf(context, found ? siblings?.length : 0)
 }

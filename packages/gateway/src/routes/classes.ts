@@ -1,0 +1,152 @@
+// The routes that deploy and manage classes. methods.ts has those that use them.
+import { CLASS_BYTES } from '@halley/model'
+import type { Classes } from 'halley'
+import type { Call, Route } from '../call.ts'
+import { invalid, readFlag, readProperties, readQuery } from '../parsing/read-request.ts'
+import type { RouteDescription } from './description.ts'
+
+const PATH = { class: 'name of the class' }
+const SILENT = 'nodes that did not answer, so that instances may be missing'
+const VIEW = {
+  name: 'name of the class',
+  ordered: 'whether its instances are ordered objects',
+  versions:
+    'of each, the latest last: `version`, `hash` (SHA-256 of the code) and `deployedAt` (milliseconds since 1970)',
+  percent: 'the share of the instances that get the latest version',
+  stable: 'the version that the others get',
+  methods: 'of each public method: `name` and `parameters`',
+  state: '`current`, or `upgrading` or `removing` until the sweep has finished'
+}
+
+const DEPLOY: RouteDescription = {
+  does: 'Creates a class, or gives it a new version. The body is the compiled class as `text/javascript`, or JSON with the property below. `halley deploy` compiles and sends it.',
+  right: 'operate',
+  path: PATH,
+  query: { percent: 'the share of the instances that get this version, 1 to 100. Default: 100' },
+  body: { code: `what \`readObject\` gives for the file of the class, at most ${CLASS_BYTES} bytes` },
+  assumedType: 'text/javascript',
+  statuses: { 200: 'the version is durable; instances upgrade from now on' },
+  answer: VIEW,
+  errors: ['a body', 'a class', 'CODE_INVALID', 'CODE_TOO_LARGE'],
+  example: '-X PUT http://127.0.0.1:7070/v1/classes/seats --data-binary @seats.compiled.js'
+}
+
+const ROLLBACK: RouteDescription = {
+  does: 'Deploys earlier code of a class again, as a new version for all instances.',
+  right: 'operate',
+  path: PATH,
+  body: {
+    version: 'the version whose code is deployed. Default: the one before the latest change of the code'
+  },
+  statuses: { 200: 'as for a deploy' },
+  answer: VIEW,
+  errors: ['a body', 'a class'],
+  example: "http://127.0.0.1:7070/v1/classes/seats/rollback -H 'content-type: application/json' -d '{}'"
+}
+
+const LIST: RouteDescription = {
+  does: 'Lists the classes.',
+  right: 'read',
+  statuses: { 200: 'always' },
+  answer: { classes: 'of each: what its deploy answered' },
+  errors: ['NO_MAJORITY'],
+  example: 'http://127.0.0.1:7070/v1/classes'
+}
+
+const STATUS: RouteDescription = {
+  does: 'Counts the instances of a class by version, across the cluster.',
+  right: 'read',
+  path: PATH,
+  statuses: { 200: 'there is such a class' },
+  answer: {
+    ...VIEW,
+    versions: 'as for a deploy, each with its number of `instances`',
+    instances: 'number of all instances',
+    outdated: 'number of those that are yet to get the version that they should have',
+    failures:
+      'of up to 20 whose upgrade failed: `id`, `code` and `message`. They keep working with their version',
+    silent: SILENT
+  },
+  errors: ['a class'],
+  example: 'http://127.0.0.1:7070/v1/classes/seats'
+}
+
+const INSTANCES: RouteDescription = {
+  does: 'Lists the instances of a class across the cluster, a page at a time, in no particular order.',
+  right: 'read',
+  path: PATH,
+  query: {
+    next: 'the `next` of the previous page. Default: from the start',
+    outdated: '`true`: only those that are yet to get the version that they should have'
+  },
+  statuses: { 200: 'there is such a class' },
+  answer: {
+    instances: 'of each: `id` and `version`',
+    silent: SILENT,
+    next: 'present if there is another page'
+  },
+  errors: ['a class'],
+  example: 'http://127.0.0.1:7070/v1/classes/seats/instances'
+}
+
+const REMOVE: RouteDescription = {
+  does: 'Removes a class, and deletes all its instances in the background, without asking their `onDelete`.',
+  right: 'operate',
+  path: PATH,
+  statuses: { 200: 'further calls are refused' },
+  errors: ['a class'],
+  example: '-X DELETE http://127.0.0.1:7070/v1/classes/seats'
+}
+
+export function classRoutes(classes: Classes): Route[] {
+  const path = '/v1/classes/:class'
+  return [
+    route('PUT', path, DEPLOY, (name, { percent }, call) =>
+      classes.deploy(name, {
+        code: readCode(call),
+        ...(percent !== undefined && { percent: readPercent(percent) })
+      })
+    ),
+    route('POST', `${path}/rollback`, ROLLBACK, (name, _, call) => classes.rollback(name, readVersion(call))),
+    route('GET', '/v1/classes', LIST, async () => ({ classes: await classes.list() })),
+    route('GET', path, STATUS, (name) => classes.status(name)),
+    route('GET', `${path}/instances`, INSTANCES, (name, query) =>
+      classes.instances(name, { ...query, outdated: readFlag(query, 'outdated') ?? false })
+    ),
+    route('DELETE', path, REMOVE, async (name) => {
+      await classes.remove(name)
+      return {}
+    })
+  ]
+}
+
+function route(
+  method: Route['method'],
+  path: string,
+  about: RouteDescription,
+  bodyOf: (name: string, query: Record<string, string>, call: Call) => Promise<object>
+): Route {
+  const answer = async (call: Call) => ({
+    status: 200,
+    body: await bodyOf(call.params[0] ?? '', readQuery(call), call)
+  })
+  return { method, path, about, answer }
+}
+
+function readCode(call: Call): string {
+  const wanted = 'the body is the compiled class as text/javascript, or JSON such as {"code": "…"}'
+  const { code } = call.body?.type === 'code' ? { code: call.body.text } : readProperties(call, wanted)
+  if (typeof code === 'string') return code
+  throw invalid(wanted)
+}
+
+function readPercent(text: string): number {
+  if (/^\d{1,3}$/.test(text)) return Number(text)
+  throw invalid('"percent" has to be a whole number from 1 to 100')
+}
+
+function readVersion(call: Call): number | undefined {
+  const { version } = readProperties(call, 'the body is JSON: {}, or such as {"version": 3}')
+  if (version === undefined || typeof version === 'number') return version
+  throw invalid('"version" has to be a number')
+}

@@ -1,0 +1,159 @@
+// The routes that call and watch the methods of a class. They are the only ones for visitors: clients with the right `call`, who may all
+// have the same token because it is part of a web page.
+import { fromJson, PAYLOAD_BYTES, sha256, type Value, WAIT_MS } from '@halley/model'
+import { type CallOptions, type Classes, HalleyError, toJson } from 'halley'
+import type { Answer, Call, Route, State } from '../call.ts'
+import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../parsing/read-request.ts'
+import { requestIdOptions } from '../parsing/request-ids.ts'
+import { retryOptions } from '../parsing/retries.ts'
+import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
+import { RETRY_HEADERS, WORK } from './objects.ts'
+import { WATCH, WATCH_HEADERS } from './watching.ts'
+
+export const METHOD_PATH = '/v1/classes/:class/:id/:method'
+
+const PATH = { class: 'name of the class', id: 'name of the instance', method: 'name of a public method' }
+
+const CALL: RouteDescription = {
+  does: `Calls a method of an instance of a class. The body is a JSON array of the arguments, of at most ${PAYLOAD_BYTES} bytes; without a body there are none. An error that the method throws has the status 422, its own \`code\` and \`message\`, and the name of the \`method\`.`,
+  right: 'write',
+  isForVisitors: true,
+  path: PATH,
+  query: {
+    wait: `how long to wait if the method replies later, such as \`60s\`, at most ${WAIT_MS / 60_000} minutes`,
+    ...ACTING_QUERY
+  },
+  headers: {
+    'Halley-Proof':
+      'a [user’s](client.md#users) signature of a get of the key `CLASS/ID`, with the payload `[method, ...arguments]`',
+    ...JWT_HEADER,
+    ...RETRY_HEADERS,
+    'Idempotency-Key': `${RETRY_HEADERS['Idempotency-Key']}. With the right \`call\` and no user, it has to be a UUID or 32 hex digits`
+  },
+  assumedType: 'application/json',
+  statuses: { 200: 'the method has run, and its changes are durable' },
+  answer: { value: 'the result; `null` if the method returned nothing', ...WORK },
+  errors: [
+    'a body',
+    'a key',
+    'a class',
+    'a method',
+    'the nodes that hold the object',
+    'a write',
+    'a handler',
+    'a user who signs in',
+    'TOO_MANY_INSTANCES',
+    'NO_REPLY',
+    'DURATION_INVALID'
+  ],
+  example: "http://127.0.0.1:7070/v1/classes/seats/concert-7/book -d '[12]'"
+}
+
+const WATCH_METHOD: RouteDescription = {
+  ...WATCH,
+  does: 'Watches a method that only reads: sends its result, and then each different one, as server-sent events (`text/event-stream`).',
+  isForVisitors: true,
+  path: PATH,
+  query: { args: 'a JSON array of the arguments. Default: none', ...ACTING_QUERY },
+  headers: WATCH_HEADERS,
+  answer: {
+    value: 'the result',
+    revision: WORK.revision,
+    error: 'in an event `error`: what the method threw, or why the instance does not answer right now'
+  },
+  errors: ['a key', 'a class', 'a method', 'a user who signs in', 'METHOD_WRITES', 'BUSY', 'JSON_INVALID'],
+  example: '-N http://127.0.0.1:7070/v1/classes/seats/concert-7/free'
+}
+
+/** @param stopping ends all watches */
+export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
+  const path = METHOD_PATH
+  return [
+    { method: 'POST', path, about: CALL, isOnSockets: true, answer: (call) => callMethod(classes, call) },
+    {
+      method: 'GET',
+      path,
+      about: WATCH_METHOD,
+      answer: (call) => ({
+        status: 200,
+        changes: resultsOf(classes, call, AbortSignal.any([stopping, call.signal()]))
+      })
+    }
+  ]
+}
+
+async function callMethod(classes: Classes, call: Call): Promise<Answer> {
+  const [name = '', id = '', method = ''] = call.params
+  const options = readCall(call)
+  const args = argumentsOf(call.body === undefined ? [] : jsonOf(call.body))
+  try {
+    const { value, ...work } = await classes.call(name, id, method, args, options)
+    return { status: 200, body: { value: toJson(value), ...work } }
+  } catch (error) {
+    throw shown(error, call)
+  }
+}
+
+async function* resultsOf(
+  classes: Classes,
+  call: Call,
+  signal: AbortSignal
+): AsyncGenerator<State, void, void> {
+  const [name = '', id = '', method = ''] = call.params
+  const query = readQuery(call)
+  const args = argumentsOf(parseStrictJson(query.args ?? '[]', 'the parameter "args"'))
+  const results = classes.watch(name, id, method, args, { ...callerOptions(call, query), signal })
+  try {
+    for await (const { value = null, revision, error } of results) {
+      const body = { value: toJson(value), revision }
+      yield error === undefined
+        ? { tag: sha256(JSON.stringify(body.value)).slice(0, 24), body }
+        : { error: shown(error, call) }
+    }
+  } catch (error) {
+    throw shown(error, call)
+  }
+}
+
+/** A UUID, or as many hex digits. */
+const UNGUESSABLE = /^(?:[0-9a-f]-?){32,}$/i
+
+function readCall(call: Call): CallOptions {
+  const query = readQuery(call)
+  const { wait } = query
+  const options = {
+    ...callerOptions(call, query),
+    ...retryOptions(call),
+    ...(wait !== undefined && { wait })
+  }
+  if (!call.isVisitor()) return { ...options, ...requestIdOptions(call) }
+  // Ids are scoped by token and user, so anonymous visitors share a scope: one who guessed another's id would get that answer. The address
+  // cannot be part of the scope, because a retry may come from a new one.
+  const { idempotencyKey, proof, jwt } = options
+  if (
+    idempotencyKey !== undefined &&
+    proof === undefined &&
+    jwt === undefined &&
+    !UNGUESSABLE.test(idempotencyKey)
+  )
+    throw invalid(
+      'other visitors have this token too, so the Idempotency-Key has to be a random UUID, or 32 random hex digits'
+    )
+  // A visitor's requests are not traced, or any of them could fill the logs.
+  return { ...options, requestId: call.id, isVisitor: true }
+}
+
+function argumentsOf(json: unknown): readonly Value[] {
+  if (Array.isArray(json)) return fromJson(json) as Value[]
+  throw new HalleyError('ARGUMENTS_INVALID', 'the arguments are a JSON array, such as [12] or [{"seat": 12}]')
+}
+
+/** The error as the client may see it. A visitor learns nothing about the source of the class. */
+function shown<T>(error: T, call: Call): T | HalleyError {
+  if (!(error instanceof HalleyError) || !call.isVisitor()) return error
+  const { stack, file: _file, line, column: _column, ...details } = error.details
+  // The sandbox ends its messages with the position. The message of a method is the author's own.
+  const hasPosition = details.method === undefined && (stack ?? line) !== undefined
+  const message = hasPosition ? error.message.replace(/, (?:at|near) (?!most ).*$/s, '') : error.message
+  return new HalleyError(error.code, message, details)
+}
