@@ -69,13 +69,19 @@ async function compare(cluster: Cluster, clients: Client[], rounds: number): Pro
 }
 
 /** The node that deploys, and so most likely sweeps, is cut off soon after. */
-async function rollOut(cluster: Cluster, clients: Client[], instances: number): Promise<ClassesResult['rollout']> {
+async function rollOut(
+  cluster: Cluster,
+  clients: Client[],
+  instances: number
+): Promise<ClassesResult['rollout']> {
   const tally = { calls: 0, failed: 0, longestMs: 0 }
   let isOver = false
   const load = async (client: Client): Promise<void> => {
     for (; !isOver; tally.calls++) {
       const begun = performance.now()
-      await counterAt(client, Math.floor(Math.random() * instances)).add().catch(() => tally.failed++)
+      await counterAt(client, Math.floor(Math.random() * instances))
+        .add()
+        .catch(() => tally.failed++)
       tally.longestMs = Math.max(tally.longestMs, Math.round(performance.now() - begun))
     }
   }
@@ -87,13 +93,15 @@ async function rollOut(cluster: Cluster, clients: Client[], instances: number): 
   await setTimeout(SPLIT_MS)
   await cluster.proxies.between(['a'], ['b', 'c'], {})
   const isSwept = async (): Promise<boolean> =>
-    (await ask<{ classes: ClassStatus[] }>(cluster, 'b', 'GET', '/v1/classes')).classes[0]?.state === 'current'
+    (await ask<{ classes: ClassStatus[] }>(cluster, 'b', 'GET', '/v1/classes')).classes[0]?.state ===
+    'current'
   while (!(await isSwept())) await setTimeout(1_000)
   const seconds = figure((performance.now() - begun) / 1_000)
   isOver = true
   await Promise.all(loads)
   const status = await ask<ClassStatus>(cluster, 'b', 'GET', '/v1/classes/counter')
-  if (status.instances !== instances) throw new Error(`${status.instances} of ${instances} instances are left`)
+  if (status.instances !== instances)
+    throw new Error(`${status.instances} of ${instances} instances are left`)
   return { seconds, ...tally, outdated: status.outdated }
 }
 
@@ -123,7 +131,13 @@ async function repeat(
   await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => work(clients[at % clients.length] as Client)))
 }
 
-async function ask<T>(cluster: Cluster, name: string, method: string, path: string, code?: string): Promise<T> {
+async function ask<T>(
+  cluster: Cluster,
+  name: string,
+  method: string,
+  path: string,
+  code?: string
+): Promise<T> {
   const body = code === undefined ? {} : { body: code, headers: { 'content-type': 'text/javascript' } }
   const answer = await fetch(cluster.http(name) + path, { method, ...body })
   if (!answer.ok) throw new Error(`${method} ${path}: ${await answer.text()}`)
@@ -136,7 +150,11 @@ export function show({ instances, bytesEach, cpuMs, rollout }: ClassesResult): s
     table(
       ['', 'measured', 'target'],
       [
-        ['disk of an instance at one node, with its state and the receipt of its first call', `${count(bytesEach)} bytes`, '1 KB'],
+        [
+          'disk of an instance at one node, with its state and the receipt of its first call',
+          `${count(bytesEach)} bytes`,
+          '1 KB'
+        ],
         ['CPU of all nodes for a call', `${count(cpuMs.call)} ms`, ''],
         ['… as a multiple of an `onUpdate` that does the same', figure(cpuMs.call / cpuMs.update), 1.1],
         ['time to upgrade all instances', `${count(rollout.seconds)} s`, ''],

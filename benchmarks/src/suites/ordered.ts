@@ -172,12 +172,20 @@ export function show({ resumesMs, near, far, idle }: OrderedResult): string {
       [
         ['service resumes after a leader is killed, at worst', `${count(resumesMs.killed)} ms`, '3,000 ms'],
         ['after it is paused', `${count(resumesMs.paused)} ms`, '3,000 ms'],
-        [`changes a second of one object with a handler, round trip ${RTT_MS.near} ms`, near.perSecond, 1_000],
+        [
+          `changes a second of one object with a handler, round trip ${RTT_MS.near} ms`,
+          near.perSecond,
+          1_000
+        ],
         [`… ${RTT_MS.far} ms`, far.perSecond, ''],
         ['CPU of all nodes for one change', `${count(near.cpuMs)} ms`, ''],
         [`median read through a follower, round trip ${RTT_MS.near} ms`, `${count(near.readMs)} ms`, ''],
         [`… ${RTT_MS.far} ms`, `${count(far.readMs)} ms`, ''],
-        ['round trips of a read, from the difference', figure((far.readMs - near.readMs) / (RTT_MS.far - RTT_MS.near)), 2],
+        [
+          'round trips of a read, from the difference',
+          figure((far.readMs - near.readMs) / (RTT_MS.far - RTT_MS.near)),
+          2
+        ],
         ['idle groups: CPU of a node', `${percent(idle.core)} of a core`, '0.2 %'],
         ['idle groups: memory of a node', `${count(idle.residentMb)} MB`, '10 MB']
       ]
