@@ -44,7 +44,7 @@ export interface SandboxEvent {
   readonly timer?: Value
   /** The time that the handler's clock shows, in milliseconds since the epoch. */
   readonly time: number
-  /** The seed of Math.random. */
+  /** The seed of Math.random and `crypto`. Random values are only as secret as it is. */
   readonly seed: string
 }
 

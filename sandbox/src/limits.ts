@@ -39,7 +39,7 @@ export interface Limits {
   readonly sourceBytes: number
   /**
    * Milliseconds after which an unresponsive worker is replaced. This is a backstop: steps normally run out first. A large input adds the
-   * same time for each 25 KB. Beyond it: WALL_CLOCK_EXCEEDED.
+   * same time for each 25 KB, and large code for each 64 KiB. Beyond it: WALL_CLOCK_EXCEEDED.
    */
   readonly wallClockMs: number
 }
@@ -107,12 +107,21 @@ export const INPUT = {
   steps: 450_000,
   stepsPerByte: 128,
   /** A worker gets another `wallClockMs` for each this many bytes of message. */
-  wallClockBytes: 25_000
+  wallClockBytes: 25_000,
+  /** The same for characters of code, which it may have to load. */
+  wallClockCharacters: 65_536
 } as const
 
-/** The extra memory bytes and steps that a handler gets for an input that takes `inputBytes` of heap. */
-export function extraFor(inputBytes: number): number {
-  return INPUT.extraPerByte * Math.max(0, inputBytes - INPUT.smallBytes)
+/**
+ * A module that takes more heap than this adds as many bytes and steps to its handlers' limits. The cycle collector walks through all of
+ * the module, and runs again only when the heap has grown by half. Without the allowance, each event would pay for the module's libraries.
+ */
+const SMALL_MODULE_BYTES = 262_144
+
+/** The extra memory bytes and steps that a handler gets for the heap that its input and its module take. */
+export function extraFor(inputBytes: number, moduleBytes: number): number {
+  const ofModule = moduleBytes > SMALL_MODULE_BYTES ? moduleBytes : 0
+  return INPUT.extraPerByte * Math.max(0, inputBytes - INPUT.smallBytes) + ofModule
 }
 
 /** The linear memories of machines, in bytes (machine/machines.ts). */
@@ -121,6 +130,8 @@ export const HEAPS = {
   small: 16 * 2 ** 20,
   /** The part of the small heap that is free for an event. */
   smallRoom: 9_000_000,
+  /** What the small heap can hold of a module besides, at the default limits for events. */
+  smallModule: 4_262_144,
   /** The highest state limit, 1 MiB, allows a million empty objects, which take 92 MB. */
   large: 512 * 2 ** 20,
   /** A large machine is discarded once it has used more than this. */

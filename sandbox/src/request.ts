@@ -11,17 +11,18 @@ import { allocate } from './values/sink.ts'
 import { encodedSize } from './values/size.ts'
 import { isPlainObject, SizeError, ValueError } from './values/value.ts'
 
-/** Sources whose hash is remembered. */
+/** The hashes of 1,024 sources are remembered. A large source counts once more for each 64 K characters, because it stays in memory. */
 const HASHED = 1024
+const LARGE_CHARACTERS = 65_536
 
 export class Hashes {
-  readonly #known = new LruCache<string, string>(HASHED, () => 1)
+  readonly #known = new LruCache<string, { hash: string; weight: number }>(HASHED, ({ weight }) => weight)
 
   of(code: string): string {
     const known = this.#known.get(code)
-    if (known !== undefined) return known
+    if (known !== undefined) return known.hash
     const hash = createHash('sha256').update(code).digest('base64url')
-    this.#known.set(code, hash)
+    this.#known.set(code, { hash, weight: 1 + Math.floor(code.length / LARGE_CHARACTERS) })
     return hash
   }
 }
@@ -101,19 +102,24 @@ export function encodeInvocation(
   // A caller that is passed to the handler has been encoded by now, so reading it cannot run a getter.
   const places = [passesCaller ? event.caller?.coordinates : undefined, node?.coordinates]
   if (isAttempt && places.every(hasStandardShape))
-    return { frame, coordinates: () => encodeCoordinates(places, maxBytes) }
-  const coordinates = encodeCoordinates(places, maxBytes)
+    return { frame, coordinates: () => encodeCoordinates(places, event.seed, maxBytes) }
+  const coordinates = encodeCoordinates(places, event.seed, maxBytes)
   const whole = allocate(frame.length + coordinates.length)
   whole.set(frame)
   whole.set(coordinates, frame.length)
   return { frame: whole }
 }
 
-function encodeCoordinates(places: readonly (Coordinates | undefined)[], maxBytes: number): Uint8Array {
+function encodeCoordinates(
+  places: readonly (Coordinates | undefined)[],
+  seed: string,
+  maxBytes: number
+): Uint8Array {
   const [caller, node] = places
   return encodeParts([
     { name: "the caller's coordinates", value: caller, maxBytes },
-    { name: "the node's coordinates", value: node, maxBytes }
+    { name: "the node's coordinates", value: node, maxBytes },
+    { name: 'the seed', value: seed.toWellFormed(), maxBytes: Number.POSITIVE_INFINITY }
   ]).bytes
 }
 

@@ -82,6 +82,7 @@ class MeteredSandbox implements Sandbox {
   readonly #limits: Limits
   readonly #hashes = new Hashes()
   readonly #chains = new OpenChains<SuspendedHandler>(SANDBOX_LIMITS.chainMs, (begun) => this.#giveUp(begun))
+  readonly #resolved = new WeakMap<Partial<Limits>, Limits>()
   #attempts: Attempts | undefined
   #next = 1
 
@@ -166,7 +167,7 @@ class MeteredSandbox implements Sandbox {
   #request(invocation: Invocation, hash: string, isAttempt: boolean): EventRequest | Failed {
     const { code, event } = invocation
     const { type, time, seed } = event
-    const limits = resolveLimits(this.#limits, invocation.limits)
+    const limits = this.#limitsOf(invocation)
     if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)
     try {
       const encoded = encodeInvocation(invocation, limits, isAttempt)
@@ -174,6 +175,14 @@ class MeteredSandbox implements Sandbox {
     } catch (error) {
       return rejected(error)
     }
+  }
+
+  // A worker is sent each distinct object of limits once, so frozen overrides always resolve to the same one.
+  #limitsOf({ limits: overrides }: Invocation): Limits {
+    if (overrides === undefined || !Object.isFrozen(overrides)) return resolveLimits(this.#limits, overrides)
+    const limits = this.#resolved.get(overrides) ?? resolveLimits(this.#limits, overrides)
+    this.#resolved.set(overrides, limits)
+    return limits
   }
 
   #giveUp({ request, fairness, workerId }: SuspendedHandler): void {

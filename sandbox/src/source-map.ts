@@ -1,7 +1,7 @@
 // Translates places in a bundle into places in its author's files, by the inline source map in the code's last line.
 //
 // The map is as hostile as the code. It is read only when an event fails or logs a stack, and one that is malformed is ignored.
-import { decode, type SourceMapMappings } from '@jridgewell/sourcemap-codec'
+import { decode } from '@jridgewell/sourcemap-codec'
 import { MODULE_NAME } from './machine/interpreter.ts'
 import { LruCache } from './pool/lru.ts'
 
@@ -16,6 +16,7 @@ const PREFIX = '\n//# sourceMappingURL=data:application/json;base64,'
 const PLACE = new RegExp(`${MODULE_NAME.replaceAll('.', '\\.')}:(\\d+):(\\d+)`, 'g')
 const PACKAGES = 'node_modules/'
 const NAME_CHARACTERS = 200
+const FIELDS = 5
 
 export class SourceMap {
   /** Decoded maps by their code, up to this many characters of code. */
@@ -24,11 +25,16 @@ export class SourceMap {
     ({ size }) => size
   )
   readonly #sources: readonly unknown[]
-  readonly #lines: SourceMapMappings
+  /** Line, column, source, its line and its column, for each segment in order. Arrays of their own would take ten times the memory. */
+  readonly #segments: Int32Array
 
   private constructor(sources: readonly unknown[], mappings: string) {
     this.#sources = sources
-    this.#lines = decode(mappings)
+    const numbers: number[] = []
+    for (const [index, segments] of decode(mappings).entries())
+      for (const [column, source = -1, ownLine = 0, ownColumn = 0] of segments)
+        numbers.push(index + 1, column + 1, source, ownLine, ownColumn)
+    this.#segments = Int32Array.from(numbers)
   }
 
   /** The map of the code, if it has one. */
@@ -78,18 +84,28 @@ export class SourceMap {
   }
 
   #find(line: number, column: number): Origin | undefined {
-    const segments = this.#lines[line - 1] ?? []
-    let [low, high] = [0, segments.length]
+    const segments = this.#segments
+    let [low, high] = [0, segments.length / FIELDS]
     while (low < high) {
       const middle = (low + high) >>> 1
-      if (segments[middle]![0] < column) low = middle + 1
+      const order = segments[FIELDS * middle]! - line || segments[FIELDS * middle + 1]! - column
+      if (order <= 0) low = middle + 1
       else high = middle
     }
-    const [, source = -1, ownLine = 0, ownColumn = 0] = segments[low - 1] ?? []
+    const [foundLine, , source = -1, ownLine = 0, ownColumn = 0] = segments.subarray(
+      FIELDS * Math.max(0, low - 1),
+      FIELDS * low
+    )
+    if (foundLine !== line) return undefined
     const file = this.#sources[source]
     if (typeof file !== 'string') return undefined
     return { file: file.slice(0, NAME_CHARACTERS).toWellFormed(), line: ownLine + 1, column: ownColumn + 1 }
   }
+}
+
+/** The place in the author's files that a place in a bundle comes from, if its inline source map names one. */
+export function originOf(code: string, line: number, column: number): Origin | undefined {
+  return SourceMap.of(code)?.origin(line, column)
 }
 
 export function showOrigin({ file, line, column }: Origin): string {

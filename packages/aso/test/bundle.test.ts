@@ -71,6 +71,19 @@ it('refuses what cannot be bundled, and says who imports it', async (t) => {
   await assert.rejects(bundled(t, { 'a.js': "import 'old'", ...PACKAGES }), /no default export/)
 })
 
+it('a malformed source map leaves the error as it is, or without a place', async () => {
+  const maps = [
+    '{',
+    'null',
+    '{"sources":[1],"mappings":"AAAA"}',
+    '{"sources":["a"],"mappings":"!!,;gggggggggggg"}'
+  ]
+  for (const map of maps) {
+    const code = `export default { onGet() { throw new Error('no') } }\n//# sourceMappingURL=data:application/json;base64,${btoa(map)}`
+    assert.equal(failed(await run(code, {})).message, 'onGet threw Error: no')
+  }
+})
+
 it('names the imported files, also if one is broken', async (t) => {
   const folder = temporaryFolder(t)
   const main = write(folder, {

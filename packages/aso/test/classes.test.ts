@@ -81,6 +81,12 @@ it("the methods of a package's base class are not public, and other classes keep
   assert.equal(failed(await wallet.attempt('next')).thrown, 'METHOD_UNKNOWN')
 })
 
+it('a method that returns this does not reveal private fields', async (t) => {
+  const text = 'export default class { #pin = 1; n = 2; now() { return this } async later() { return this } }'
+  const instance = await instanceOf(await bundled(t, { 'a.js': text }))
+  assert.deepEqual([await instance.call('now'), await instance.call('later')], [{ n: 2 }, { n: 2 }])
+})
+
 it('an upgrade adds new fields, keeps the old values, and runs the handler of the class', async (t) => {
   const code = await bundled(t, {
     'a.js': `export default class { a = 1; b = 2

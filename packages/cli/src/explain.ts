@@ -56,7 +56,6 @@ const missing = (names: string, advice: string): Advice => ({
 const unstorable = (pattern: RegExp, advice: string): Advice => ({ codes: VALUES, pattern, advice })
 
 const ADVICE: readonly Advice[] = [
-  missing('console', 'use comet.log(…), and read it with `halley logs KEY`'),
   missing(
     'setTimeout|setInterval|setImmediate',
     "use comet.setTimer('name', { after: '10s' }), which runs onTimer later, also after a restart"
@@ -67,13 +66,12 @@ const ADVICE: readonly Advice[] = [
   ),
   missing('module|exports', 'write the object as an ES module: export default { … }'),
   missing('require', NO_IMPORTS),
-  missing('Buffer|TextEncoder|TextDecoder', 'use Uint8Array for bytes, and plain strings for text'),
-  missing('crypto', 'use comet.hash, comet.verify and Math.random'),
+  missing('Buffer', 'use Uint8Array for bytes, TextEncoder for text, and btoa for base64'),
+  missing('crypto', 'use comet.hash, comet.verify, crypto.randomUUID and crypto.getRandomValues'),
   missing(
     'localStorage|sessionStorage',
     'keep the state of the object in `this`, and that of one replica in `local`'
   ),
-  missing('structuredClone', 'use JSON.parse(JSON.stringify(value)) to copy plain data'),
   missing(
     'process|global|window|document|navigator',
     'handlers have only JavaScript itself, `comet` and `local`, but nothing of Node or browsers'
@@ -97,8 +95,12 @@ const ADVICE: readonly Advice[] = [
   {
     codes: ['CODE_INVALID'],
     pattern: /the default export must be a plain object/,
-    advice:
-      'write export default { … } with data and functions, not a class or a function that makes the object'
+    advice: 'write export default class { … }, or export default { … } with data and functions'
+  },
+  {
+    codes: ['CODE_INVALID'],
+    pattern: /the code takes (?!.* of 1,048,576 bytes)/,
+    advice: 'write it as a class, which may have 1 MiB, or raise --max-code'
   },
   {
     codes: ['CODE_INVALID'],

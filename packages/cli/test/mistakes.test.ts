@@ -13,11 +13,8 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
     'export const counter = { n: 1 }',
     /no default export; write: export default \{ … \} /
   ],
-  'a class': [
-    'export default class Counter { onGet () {} }',
-    /plain object; write export default \{ … \} with data/
-  ],
-  'a function': ['export default () => ({ n: 1 })', /plain object; write export default \{ … \} with data/],
+  'an instance of a class': ['export default new (class Counter {})()', /; write export default class/],
+  'a function': ['export default () => ({ n: 1 })', /plain object; write export default class/],
   CommonJS: [
     'module.exports = { n: 1 }',
     /:1:1: .*'module' is not defined.*; write the object as an ES module/
@@ -56,10 +53,6 @@ const MISTAKES: Readonly<Record<string, readonly [source: string, says: RegExp]>
   setTimeout: [
     get('setTimeout(() => {}, 10)'),
     /'setTimeout' is not defined; use comet\.setTimer\('name', \{ after/
-  ],
-  'console.log': [
-    get(`console.log('here')`),
-    /'console' is not defined; use comet\.log\(…\), and read it with `halley logs KEY`/
   ],
   Node: [get('return process.env'), /'process' is not defined; .*nothing of Node or browsers/],
   Buffer: [get(`return Buffer.from('x')`), /'Buffer' is not defined; use Uint8Array for bytes/],
@@ -102,9 +95,9 @@ test('try notes functions whose names look like misspelt handlers', async (t) =>
 
 test('with --json, the advice is a property of its own', async (t) => {
   const file = join(temporaryFolder(t), 'first.aso.js')
-  await writeFile(file, get(`console.log('here')`))
+  await writeFile(file, get(`Buffer.from('here')`))
   const { error } = JSON.parse((await captured('try', file, '--json')).err)
   assert.deepEqual([error.code, error.line], ['HANDLER_THREW', 2])
-  assert.match(error.message, /'console' is not defined$/)
-  assert.match(error.advice, /^use comet\.log/)
+  assert.match(error.message, /'Buffer' is not defined$/)
+  assert.match(error.advice, /^use Uint8Array/)
 })

@@ -66,7 +66,7 @@ export const LIBRARY_ERRORS = {
   },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',
-    advice: 'Make it smaller, or split it into several objects.',
+    advice: 'Deploy it as a class, which may have 1 MiB, or have an operator raise `--max-code`.',
     retry: false
   }
 } as const

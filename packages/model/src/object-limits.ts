@@ -62,25 +62,25 @@ export function isLargeObject(source: string | undefined, state: Uint8Array | un
 export function codeTooLarge(source: string, { codeBytes: allowed }: ObjectLimits): Failure | undefined {
   const used = Buffer.byteLength(source)
   if (used <= allowed) return undefined
-  const message = `the code has ${used} bytes; at most ${allowed} are allowed. Deploy it as a class, which may have 1 MiB, or raise --max-code`
+  const message = `the code has ${used} bytes; at most ${allowed} are allowed, since each write carries it; deploy it as a class, which may have 1 MiB, or raise --max-code`
   return { code: 'CODE_TOO_LARGE', message, details: { used, allowed } }
 }
 
 /** The limits of the sandbox for loading large code: four times the usual ones. They depend on no setting, so stored code always loads. */
-const LARGE_CODE_LIMITS = {
+const LARGE_CODE_LIMITS = Object.freeze({
   sourceBytes: HIGHEST_OBJECT_LIMITS.codeBytes,
   loadInstructions: 400_000,
   loadSteps: 16_000_000,
   loadMemoryBytes: 4_000_000
-} as const
+})
 
-/** The same for a bundle of more than 64 KiB, whose libraries also have to start. Loading takes at most half a second. */
-const LARGE_BUNDLE_LIMITS = {
+/** The same for a bundle of more than 64 KiB, whose libraries also have to start. zod takes 40 steps and 7 bytes of heap per byte, and code of tiny functions over twice as much. */
+const LARGE_BUNDLE_LIMITS = Object.freeze({
   sourceBytes: CLASS_BYTES,
   loadInstructions: 10_000_000,
   loadSteps: 100_000_000,
   loadMemoryBytes: 32_000_000
-} as const
+})
 
 /** The limits of the sandbox for loading this code; undefined if the usual ones apply. */
 export function codeLimits(source: string) {

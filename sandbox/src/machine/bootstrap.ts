@@ -31,11 +31,16 @@ export const BOOTSTRAP = {
   /** () → nothing; makes the functions named toLocale… refuse locales that they would ignore */
   guardFormats: 11,
   /** () → nothing; the same for localeCompare */
-  guardComparison: 12
+  guardComparison: 12,
+  /** (installer) → nothing; defines the globals that the installer returns (web/globals.ts) */
+  provide: 13
 } as const
 
 /** Actions and calls that one event may ask for. */
 export const MAX_ACTIONS = 64
+
+/** Lines of `console` that one event keeps. They do not count as actions, because logging must not make a handler fail. */
+const MAX_LINES = 64
 
 /** Log lines, error messages and stacks are truncated to this many characters. */
 export const MAX_TEXT = 2048
@@ -67,10 +72,11 @@ export const HOST = {
   verify: 4,
   time: 5,
   coordinates: 6,
-  withholdLocal: 7
+  withholdLocal: 7,
+  web: 8
 } as const
 
-export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal) => {
+export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal, web) => {
   'use strict'
   const world = globalThis
   const { getPrototypeOf, setPrototypeOf, defineProperty, create, freeze, getOwnPropertyDescriptor, hasOwn, assign, isExtensible } = Object
@@ -455,5 +461,35 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     }, false, true)
   }
 
-  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison]
+  let lines = 0
+  let draws = 0
+
+  const host = (...operands) => {
+    const found = web(operands)
+    if (found === undefined) throw new Failure('this argument cannot be read')
+    return found[0]
+  }
+
+  // A line that is logged while the module loads would be part of the image, and so of every event.
+  const log = (line) => {
+    if (loading || ++lines > ${MAX_LINES + 1}) return
+    const shown = lines > ${MAX_LINES} ? '(further lines of this event are left out)' : apply(toWellFormed, apply(slice, line, [0, ${MAX_TEXT}]), [])
+    if (actions === undefined) actions = []
+    define(actions, actions.length, { __proto__: null, type: 'log', text: shown }, true, true)
+  }
+
+  const random = (what, length) => {
+    if (pure) impure(what)
+    // The host sees from the state of Math.random that the event cannot be cached.
+    draw()
+    return host('random', length, ++draws)
+  }
+
+  const provide = (install) => {
+    const globals = install(host, log, random, (name, message) => define(new Trace(message), 'name', name, false, true))
+    const names = ownKeys(globals)
+    for (let index = 0; index < names.length; index++) define(world, names[index], globals[names[index]], false, true)
+  }
+
+  return [adopt, receive, prepare, collect, examine, describe, whereabouts, requested, answer, wrap, bind, guardFormats, guardComparison, provide]
 }`

@@ -2,7 +2,7 @@
 //
 //   request     [state, node's id, node's address]   the object: often the same in the next invocation
 //               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event
-//               [caller's coordinates, node's coordinates]   read only if the handler asks for them
+//               [caller's coordinates, node's coordinates, seed]   read only if the handler asks for them
 //   reply       [state]   empty if unchanged
 //               [local, reply, actions]
 //   resumption  [ids]

@@ -9,7 +9,8 @@
 // interpreter's memory in full.
 //
 // One image at a time is materialised, in `#active`. Restoring it copies back only the dirty blocks (wasm/marks.ts), about 10 KB after a
-// short handler. Switching images reverts the old diff, applies the new one, and marks both as dirty.
+// short handler. Switching images reverts the old diff, applies the new one, and marks both as dirty. Between images of one
+// program the program's own diff stays, since with a library it has megabytes.
 //
 // After a trap a dirty mark may be missing, so everything is copied: the static data, and the heap up to the highest allocated chunk. The
 // stack is always cleared down to its lowest pointer. So every invocation starts from the same bytes, whatever ran before.
@@ -66,6 +67,8 @@ export class Images {
   readonly #baseBytes: Uint8Array
   readonly #active: Buffer
   readonly #activeWords: Int32Array
+  /** What the topmost diff has overwritten in `#active`, at the same addresses. */
+  readonly #covered: Buffer
   #image: HeapImage
   /** Whether all writes since the last restore are marked. */
   #isMarked = false
@@ -85,6 +88,7 @@ export class Images {
     const written = [memory.subarray(0, this.#dataEnd), memory.subarray(this.resting, heapTop + MARGIN)]
     this.#baseBytes = new Uint8Array(heapTop + MARGIN)
     this.#active = Buffer.from(new ArrayBuffer(memory.length))
+    this.#covered = Buffer.from(new ArrayBuffer(memory.length))
     this.#activeWords = new Int32Array(this.#active.buffer)
     for (const part of written) {
       this.#baseBytes.set(part, part.byteOffset)
@@ -220,6 +224,27 @@ export class Images {
   // Materialises an image in `#active`, and marks where it differs from the previous one.
   #write(image: HeapImage): void {
     if (image === this.#image) return
+    const program = programOf(image)
+    if (program !== programOf(this.#image)) {
+      this.#revertAll()
+      this.#applyLayers(program)
+    } else if (this.#image !== program) this.#copyPlaces(this.#image, this.#covered, this.#active)
+    if (image !== program) {
+      this.#copyPlaces(image, this.#active, this.#covered)
+      this.#applyDiff(image)
+    }
+    this.#image = image
+  }
+
+  #copyPlaces({ places }: HeapImage, from: Buffer, to: Buffer): void {
+    for (let index = 0; index < places.length; index += 2) {
+      const [start, end] = [places[index]!, places[index + 1]!]
+      from.copy(to, start, start, end)
+      markWritten(this.#instance.memory, start, end - start)
+    }
+  }
+
+  #revertAll(): void {
     const { memory } = this.#instance
     for (let layer: HeapImage | undefined = this.#image; layer !== undefined; layer = layer.parent) {
       const { places } = layer
@@ -230,12 +255,14 @@ export class Images {
         markWritten(memory, start, end - start)
       }
     }
-    this.#applyDiff(image)
-    this.#image = image
   }
 
-  #applyDiff({ parent, places, pieces }: HeapImage): void {
-    if (parent !== undefined) this.#applyDiff(parent)
+  #applyLayers(image: HeapImage): void {
+    if (image.parent !== undefined) this.#applyLayers(image.parent)
+    this.#applyDiff(image)
+  }
+
+  #applyDiff({ places, pieces }: HeapImage): void {
     for (let index = 0, at = 0; index < places.length; index += 2) {
       const start = places[index]!
       const length = places[index + 1]! - start
@@ -269,6 +296,11 @@ export class Images {
     // A buffer of its own, not a part of the shared pool.
     return new Uint8Array(Buffer.concat(parts))
   }
+}
+
+/** The image of the code alone, without the layer of a state or a suspended handler. */
+function programOf(image: HeapImage): HeapImage {
+  return image.parent?.parent === undefined ? image : image.parent
 }
 
 /** The index of the group of four marks that covers an address. Marks are read four at a time. */

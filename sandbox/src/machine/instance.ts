@@ -31,7 +31,7 @@ export interface Host {
   clock: number | undefined
   /** Whether the handler read the clock. Recorded outside the heap, where no program can change it. */
   clockRead: boolean
-  /** The message [caller's coordinates, node's coordinates]. */
+  /** The message [caller's coordinates, node's coordinates, seed]. */
   coordinates: () => Uint8Array
   /** Whether the handler read any coordinates. */
   coordinatesRead: boolean

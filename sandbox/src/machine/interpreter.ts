@@ -100,7 +100,7 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
   }
   const named = (name: keyof typeof HOST) =>
     native.newFunction(context, writeText(instance, name), 0, 0, HOST[name])
-  const main = evaluate(interpreter, BOOTSTRAP_SOURCE, 'sandbox', 0)
+  const main = evaluateOwn(interpreter, BOOTSTRAP_SOURCE)
   const functions = call(interpreter, main, interpreter.undefinedValue, [
     named('remaining'),
     named('announce'),
@@ -108,7 +108,8 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
     named('verify'),
     named('time'),
     named('coordinates'),
-    named('withholdLocal')
+    named('withholdLocal'),
+    named('web')
   ])
   if (native.resolveException(context, functions) !== 0) throw new InterpreterFault('the bootstrap failed')
   const entries = Object.entries(BOOTSTRAP).map(([name, index]) => [
@@ -128,6 +129,11 @@ function evaluate(
   const bytes = new TextEncoder().encode(source)
   const at = writeBytes(instance, bytes)
   return instance.native.evaluate(context, at, bytes.length, writeText(instance, name), 0, flags)
+}
+
+/** Evaluates a script of the sandbox's own, which stacks do not show. */
+export function evaluateOwn(interpreter: Pick<Interpreter, 'instance' | 'context'>, source: string): Pointer {
+  return evaluate(interpreter, source, 'sandbox', 0)
 }
 
 export function evaluateModule(interpreter: Interpreter, source: string): Pointer {

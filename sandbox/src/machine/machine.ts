@@ -9,11 +9,11 @@ import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
 import type { Value } from '../values/value.ts'
 import { type Chain, Chains, type Running } from './chains.ts'
-import { digests } from './digests.ts'
 import { disarm } from './exhaustion.ts'
 import { chainLost, changeLost, pending, unreadable, valueFailure } from './failures.ts'
 import { joinMessages, splitMessages } from './frame.ts'
 import { CREATING_EVENTS, HANDLERS, handlerName, interpretResult, WITHOUT_HANDLER } from './handlers.ts'
+import { hostFunctions } from './host-functions.ts'
 import { Images } from './image.ts'
 import { AttemptEnded, type Instance, instantiate } from './instance.ts'
 import { call, deserialise, type Interpreter, type Pointer, release, setUp, thrownBy } from './interpreter.ts'
@@ -53,7 +53,7 @@ export class Machine {
   ) {
     this.#instance = instantiate(module, memoryBytes)
     this.#interpreter = setUp(this.#instance)
-    this.#instance.host.compute = digests(this.#interpreter)
+    this.#instance.host.compute = hostFunctions(this.#interpreter)
     this.#images = new Images(this.#instance)
     this.#states = new States(stateImageBytes, builtBytes)
     this.#preparation = new Preparation(this.#interpreter, this.#images, this.#states)
@@ -170,6 +170,7 @@ export class Machine {
   ): Part {
     const { object, event, coordinates } = messages
     this.#arm(request, coordinates)
+    meter.moduleBytes = program.used.memory
     const { self, first, second, words } = this.#preparation.prepare(program, request, object, event, meter)
     this.#instance.host.asked = 0
     meter.beginHandler()
@@ -188,6 +189,7 @@ export class Machine {
     const ids = new ValueReader(openMessage(first)).next('the ids') as readonly number[]
     this.#images.restore(image)
     this.#arm(running.request, running.coordinates)
+    meter.moduleBytes = running.program.used.memory
     this.#instance.host.asked = running.asked
     meter.beginInput(running.program.image.memory, results)
     const answers = deserialise(interpreter, results)

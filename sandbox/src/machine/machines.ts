@@ -40,8 +40,9 @@ export class Machines {
   }
 }
 
-/** The most heap that an event can need: for its input, for the handler, and for writing the outcome. */
+/** The most heap that an event can need: for its input, for the handler, and for writing the outcome, and for a large module with its allowance. */
 function maxHeapBytes({ frame, limits }: MachineRequest): number {
+  const module = Math.max(0, 2 * limits.loadMemoryBytes + limits.sourceBytes - HEAPS.smallModule)
   const input = INPUT.heapPerByte * frame.length
-  return (1 + INPUT.extraPerByte) * input + limits.memoryBytes + 8 * limits.stateBytes
+  return module + (1 + INPUT.extraPerByte) * input + limits.memoryBytes + 8 * limits.stateBytes
 }

@@ -68,6 +68,8 @@ const NOTHING: Spent = { instructions: 0, steps: 0, memory: 0, input: 0, loading
 type Phase = 'before' | 'input' | 'handler' | 'outcome' | 'described'
 
 export class InvocationMeter {
+  /** The heap that loading the object's module took. The machine sets it before the handler runs. */
+  moduleBytes = 0
   readonly #instance: Instance
   readonly #collectAt: number
   readonly #limits: Limits
@@ -151,7 +153,7 @@ export class InvocationMeter {
     this.#arm(instructions - before.instructions, steps - before.steps, this.#floor + memoryBytes, stackBytes)
     meters.memoryPeak.value = held
     // Garbage is collected when half of the default memory is spent. That must not depend on the limits, which are lower in an attempt.
-    const half = (DEFAULT_LIMITS.memoryBytes + extraFor(this.#input)) >>> 1
+    const half = (DEFAULT_LIMITS.memoryBytes + this.#extra) >>> 1
     this.#instance.setWord(this.#collectAt, Math.max(this.#floor + half, held + (half >>> 1)))
   }
 
@@ -240,7 +242,7 @@ export class InvocationMeter {
     if (this.#phase === 'handler') this.#recordUsage()
     const { instructions, steps, memory } = this.#used
     const microseconds = Math.round((steadyMs() - started) * 1000)
-    const extra = extraFor(this.#input)
+    const extra = this.#extra
     const { loading } = this
     const usage = { instructions, steps, memory, microseconds }
     if (extra === 0 && loading <= INPUT.steps) return usage
@@ -258,9 +260,15 @@ export class InvocationMeter {
     return { code: 'STEPS_EXCEEDED', message, handler, used: this.#inputSteps, allowed: this.#inputSteps }
   }
 
+  // The default limits keep their bound on an event's time: a module adds an allowance only where the caller has made room for libraries.
+  get #extra(): number {
+    const hasRoom = this.#limits.loadMemoryBytes > DEFAULT_LIMITS.loadMemoryBytes
+    return extraFor(this.#input, hasRoom ? this.moduleBytes : 0)
+  }
+
   #budget(): Budget {
     const { instructions, steps, memoryBytes, stackBytes } = this.#limits
-    const extra = extraFor(this.#input)
+    const extra = this.#extra
     return {
       instructions,
       steps: Math.min(MAX_INT32, steps + extra),

@@ -124,7 +124,7 @@ export interface Usage {
   readonly steps: number
   /** The handler's peak heap use in bytes, excluding the object's code and its input. */
   readonly memory: number
-  /** Extra memory bytes and steps that the handler was allowed because its input is large. Absent if zero. */
+  /** Extra memory bytes and steps that the handler was allowed because its input or its module is large. Absent if zero. */
   readonly extra?: number
   /** Native steps that reading a large input took. They count against no limit. Absent for a small input. */
   readonly loading?: number
@@ -153,7 +153,7 @@ export interface MachineRequest {
    * reused, so copy anything that must outlive it.
    */
   readonly frame: Uint8Array
-  /** Encodes the coordinates when the handler asks for them. Undefined if they are in the frame. */
+  /** Encodes the coordinates and the whole seed when the handler asks for them. Undefined if they are in the frame. */
   readonly coordinates?: () => Uint8Array
   /** Milliseconds since the epoch. */
   readonly time: number

@@ -6,12 +6,21 @@
 import { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS } from '../limits.ts'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { type PlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
+import { installersFor } from '../web/globals.ts'
 import { arm, type Budget, disarm, explain, LARGEST_REMAINDER, LOAD_NAMES } from './exhaustion.ts'
 import { invalidValue } from './failures.ts'
 import { isOrdinary } from './footprint.ts'
 import type { HeapImage, Images } from './image.ts'
 import type { Instance } from './instance.ts'
-import { call, evaluateModule, type Interpreter, type Pointer, serialise, thrownBy } from './interpreter.ts'
+import {
+  call,
+  evaluateModule,
+  evaluateOwn,
+  type Interpreter,
+  type Pointer,
+  serialise,
+  thrownBy
+} from './interpreter.ts'
 import { type InvocationError, InvocationFailure, type Used } from './outcome.ts'
 import { describe, position, readTexts, settle } from './running.ts'
 
@@ -40,6 +49,10 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
   const { meters } = instance
   images.restore(images.base)
   guardLocales(interpreter, code)
+  provideGlobals(interpreter, code)
+  // What the sandbox has installed does not count as the module's memory.
+  const floor = meters.memory.value
+  meters.memoryPeak.value = floor
   const budget = loadBudget(limits)
   instance.host.clock = undefined
   let adopted: Pointer
@@ -49,10 +62,10 @@ export function loadProgram(interpreter: Interpreter, images: Images, code: stri
     adopted = evaluateAndAdopt(interpreter, code)
     head = serialiseHead(interpreter, adopted)
   } catch (stopped) {
-    const error = explain(instance, stopped, 'loading the module', budget, images.base.memory)
-    throw new InvocationFailure(asCodeError(error), spent(images, instance, budget))
+    const error = explain(instance, stopped, 'loading the module', budget, floor)
+    throw new InvocationFailure(asCodeError(error), spent(floor, instance, budget))
   }
-  const used = { ...spent(images, instance, budget), stack: images.resting - (meters.stackLow.value >>> 0) }
+  const used = { ...spent(floor, instance, budget), stack: images.resting - (meters.stackLow.value >>> 0) }
   disarm(instance)
   const described = describeProgram(interpreter, images, adopted, head, code)
   return { number: next++, ...described, used, sourceBytes: Buffer.byteLength(code) }
@@ -66,6 +79,12 @@ function guardLocales(interpreter: Interpreter, code: string): void {
   disarm(instance)
   if (code.includes('toLocale')) call(interpreter, bootstrap.guardFormats, undefinedValue, [])
   if (COMPARES_IN_LOCALE.test(code)) call(interpreter, bootstrap.guardComparison, undefinedValue, [])
+}
+
+function provideGlobals(interpreter: Interpreter, code: string): void {
+  const { bootstrap, undefinedValue } = interpreter
+  for (const installer of installersFor(code))
+    call(interpreter, bootstrap.provide, undefinedValue, [evaluateOwn(interpreter, installer)])
 }
 
 /** localeCompare with a second argument, or used other than in a direct call. */
@@ -84,11 +103,11 @@ export function changedInitial(interpreter: Interpreter, { initial }: Program): 
   return bytes === undefined || Buffer.compare(bytes, initial.bytes) !== 0
 }
 
-function spent({ base }: Images, { meters }: Instance, { instructions, steps }: Budget): Used {
+function spent(floor: number, { meters }: Instance, { instructions, steps }: Budget): Used {
   return {
     instructions: instructions - Math.max(0, meters.instructions.value),
     steps: steps - Math.max(0, meters.steps.value),
-    memory: meters.memoryPeak.value - base.memory
+    memory: meters.memoryPeak.value - floor
   }
 }
 

@@ -190,7 +190,11 @@ export class Slot {
   get #timeoutMs(): number | undefined {
     const request = this.#dispatched.first?.job.request
     return (
-      request && request.limits.wallClockMs * (1 + Math.floor(request.frame.length / INPUT.wallClockBytes))
+      request &&
+      request.limits.wallClockMs *
+        (1 +
+          Math.floor(request.frame.length / INPUT.wallClockBytes) +
+          Math.floor(request.code.length / INPUT.wallClockCharacters))
     )
   }
 

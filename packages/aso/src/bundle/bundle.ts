@@ -59,6 +59,7 @@ export async function bundle(file: string, text: string, onImport?: (path: strin
   const portable = (outputFiles[0]?.text ?? '').replace(WRAPPER_NAME, '$1"')
   const { code, map } = await transform(portable, {
     ...OUTPUT,
+    banner: portable.includes('__zod_globalConfig') ? ZOD_WITHOUT_JIT : '',
     minifyWhitespace: true,
     sourcemap: 'external'
   })
@@ -67,6 +68,9 @@ export async function bundle(file: string, text: string, onImport?: (path: strin
 
 /** The function around a CommonJS or lazily loaded module is named after its path, which depends on where packages are installed. */
 const WRAPPER_NAME = /(?<=__(?:commonJS|esm)\(\{\n)( +(?:async )?)"[^"\n]*node_modules\//g
+
+/** zod compiles each schema when it is first used. Every event starts from a fresh heap, so every event would pay for that again. */
+const ZOD_WITHOUT_JIT = 'globalThis.__zod_globalConfig={jitless:true};'
 
 function ownName(source: string): string | undefined {
   return source.startsWith(`${OWN}:`) ? source.slice(OWN.length + 1) : undefined

@@ -3,6 +3,8 @@
 // The sandbox gives the state the prototype under `halley.prototype`. So `this` is an instance of the class in every handler, and nothing
 // is copied. The constructor runs only when an instance is created or upgraded.
 //
+// A method that returns `this` does not reveal the fields that were `#private`.
+//
 // `methods` has an entry for each public method: [parameters, fewest arguments, most arguments, check]. `check` returns the index of the
 // first argument with a wrong type, if any.
 
@@ -12,6 +14,8 @@ const refuse = (code, message) => {
 }
 
 export const isRecord = (value) => typeof value === 'object' && value !== null && !Array.isArray(value)
+
+const shown = (result, state) => (result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result)
 
 export function adapt(Class, name, methods) {
   const own = Class.prototype
@@ -54,7 +58,8 @@ export function adapt(Class, name, methods) {
         refuse('ARGUMENTS_INVALID', method + '(' + entry[0].join(', ') + ') ' + (wrong < 0
           ? 'was called with ' + args.length + (args.length === 1 ? ' argument' : ' arguments')
           : 'was called with a wrong value for ' + entry[0][wrong]))
-      return own[method].apply(this, args)
+      const result = own[method].apply(this, args)
+      return result instanceof Promise ? result.then((value) => shown(value, this)) : shown(result, this)
     },
     onUpdate: () => null
   }

@@ -7,7 +7,7 @@ import type { Failed, Finished } from '@halley/sandbox'
 import type { HalleyError } from 'halley'
 import { CliError } from '../errors.ts'
 import { aligned, grouped, nearestLimit, printableLine } from '../print.ts'
-import { showWarning } from './warnings.ts'
+import { fileOf, showWarning } from './warnings.ts'
 
 export interface TrialResult {
   readonly outcome: Finished
@@ -44,21 +44,32 @@ export function show(
   ].join('\n')
 }
 
-export function failure(file: string, { error, usage }: Failed): CliError {
+export function failure(main: string, { error, usage }: Failed): CliError {
   const { code, message, ...details } = error
   const { line, column } = details
+  const file = fileOf(main, details.file)
   const place = line === undefined ? file : `${file}:${line}${column === undefined ? '' : `:${column}`}`
-  return new CliError(code, `${place}: ${message}`, { ...details, file, usage })
+  return new CliError(code, `${place}: ${withoutOrigin(message, details)}`, { ...details, file, usage })
 }
 
 /** The same error with its position in the file, if it comes from the code of the object. */
-export function errorIn(file: string, error: unknown): unknown {
+export function errorIn(main: string, error: unknown): unknown {
   const { code, message, details = {} } = error as HalleyError
   const { line, column } = details
   if (line === undefined) return error
+  const file = fileOf(main, details.file)
   // A node does not know the file, and names the position in the message.
-  const what = message.replace(/, (?:at line \d+, column \d+|near object\.aso\.js:\d+:\d+)/, '')
+  const what = withoutOrigin(message, details).replace(
+    /, (?:at line \d+, column \d+|near object\.aso\.js:\d+:\d+)/,
+    ''
+  )
   return new CliError(code, `${file}:${line}:${column}: ${what}`, { ...details, file }, error)
+}
+
+/** The message of a bundle's error ends with its place, which is shown in front instead. */
+function withoutOrigin(message: string, { file, line, column }: Readonly<Record<string, unknown>>): string {
+  const origin = `${file}:${line}:${column}`
+  return message.replace(`, at ${origin}`, '').replace(`, near ${origin}`, '')
 }
 
 const MEANINGS = {

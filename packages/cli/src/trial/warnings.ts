@@ -1,4 +1,5 @@
 // Checks code for the mistakes that `halley try` warns about. Used by the commands that send code to nodes.
+import { dirname, join } from 'node:path'
 import { runEvent, type Warning, warningsAbout } from '@halley/console'
 import { HIGHEST_OBJECT_LIMITS } from '@halley/model'
 import { printableLine } from '../print.ts'
@@ -22,7 +23,13 @@ export async function check(code: string): Promise<Warning[]> {
   }
 }
 
+/** The path of a bundle's file, which errors name from the folder of the main one. */
+export function fileOf(main: string, part: unknown): string {
+  return typeof part === 'string' ? join(dirname(main), part) : main
+}
+
 /** `cart.aso.js:3:5: …` */
-export function showWarning(file: string, { message, line, column }: Warning): string {
+export function showWarning(main: string, { message, file: part, line, column }: Warning): string {
+  const file = fileOf(main, part)
   return printableLine(`${file}${line === undefined ? '' : `:${line}:${column}`}: ${message}`)
 }

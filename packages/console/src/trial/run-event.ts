@@ -8,6 +8,7 @@ import {
   codeLimits,
   encodeValue,
   isBundle,
+  isLargeCode,
   OBJECT_LIMITS,
   type ObjectLimits,
   sandboxLimits,
@@ -105,9 +106,17 @@ function allowedBytes(code: string, { codeBytes }: ObjectLimits): number {
 
 /** The parser is loaded only here, so that commands which need none start faster. */
 export async function warningsAbout(code: string, { handlers }: Finished): Promise<Warning[]> {
-  if (isBundle(code)) return []
+  // Most of a large bundle is packages, and checking them would take seconds.
+  if (isBundle(code) && isLargeCode(code)) return []
   const { warningsOf } = await import('./warnings.ts')
-  return warningsOf(code, handlers)
+  const warnings = warningsOf(code, handlers)
+  if (!isBundle(code)) return warnings
+  const { originOf } = await import('@halley/sandbox')
+  return warnings.flatMap(({ message, line, column = 1 }): Warning[] => {
+    if (line === undefined) return [{ message }]
+    const origin = originOf(code, line, column)
+    return origin === undefined ? [] : [{ message, ...origin }]
+  })
 }
 
 /** How much of a limit an event has used. */

@@ -18,6 +18,8 @@ import {
 
 export interface Warning {
   readonly message: string
+  /** In a bundle: the author's file, from the folder of the main one. */
+  readonly file?: string
   /** The position in the source. Lines and columns start at 1. */
   readonly line?: number
   readonly column?: number

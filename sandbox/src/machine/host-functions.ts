@@ -1,12 +1,13 @@
-// comet.hash and comet.verify: the host computes SHA-256 and Ed25519 while the handler waits. The results depend on the operands alone, so
-// onMerge may use both.
+// What the host computes while the handler waits: comet.hash, comet.verify, and the operations behind the web's globals. Apart from random
+// bytes, the results depend on the operands alone, so onMerge may use them.
 //
 // Handlers pay for them in native steps, before they are computed. A step represents 4 to 5 ns, and the prices are about twice the slowest
 // measured cost. So the step limit also bounds the time spent in these calls.
 import { createPublicKey, hash, verify } from 'node:crypto'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'
-import { SizeError, ValueError } from '../values/value.ts'
+import { SizeError, type Value, ValueError } from '../values/value.ts'
+import { operate } from '../web/operations.ts'
 import { HOST } from './bootstrap.ts'
 import { InterpreterFault } from './instance.ts'
 import { deserialise, type Interpreter, type Pointer, serialise } from './interpreter.ts'
@@ -24,21 +25,32 @@ const BYTE_STEPS = 2
 const VERIFY_STEPS = 50_000
 
 /**
- * Implements the host functions that take an array of strings and bytes. Returns a pointer to a one-element array, or 0 if the operands
+ * Implements the host functions that take an array of operands. Returns a pointer to a one-element array, or 0 if the operands
  * cannot be read.
  */
-export function digests(interpreter: Interpreter): (id: number, operands: Pointer) => Pointer {
+export function hostFunctions(interpreter: Interpreter): (id: number, operands: Pointer) => Pointer {
+  const services = { spend: (steps: number) => spend(interpreter, steps), seed: () => seedOf(interpreter) }
   return (id, operands) => {
     spend(interpreter, id === HOST.verify ? VERIFY_STEPS + CALL_STEPS : CALL_STEPS)
     const read = readOperands(interpreter, operands)
     if (read === undefined) return 0
+    const value = id === HOST.web ? operate(read, services) : compute(id, read as readonly Operand[])
     return deserialise(
       interpreter,
-      encodeParts([{ name: 'the answer', value: compute(id, read), maxBytes: 1_024 }]).bytes
+      encodeParts([{ name: 'the answer', value, maxBytes: Number.POSITIVE_INFINITY }]).bytes
     )
   }
 }
 
+/** The seed follows the two coordinates in their message (frame.ts). */
+function seedOf({ instance: { host } }: Interpreter): string {
+  const reader = new ValueReader(openMessage(host.coordinates()))
+  reader.next("the caller's coordinates")
+  reader.next("the node's coordinates")
+  return reader.text()
+}
+
+/** The bootstrap has checked the types of a digest's operands. */
 type Operand = string | Uint8Array
 
 function compute(id: number, operands: readonly Operand[]): string | boolean {
@@ -54,12 +66,13 @@ function compute(id: number, operands: readonly Operand[]): string | boolean {
 
 // Charges steps. Traps if they run out, as the interpreter does; the meters then show the cause.
 function spend({ instance: { meters } }: Interpreter, steps: number): void {
-  meters.steps.value -= steps
+  // The meter has 32 bits, and a larger price must not wrap around.
+  meters.steps.value = Math.max(-1, meters.steps.value - steps)
   if (meters.steps.value < 0) throw new WebAssembly.RuntimeError('no native steps are left')
 }
 
 // The serialised copy is made for the host, so it does not count against the object's memory.
-function readOperands(interpreter: Interpreter, operands: Pointer): readonly Operand[] | undefined {
+function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
   const { meters } = interpreter.instance
   const { memoryLimit, memoryPeak, memory } = meters
   const before = { limit: memoryLimit.value, peak: memoryPeak.value }
@@ -72,11 +85,7 @@ function readOperands(interpreter: Interpreter, operands: Pointer): readonly Ope
   try {
     const message = openMessage(bytes)
     const reader = new ValueReader(message)
-    // The bootstrap has checked their types.
-    return Array.from(
-      { length: message.length },
-      () => reader.next('an operand', 2 * bytes.length) as Operand
-    )
+    return Array.from({ length: message.length }, () => reader.next('an operand', 2 * bytes.length) ?? null)
   } catch (error) {
     if (error instanceof ValueError || error instanceof SizeError) return undefined
     throw error

@@ -1,0 +1,157 @@
+// The host's side of the web's globals (globals.ts): its own implementations of URLs, encodings and base64, and random bytes.
+//
+// The operands come from the heap, so they are hostile and may have any type. A handler pays in native steps before the work is done. As
+// for digests, a step represents 4 to 5 ns.
+import { hash } from 'node:crypto'
+import type { Value } from '../values/value.ts'
+
+export interface Services {
+  /** Charges steps, and traps if they run out. */
+  spend(steps: number): void
+  /** The event's seed. */
+  seed(): string
+}
+
+/** Per character of a URL or query. Escaping may make nine of one, and the result holds each part up to three times. */
+const URL_STEPS = 60
+/** Per pair of a query. */
+const PAIR_STEPS = 200
+/** Per byte of other conversions, on top of the price of reading the operands. */
+const BYTE_STEPS = 4
+/** Per SHA-256 of a seed, which gives 32 random bytes. */
+const BLOCK_STEPS = 600
+/** For the exception of an invalid input, whose stack the host records. */
+const FAILURE_STEPS = 5_000
+
+const URL_PARTS = [
+  'href',
+  'origin',
+  'protocol',
+  'username',
+  'password',
+  'host',
+  'hostname',
+  'port',
+  'pathname',
+  'search',
+  'hash'
+] as const
+
+/** The result of an operation, or null if its input is invalid. */
+export function operate([name, ...operands]: readonly Value[], services: Services): Value {
+  const [first, second, third, fourth] = operands
+  const text = typeof first === 'string' ? first : ''
+  const { spend } = services
+  const orNull = (convert: () => Value): Value => {
+    try {
+      return convert()
+    } catch {
+      spend(FAILURE_STEPS)
+      return null
+    }
+  }
+  spend(BYTE_STEPS * (first instanceof Uint8Array ? first.length : text.length))
+  switch (name) {
+    case 'atob':
+      return orNull(() => atob(text))
+    case 'btoa':
+      return orNull(() => btoa(text))
+    case 'encode':
+      return new TextEncoder().encode(text)
+    case 'encodeInto': {
+      const bytes = new Uint8Array(Math.min(countOf(second), 3 * text.length))
+      const { read, written } = new TextEncoder().encodeInto(text, bytes)
+      return [read, bytes.subarray(0, written)]
+    }
+    case 'encoding':
+      return orNull(() => ENCODINGS.find((known) => known === new TextDecoder(text).encoding) ?? null)
+    case 'decode':
+      return first instanceof Uint8Array
+        ? orNull(() => decode(first, second === 'utf-8', third === true, fourth === true))
+        : null
+    case 'parseUrl': {
+      const base = typeof second === 'string' ? second : undefined
+      spend(urlSteps(text) + urlSteps(base ?? ''))
+      return orNull(() => partsOf(new URL(text, base)))
+    }
+    case 'changeUrl': {
+      const part = URL_PARTS.find((known) => known === second)
+      if (part === undefined || typeof third !== 'string') return null
+      spend(urlSteps(text) + urlSteps(third))
+      return orNull(() => partsOf(Object.assign(new URL(text), { [part]: third })))
+    }
+    case 'parseQuery':
+      spend(URL_STEPS * text.length)
+      spend(PAIR_STEPS * text.split('&').length)
+      return [...new URLSearchParams(text)]
+    case 'writeQuery': {
+      const pairs = Array.isArray(first) ? first.filter(isPair) : []
+      spend(
+        pairs.reduce((sum, [key, value]) => sum + PAIR_STEPS + URL_STEPS * (key.length + value.length), 0)
+      )
+      return new URLSearchParams(pairs).toString()
+    }
+    case 'random':
+      return randomBytes(countOf(first), countOf(second), services)
+    default:
+      return null
+  }
+}
+
+function countOf(operand: Value | undefined): number {
+  return typeof operand === 'number' && Number.isSafeInteger(operand) && operand > 0 ? operand : 0
+}
+
+function isPair(pair: unknown): pair is [string, string] {
+  return Array.isArray(pair) && pair.length === 2 && pair.every((part) => typeof part === 'string')
+}
+
+/** Other encodings depend on how Node.js was built, and replicas must agree. */
+const ENCODINGS = ['utf-8', 'utf-16le']
+
+/** The text with its byte order mark, and how many bytes were read. A stream leaves an incomplete character for the next chunk. */
+function decode(bytes: Uint8Array, isUtf8: boolean, fatal: boolean, isStream: boolean): Value {
+  const end = bytes.length - (isStream ? (isUtf8 ? incompleteUtf8 : incompleteUtf16)(bytes) : 0)
+  return [
+    new TextDecoder(isUtf8 ? 'utf-8' : 'utf-16le', { fatal, ignoreBOM: true }).decode(bytes.subarray(0, end)),
+    end
+  ]
+}
+
+function incompleteUtf8(bytes: Uint8Array): number {
+  for (let back = 1; back <= 3; back++) {
+    const byte = bytes.at(-back) ?? 0
+    // The leading ones of a character's first byte count its bytes. A continuation byte has one.
+    const ones = Math.clz32(~byte << 24)
+    if (ones !== 1) return ones > back && ones <= 4 ? back : 0
+  }
+  return 0
+}
+
+function incompleteUtf16(bytes: Uint8Array): number {
+  const odd = bytes.length % 2
+  const endsInHighSurrogate = ((bytes.at(-1 - odd) ?? 0) & 0xfc) === 0xd8
+  return endsInHighSurrogate ? odd + 2 : odd
+}
+
+// Punycode and normalisation take quadratic time in the length of an international host name.
+function urlSteps(url: string): number {
+  const [authority = ''] = /^[^/?#]*[/\\]*[^/?#]*/.exec(url.replace(/[\t\n\r]/g, '')) ?? []
+  const isInternational = /[^ -~]|%|xn--/i.test(authority)
+  return URL_STEPS * url.length + (isInternational ? 10 * authority.length ** 2 : 0)
+}
+
+function partsOf(url: URL): Value {
+  return Object.fromEntries(URL_PARTS.map((part) => [part, url[part]]))
+}
+
+// SHA-256 of the whole seed, in counter mode. Math.random is no source for this: it has 64 bits of state, which its results reveal.
+function randomBytes(length: number, draw: number, { spend, seed }: Services): Uint8Array {
+  const count = Math.ceil(length / 32)
+  spend(BLOCK_STEPS * count)
+  const secret = seed()
+  const blocks = Array.from({ length: count }, (_, block) =>
+    hash('sha256', `random ${draw} ${block} ${secret}`, 'buffer')
+  )
+  return new Uint8Array(Buffer.concat(blocks, length))
+}
