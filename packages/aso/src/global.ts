@@ -1,4 +1,4 @@
-// What `import { comet } from 'halley-dht/object'` gives. In a bundle the import is replaced by the sandbox's global.
+// What objects import from 'halley-dht/object' at run time: once for Node.js, and once as the source that a bundle gets instead.
 import type { Comet } from './comet.ts'
 import type { Caller } from './object.ts'
 
@@ -16,3 +16,31 @@ export const comet = new Proxy({} as CometInClass, {
     throw new TypeError(`comet.${name} exists only in the sandbox; run the object with halley-dht/testing`)
   }
 })
+
+/** An error for the caller of a method, which receives its code and its message: `throw new Refusal('SEAT_TAKEN', 'seat 12 is taken')`. */
+export class Refusal extends Error {
+  override name = 'Refusal'
+  readonly code: string
+
+  /** @param code at most 64 capitals, digits and underscores, beginning with a capital. The sandbox passes on no other. */
+  constructor(code: string, message: string = code) {
+    super(message)
+    if (!CODE.test(code)) throw new TypeError(WRONG_CODE)
+    this.code = code
+  }
+}
+
+const CODE = /^[A-Z][A-Z0-9_]{0,63}$/
+const WRONG_CODE = 'the first argument of Refusal is a code in capitals, such as SEAT_TAKEN'
+
+/** Written out, because the text of the class above depends on how Halley was built, and a bundle's hash must not. */
+export const IN_BUNDLE = `
+export const comet = globalThis.comet
+export class Refusal extends Error {
+  name = 'Refusal'
+  constructor(code, message = code) {
+    super(message)
+    if (!${CODE}.test(code)) throw new TypeError('${WRONG_CODE}')
+    this.code = code
+  }
+}`

@@ -10,7 +10,7 @@ export type {
   TimerOptions
 } from './comet.ts'
 export { SourceError, type SourceErrorCode } from './errors.ts'
-export { comet } from './global.ts'
+export { comet, Refusal } from './global.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
 export { type ReadOptions, readObject, scriptOf } from './source.ts'
 export type { Storable, Unstorable } from './storable.ts'

@@ -71,7 +71,7 @@ it('refuses what cannot be bundled, and says who imports it', async (t) => {
   await assert.rejects(bundled(t, { 'a.js': "import 'old'", ...PACKAGES }), /no default export/)
 })
 
-it('a malformed source map leaves the error as it is, or without a place', async () => {
+it('a malformed source map does not hide the error', async () => {
   const maps = [
     '{',
     'null',
@@ -80,7 +80,7 @@ it('a malformed source map leaves the error as it is, or without a place', async
   ]
   for (const map of maps) {
     const code = `export default { onGet() { throw new Error('no') } }\n//# sourceMappingURL=data:application/json;base64,${btoa(map)}`
-    assert.equal(failed(await run(code, {})).message, 'onGet threw Error: no')
+    assert.match(failed(await run(code, {})).message, /^onGet threw Error: no/)
   }
 })
 

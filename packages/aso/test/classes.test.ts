@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { classNameOf } from '@halley/model'
 import type { Value } from '@halley/sandbox'
+import { Refusal } from '../src/index.ts'
 import { bundled, failed, instanceOf, run, succeeded } from './support.ts'
 
 const SEATS = {
@@ -85,6 +86,17 @@ it('a method that returns this does not reveal private fields', async (t) => {
   const text = 'export default class { #pin = 1; n = 2; now() { return this } async later() { return this } }'
   const instance = await instanceOf(await bundled(t, { 'a.js': text }))
   assert.deepEqual([await instance.call('now'), await instance.call('later')], [{ n: 2 }, { n: 2 }])
+})
+
+it('a Refusal keeps its code and message, and a code that would be lost is refused', async (t) => {
+  const text = `import { Refusal } from 'halley-dht/object'
+    export default class { refuse(code) { throw new Refusal(code, 'it is taken') } }`
+  const instance = await instanceOf(await bundled(t, { 'a.js': text }))
+  const { thrown, thrownMessage, file, line } = failed(await instance.attempt('refuse', 'TAKEN'))
+  assert.deepEqual([thrown, thrownMessage, file, line], ['TAKEN', 'it is taken', 'a.js', 2])
+  assert.match(failed(await instance.attempt('refuse', 'taken')).message, /a code in capitals/)
+  assert.equal(new Refusal('TAKEN', 'it is taken').code, 'TAKEN')
+  assert.throws(() => new Refusal('taken'), /a code in capitals/)
 })
 
 it('an upgrade adds new fields, keeps the old values, and runs the handler of the class', async (t) => {

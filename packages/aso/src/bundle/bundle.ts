@@ -15,6 +15,7 @@ import { ADAPTER } from '../classes/adapter.ts'
 import { compileClass } from '../classes/compile.ts'
 import { mistakeAt, SourceError } from '../errors.ts'
 import { isTypeScript, packageOf } from '../files.ts'
+import { IN_BUNDLE } from '../global.ts'
 import { inlineMap } from './source-map.ts'
 import { Sources } from './sources.ts'
 
@@ -88,7 +89,7 @@ function generate(bundler: PluginBuild, entry: () => Promise<string>): void {
   bundler.onLoad({ filter: /^entry$/, namespace: GENERATED }, async () => ({ contents: await entry() }))
   bundler.onLoad({ filter: /^adapter$/, namespace: GENERATED }, () => ({ contents: ADAPTER }))
   bundler.onLoad({ filter: /^halley-dht/, namespace: GENERATED }, () => ({
-    contents: 'export const comet = globalThis.comet'
+    contents: IN_BUNDLE
   }))
 }
 
