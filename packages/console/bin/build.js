@@ -38,6 +38,8 @@ const OF_LIBRARY = {
   evaluate: 'adapters/evaluate.ts',
   HalleyError: 'errors.ts',
   Logs: 'logs.ts',
+  NodeClasses: 'classes/classes.ts',
+  objectOf: 'classes/classes.ts',
   Operators: 'operators.ts',
   orderedObjects: 'ordered.ts'
 }

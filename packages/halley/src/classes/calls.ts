@@ -1,7 +1,7 @@
 // Calls and watches of methods. A call is a get of the instance's key with the payload `[method, ...arguments]`, and with the version that the
 // catalog names for it (objects/src/events/instance.ts).
-import { isDeepStrictEqual } from 'node:util'
 import {
+  encodeValue,
   type InstanceTerms,
   instanceKey,
   LruMap,
@@ -73,7 +73,7 @@ export class Calls {
         if (FINAL.test(error.code)) throw error
         hasFailed = true
         yield { ...shown, error }
-      } else if (hasFailed || shown === undefined || !isDeepStrictEqual(shown.value, value)) {
+      } else if (hasFailed || shown === undefined || !isSame(shown.value, value)) {
         shown = { value }
         hasFailed = false
         yield { value, ...(revision === undefined ? {} : { revision }) }
@@ -118,6 +118,10 @@ export function usable(name: string, record: ClassRecord | undefined, all: Recor
     'CLASS_UNKNOWN',
     `there is no class ${name}${similar ? `, but there is ${similar[0]}` : ''}`
   )
+}
+
+function isSame(a: Value, b: Value): boolean {
+  return Buffer.compare(encodeValue(a), encodeValue(b)) === 0
 }
 
 function resultOf({ value = null, revision, usage, coordinator }: GetResult): CallResult {
