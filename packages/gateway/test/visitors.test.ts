@@ -1,0 +1,72 @@
+// The right `call`: how it is written, and that it allows nothing but its classes' methods, on any route.
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { parseTokens } from '../src/admission/tokens.ts'
+import { allRoutes } from '../src/routes/all.ts'
+import type { Monitoring } from '../src/routes/operators.ts'
+import { bearer, fileOf, opened, served } from './served.ts'
+
+test('the classes of a token are read as people write them', () => {
+  for (const line of [
+    'call:seats,my-chat t0ken',
+    'CALL: seats, my-chat\t"t0ken" # page',
+    'call:seats,my-chat: t0ken'
+  ])
+    assert.deepEqual(parseTokens(line)('t0ken'), { right: 'call', classes: ['seats', 'my-chat'] }, line)
+  for (const line of [
+    'call t0ken',
+    'call: t0ken',
+    'call:seats',
+    'call:seats, t0ken',
+    'call:* t0ken',
+    'call:a b t0ken',
+    'read:seats t0ken'
+  ])
+    assert.throws(() => parseTokens(line), /line 1 is not a right .*call:CLASS/, line)
+})
+
+test('a visitor reaches only the methods of its classes, over HTTP and WebSockets', async (t) => {
+  const tokens = await fileOf(t, 'call:seats page\nread reader\nmonitor prometheus')
+  const { node, gateway, ask } = await served(t, {}, { tokens })
+  const socket = await opened(gateway.url)
+  const codesOf = async (token: string, method: string, path: string) => [
+    (await ask(method, path, { headers: bearer(token) })).json?.error?.code,
+    (await socket.ask({ token, id: 1, method, path })).body.error?.code
+  ]
+  const routes = allRoutes(node, {} as Monitoring, t.signal).filter(({ about }) => about.right !== 'none')
+  const allowed: string[] = []
+  for (const { method, path } of routes) {
+    const at = path.replace(/:(class|key)/, 'seats').replaceAll(':', '')
+    const [http, ws] = await codesOf('page', method, at)
+    if (http !== 'RIGHT_MISSING' || !/^(RIGHT_MISSING|ROUTE_UNKNOWN)$/.test(ws))
+      allowed.push(`${method} ${at} ${http} ${ws}`)
+    if (method === 'GET' && !/watch|:method|hello/.test(path))
+      assert.equal((await ask('HEAD', at, { headers: bearer('page') })).status, 403, at)
+  }
+  // The fake node has no classes.
+  assert.deepEqual(allowed, [
+    'POST /v1/classes/seats/id/method CLASS_UNKNOWN CLASS_UNKNOWN',
+    'GET /v1/classes/seats/id/method CLASS_UNKNOWN CLASS_UNKNOWN',
+    'GET /v1/hello undefined undefined'
+  ])
+  assert.deepEqual(node.asked, [])
+
+  const refused = ['RIGHT_MISSING', 'RIGHT_MISSING']
+  for (const method of ['GET', 'POST']) {
+    for (const rest of [
+      'chat/a/b',
+      'Seats/a/b',
+      'seats%2F..%2Fchat/a/b',
+      'seats,chat/a/b',
+      'seats/a/b?user=ann',
+      'seats/a/b?%75ser=ann'
+    ])
+      assert.deepEqual(await codesOf('page', method, `/v1/classes/${rest}`), refused, rest)
+    assert.deepEqual(await codesOf('prometheus', method, '/v1/classes/seats/a/b'), refused)
+  }
+  assert.deepEqual(await codesOf('reader', 'POST', '/v1/classes/seats/a/b'), refused)
+  assert.deepEqual(await codesOf('reader', 'GET', '/v1/classes/seats/a/b'), [
+    'CLASS_UNKNOWN',
+    'CLASS_UNKNOWN'
+  ])
+})
