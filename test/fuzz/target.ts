@@ -29,6 +29,7 @@ export const SECRET = 'the secret of the fuzzed cluster'
 
 export const TOKENS = {
   monitor: '1'.repeat(32),
+  'call:seats': '5'.repeat(32),
   read: '2'.repeat(32),
   write: '3'.repeat(32),
   operate: '4'.repeat(32)

@@ -127,7 +127,7 @@ test('a watch leaves a node without a majority', async (t) => {
   await following
 })
 
-test('a node without ordered objects is skipped, or named as the cause', async (t) => {
+test('a node without ordered objects or classes is skipped, or named as the cause', async (t) => {
   const old = new WebSocketServer({ host: '127.0.0.1', port: 0 })
   t.after(() => old.close())
   const body = { error: { code: 'ROUTE_UNKNOWN', message: 'there is no such path' } }
@@ -140,6 +140,9 @@ test('a node without ordered objects is skipped, or named as the cause', async (
   const url = `http://127.0.0.1:${(old.address() as AddressInfo).port}`
   await assert.rejects(connect(t, [url]).get('key'), { code: 'ORDERED_ABSENT' })
   await assert.rejects(connect(t, [url]).watch('key').next(), { code: 'ORDERED_ABSENT' })
+  const client = createClient({ nodes: url })
+  t.after(() => client.close())
+  await assert.rejects(client.object<{ book(): void }>('seats', 'a').book(), { code: 'CLASSES_ABSENT' })
   assert.equal((await connect(t, [url, await serve(t)]).get('key')).found, false)
 })
 

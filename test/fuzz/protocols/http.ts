@@ -164,11 +164,15 @@ export function requestTo(turn: Turn, node: Target, forObjects: number): Request
     ([name, value]) => `${name}=${escaped(textOf(value))}`
   )
   const named = random.chance(0.9) ? key : random.chance(0.7) ? escaped(oddText(random)) : oddText(random)
+  const path = pattern.replace(/\{\w+\}/g, (part) =>
+    part === '{class}' && random.chance(0.8) ? 'seats' : named
+  )
+  const body = () => (pattern.endsWith('{method}') ? odd(random, [...VALUES]) : fieldsIn('body'))
   return {
     method,
-    path: pattern.replace(/\{\w+\}/, () => named) + (query.length > 0 ? `?${query.join('&')}` : ''),
+    path: path + (query.length > 0 ? `?${query.join('&')}` : ''),
     headers: fieldsIn('header'),
-    ...(method === 'PUT' || method === 'POST' ? { body: fieldsIn('body') } : {})
+    ...(method === 'PUT' || method === 'POST' ? { body: body() } : {})
   }
 }
 
@@ -200,6 +204,7 @@ function plausible(random: Prng, name: string, key: string, node: Target): unkno
     },
     ...{
       value: random.pick(VALUES),
+      args: JSON.stringify(VALUES),
       payload: JSON.stringify(random.pick(VALUES)),
       code: random.pick(SOURCES)
     },

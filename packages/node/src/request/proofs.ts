@@ -86,7 +86,9 @@ export class Proofs {
       return FOREIGN
     const expired = expiry(claims, this.#wall())
     if (expired !== undefined) return expired
-    if (request.op !== 'put' && request.op !== 'delete') return { ...caller, user }
+    // The call of a method is a get, but it stands for a write: whoever replays its proof must not run it again.
+    const isCall = request.op === 'get' && request.instance !== undefined && !request.watching
+    if (request.op !== 'put' && request.op !== 'delete' && !isCall) return { ...caller, user }
     const lifetime =
       request.op === 'put' && ttl !== undefined && ttl !== 'keep' ? { ttlMs: durationMs(ttl) } : {}
     return { ...caller, user, request: jti, attempt: { id: jti, scope: '', ...caller.attempt, ...lifetime } }
