@@ -43,7 +43,7 @@ export interface Caller<Payload = unknown> {
   readonly user?: string
   /** The verified claims of that JWT, such as `sub` and `email`. */
   readonly claims?: { readonly [name: string]: unknown }
-  /** The id of a signed put or delete. A retry has the same id. */
+  /** The id of a signed put, delete or call. A retry has the same id. */
   readonly request?: string
   /**
    * The network coordinates that the node reports; absent until it has measured a round trip. Access the property directly: it is not

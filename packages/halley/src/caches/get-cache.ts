@@ -5,7 +5,7 @@
 //
 // Gets are identical if all that the handler could read is equal, byte for byte: code, state, `local`, caller, payload, key and node. So no
 // object can be made to answer for another. A get with a capability (a token for a later reply) is never cached, because each token is
-// different.
+// different. Nor is a signed call, which has an id of its own.
 //
 // Budgets: the object is charged as if the handler had run. The node's CPU share is charged only the real cost.
 import { type EncodedValue, type Key, LruMap, unshared } from '@halley/model'
@@ -116,7 +116,7 @@ export class GetCache {
 }
 
 function isCacheable({ event, caller }: Invocation, outcome: Succeeded): boolean {
-  if (event !== 'get' || caller.capability !== undefined) return false
+  if (event !== 'get' || caller.capability !== undefined || caller.request !== undefined) return false
   const { stateChanged, localChanged, deleteSelf, timers, replies } = outcome
   return !(stateChanged || localChanged || deleteSelf) && timers === undefined && replies === undefined
 }
@@ -143,6 +143,7 @@ type Caller = Invocation['caller']
 function isSameCaller(a: Caller, b: Caller): boolean {
   return (
     a.id === b.id &&
+    a.request === b.request &&
     a.address === b.address &&
     a.user === b.user &&
     isSameValue(a.login?.claims, b.login?.claims) &&
