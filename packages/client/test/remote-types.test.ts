@@ -17,7 +17,8 @@ declare class Seats {
 
 type Same<A, B> = [A, B] extends [B, A] ? true : false
 
-async function _uses(seats: Remote<Seats>): Promise<unknown> {
+// Compiled, but never run.
+void (async (seats: Remote<Seats>): Promise<unknown> => {
   true satisfies Same<keyof typeof seats, 'book' | 'holder'>
   true satisfies Same<ReturnType<typeof seats.holder>, Promise<string | null>>
   // @ts-expect-error the seat is a number
@@ -35,7 +36,7 @@ async function _uses(seats: Remote<Seats>): Promise<unknown> {
     if (result.error === undefined) result.value satisfies string | null
   }
   return (await seats.book(12)) satisfies boolean
-}
+})
 
 test('an instance can be returned from an async function, and refuses bad input before it sends anything', async () => {
   const client = createClient()
