@@ -154,6 +154,8 @@ function shown<T>(error: T, call: Call): T | HalleyError {
   const { stack, file: _file, line, column: _column, ...details } = error.details
   // The sandbox ends its messages with the position. The message of a method is the author's own.
   const hasPosition = details.method === undefined && (stack ?? line) !== undefined
-  const message = hasPosition ? error.message.replace(/, (?:at|near) (?!most |least ).*$/s, '') : error.message
+  const message = hasPosition
+    ? error.message.replace(/, (?:at|near) (?!most |least ).*$/s, '')
+    : error.message
   return new HalleyError(error.code, message, details)
 }
