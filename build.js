@@ -129,11 +129,14 @@ function writeEntries(folder, ending) {
 function importByPath(file) {
   const text = readFileSync(join(DIST, file), 'utf8')
   const paths = text
-    .replace(/(?<=\b(?:from |import |import\()['"])(?:@halley\/)?(\w+)(?=['"])/g, (name, folder) => {
-      if (name === folder && name !== 'halley') return name
-      const entry = name === '@halley/sandbox' ? ENTRIES.sandbox : `packages/${folder}/src/index`
-      return posix.relative(dirname(file), `${entry}.js`).replace(/^(?!\.)/, './')
-    })
+    .replace(
+      /(?<=\b(?:from |import |import\()['"])(?:@halley\/)?(\w+)(?:\/(\w+))?(?=['"])/g,
+      (name, folder, part = 'index') => {
+        if (!name.startsWith('@') && name !== 'halley') return name
+        const entry = name === '@halley/sandbox' ? ENTRIES.sandbox : `packages/${folder}/src/${part}`
+        return posix.relative(dirname(file), `${entry}.js`).replace(/^(?!\.)/, './')
+      }
+    )
     // TypeScript does this in modules, not in declarations.
     .replace(/(?<=\b(?:from |import\()['"]\.[^'"\n]*)\.ts(?=['"])/g, '.js')
     .replace("new URL('./worker.ts', import.meta.url)", "new URL('./worker.js', import.meta.url)")
