@@ -25,11 +25,12 @@ export function checkCycles(sources: readonly Source[]): Complaint[] {
   return complaints
 }
 
-/** The file that an import names. For another package, this is its index.ts. */
+/** The file that an import names. For another package, this is its index.ts, unless the import names a part. */
 export function fileOf(from: string, specifier: string): string {
   if (isRelative(specifier)) return resolve(from, specifier)
-  const target = PACKAGES.find(({ name }) => name === specifier)
-  return target === undefined ? specifier : `${target.folder}/src/index.ts`
+  const target = PACKAGES.find(({ name }) => `${specifier}/`.startsWith(`${name}/`))
+  if (target === undefined) return specifier
+  return `${target.folder}/src/${specifier.slice(target.name.length + 1) || 'index'}.ts`
 }
 
 function cycle(path: string, line: number, files: readonly string[]): Complaint {

@@ -50,6 +50,11 @@ import {
 } from '@halley/model'
 import type { WatchCursor } from '@halley/node'
 import { abortable } from './abortable.ts'
+import type { Counters } from './counters.ts'
+import { checked, errorOf, HalleyError } from './errors.ts'
+import { type ExportedVersion, recordOf } from './exports.ts'
+import { checkGuards } from './guards.ts'
+import type { RequestName } from './health/request-tracer.ts'
 import type {
   Change,
   DeleteOptions,
@@ -62,12 +67,7 @@ import type {
   SetOptions,
   WatchOptions,
   WriteResult
-} from './api.ts'
-import type { Counters } from './counters.ts'
-import { checked, errorOf, HalleyError } from './errors.ts'
-import { type ExportedVersion, recordOf } from './exports.ts'
-import { checkGuards } from './guards.ts'
-import type { RequestName } from './health/request-tracer.ts'
+} from './requests.ts'
 
 /** These flags remain in the type only for programs written for earlier versions. They are never set, and nodes ignore them. */
 interface AskedGet extends GetRequest {

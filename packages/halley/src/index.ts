@@ -8,35 +8,22 @@ export { evaluate } from './adapters/evaluate.ts'
 export type { RepairReport } from './adapters/operator-requests.ts'
 export type {
   BudgetsView,
-  Change,
   Compacted,
   CopiesView,
-  DeleteOptions,
-  DeployOptions,
   DiskView,
-  GetOptions,
-  GetResult,
   HalleyNode,
   HealthView,
   HintsView,
-  Inspection,
-  Logged,
-  LogLine,
   MemberView,
-  ObjectSource,
   ObjectStore,
   OrderedObjects,
   PeerView,
   ProgramsView,
-  PutOptions,
   Readiness,
   Recovery,
   RefusingNode,
   RingView,
-  SetOptions,
-  Status,
-  WatchOptions,
-  WriteResult
+  Status
 } from './api.ts'
 export { GetCache as Recollections } from './caches/get-cache.ts'
 export type * from './classes/api.ts'
@@ -55,3 +42,18 @@ export { Logs } from './logs.ts'
 export { createOperatorKey, type OperatorKey, Operators, signCode, signText } from './operators.ts'
 export type { CreateNodeOptions } from './options.ts'
 export { orderedObjects } from './ordered.ts'
+export type {
+  Change,
+  DeleteOptions,
+  DeployOptions,
+  GetOptions,
+  GetResult,
+  Inspection,
+  Logged,
+  LogLine,
+  ObjectSource,
+  PutOptions,
+  SetOptions,
+  WatchOptions,
+  WriteResult
+} from './requests.ts'

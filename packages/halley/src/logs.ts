@@ -10,7 +10,7 @@
 import type { Effect } from '@halley/node'
 import type { Invocation } from '@halley/objects'
 import type { Outcome } from '@halley/sandbox'
-import type { Logged, LogLine } from './api.ts'
+import type { Logged, LogLine } from './requests.ts'
 
 /** Lines of one object, at most. */
 const LINES = 256

@@ -12,7 +12,7 @@ import {
   RESERVED_PREFIX
 } from '@halley/model'
 import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
-import type { Logged, OrderedObjects, Recovery } from './api.ts'
+import type { OrderedObjects, Recovery } from './api.ts'
 import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
@@ -20,6 +20,7 @@ import { type ExportPage, exported } from './exports.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
+import type { Logged } from './requests.ts'
 
 export interface OrderedParts {
   /** Makes a client that marks its keys with this function. */

@@ -16,27 +16,15 @@ import { steadyNow } from './adapters/clock.ts'
 import type { OperatorRequests, RepairReport } from './adapters/operator-requests.ts'
 import { ringView } from './adapters/ring.ts'
 import type {
-  Change,
   Compacted,
-  DeleteOptions,
-  DeployOptions,
-  GetOptions,
-  GetResult,
   HalleyNode,
   HealthView,
   HintsView,
-  Inspection,
-  Logged,
-  ObjectSource,
   OrderedObjects,
   PeerView,
-  PutOptions,
   Readiness,
   RingView,
-  SetOptions,
-  Status,
-  WatchOptions,
-  WriteResult
+  Status
 } from './api.ts'
 import type { Audience } from './audience.ts'
 import type { CallOptions, Classes } from './classes/api.ts'
@@ -49,6 +37,20 @@ import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
 import type { Logs } from './logs.ts'
+import type {
+  Change,
+  DeleteOptions,
+  DeployOptions,
+  GetOptions,
+  GetResult,
+  Inspection,
+  Logged,
+  ObjectSource,
+  PutOptions,
+  SetOptions,
+  WatchOptions,
+  WriteResult
+} from './requests.ts'
 import { programsView, versionOf } from './versions.ts'
 
 export interface Parts {

@@ -1,7 +1,7 @@
 // `node.classes` and `node.object`: the public types (docs/classes.md).
 import type { Watched } from '@halley/aso/remote'
 import type { Value } from '@halley/model'
-import type { GetOptions, GetResult, WatchOptions } from '../api.ts'
+import type { GetOptions, GetResult, WatchOptions } from '../requests.ts'
 
 export interface Classes {
   /**

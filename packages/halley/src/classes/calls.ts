@@ -12,9 +12,9 @@ import {
   type Value
 } from '@halley/model'
 import { abortable } from '../abortable.ts'
-import type { GetResult } from '../api.ts'
 import type { Client } from '../client.ts'
 import { checked, HalleyError } from '../errors.ts'
+import type { GetResult } from '../requests.ts'
 import type { CallResult, Classes } from './api.ts'
 import type { Catalog, Records } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
