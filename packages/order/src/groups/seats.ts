@@ -73,8 +73,9 @@ export class Seats {
     return this.#founding
   }
 
-  /** Seats that other members count on. */
+  /** Seats that other members count on, or are about to. */
   get size(): number {
+    if (this.#isFounding && this.#founding === undefined) return this.#init.options.orderedGroups
     return [...this.#places.values()].filter(({ is }) => is === 'seat').length
   }
 
@@ -105,6 +106,8 @@ export class Seats {
   /** Creates all groups, with this node as their only member. Nobody hears of the founding before it is durable. */
   found(): void {
     if (this.#founding !== undefined || this.#isFounding) return
+    // It may stop at any moment, and take the only seats with it.
+    if (this.#init.placement.hasLeft(this.#init.self)) return
     // The record is damaged. New groups would overwrite the logs of the old ones, which `halley restore` can still read.
     if (this.#init.disk.read(FOUNDING_KEY) !== undefined) return
     this.#isFounding = true

@@ -155,7 +155,10 @@ function viewOf(group: number, poll: Poll): GroupView {
   const reports = all.filter(({ era }) => era === all[0]?.era)
   const best = reports.find(({ standing }) => standing.leading !== undefined) ?? reports[0]
   if (best === undefined) return { group, state: 'lost', members: [], revision: 0, era: 0 }
-  const { members, leading, last } = best.standing
+  const { leading, last } = best.standing
+  // Only seats vote, and they go by their own logs, even if a node without a seat has a longer one.
+  const { members } = (leading ? best : (reports.find(({ standing }) => standing.seat !== undefined) ?? best))
+    .standing
   const stateOf = (seat: string): MemberState => {
     if (leading !== undefined) return leading.states[allVoters(members).indexOf(seat)] ?? 'silent'
     const answer = poll.answers.get(nodeOf(seat))

@@ -114,7 +114,8 @@ function checkFencing(
     if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all')) return []
     const calls = history.filter(({ step }) => step.key === key)
     const last =
-      revisionOf(calls.find(({ step }) => step.tag === 'last')?.response) ?? Number.POSITIVE_INFINITY
+      revisionOf(calls.find(({ step, start }) => step.tag === 'last' && start > first.at)?.response) ??
+      Number.POSITIVE_INFINITY
     const earlier = calls.find(({ end, response }) => end < first.at && (revisionOf(response) ?? 0) >= last)
     const message = `revision ${last} follows a recovery, but ${earlier?.id} had seen ${revisionOf(earlier?.response)}`
     return earlier === undefined ? [] : [{ check: 'fencing', message }]
