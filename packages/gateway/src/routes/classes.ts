@@ -55,7 +55,7 @@ const LIST: RouteDescription = {
 
 const STATUS: RouteDescription = {
   does: 'Counts the instances of a class by version, across the cluster.',
-  right: 'read',
+  right: 'operate',
   path: PATH,
   statuses: { 200: 'there is such a class' },
   answer: {
@@ -73,7 +73,7 @@ const STATUS: RouteDescription = {
 
 const INSTANCES: RouteDescription = {
   does: 'Lists the instances of a class across the cluster, a page at a time, in no particular order.',
-  right: 'read',
+  right: 'operate',
   path: PATH,
   query: {
     next: 'the `next` of the previous page. Default: from the start',
