@@ -1,8 +1,8 @@
-// item.aso.js: one item of BEP 44, shared by all gateways. An immutable item (no key) never changes. A mutable item accepts a new value if
-// the key's owner has signed it and its sequence number is higher. Readers get the state and must verify it themselves: an item's target
-// is a SHA-1 hash, and handlers have only SHA-256.
+// item.aso.js: an item of BEP 44, as several gateways agree on it. One without a key never changes; one with a key takes what its holder
+// has signed, with a number that grows. Who asks sees the state, and should verify it: only SHA-256 is to be had here, and an item's name
+// is a SHA-1.
 const LIFETIME_MS = 7_200_000 // from the last put
-const RENEW_AFTER_MS = 600_000 // a client puts the same item at eight gateways in a row; only the first put is written
+const ONCE_MS = 600_000 // the same, put at eight gateways one after the other, is written once
 
 export default {
   replication: { lifetime: LIFETIME_MS },
@@ -11,7 +11,7 @@ export default {
   salt: null,
   seq: null,
   sig: null,
-  heardAt: 0, // when it was last put
+  heardAt: 0,
   onPut() {
     this.heardAt = comet.getSystemTime()
     return this.v instanceof Uint8Array && (this.k === null || isSigned(this)) ? this : null
@@ -19,7 +19,7 @@ export default {
   onUpdate({ v, k = null, salt = null, seq = null, sig = null, cas }) {
     if (!isSame(k, this.k) || !isSame(salt, this.salt)) return null
     if (isSame(v, this.v) && seq === this.seq) {
-      return comet.getSystemTime() - this.heardAt < RENEW_AFTER_MS ? this : this.renewed()
+      return comet.getSystemTime() - this.heardAt < ONCE_MS ? this : this.renewed()
     }
     if (k === null || !(seq > this.seq) || (cas !== undefined && cas !== this.seq)) return null
     if (!isSigned({ v, k, salt, seq, sig })) return null
@@ -28,7 +28,7 @@ export default {
     this.sig = sig
     return this.renewed()
   },
-  // A lifetime restarts only when its value changes, so it alternates by one millisecond.
+  // The lifetime begins anew when it changes: by one millisecond, and back the next time.
   renewed() {
     const { lifetime } = this.replication
     this.heardAt = comet.getSystemTime()

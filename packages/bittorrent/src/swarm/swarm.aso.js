@@ -1,110 +1,105 @@
-// swarm.aso.js: the peers of one swarm, with their network coordinates. A put announces peers (`news`). A get returns the peers nearest to
-// the requester, and some random ones, so that the swarm does not split into neighbourhoods. When the object is full, it sets `branches`:
-// the number of shards that take later peers.
+// swarm.aso.js: the peers of a swarm, and who is near whom. A put of `news` announces peers; a get answers those that are nearest to
+// who asks, and some at random, so that the swarm does not fall apart into neighbourhoods. When there are too many for one object, it
+// says how many others shall share those that come from then on: branches.
 //
-// `peers` is one byte array of fixed-size records:
-//
-//   address     4 or 16 bytes
-//   port        2
-//   last seen   2        in units of four seconds
-//   flags       1        SEED, HAS_COORDINATES, COMPLETED, SEED_UNKNOWN
-//   height      1        of its coordinates, in milliseconds
-//   position    3 × 2    in quarters of a millisecond
-const FIXED_BYTES = 12 // of a record, without the address
-const STALE = 675 // time units, 45 minutes: a peer that announces every half hour may be late
-const SHARD_AT = 450 // peers
-const MAX_PEERS = 900 // a put that could exceed this is refused
-const MERGE_BATCH = 256 // peers merged at a time, to stay within the handler's memory
-const FAR_MS = 200 // the assumed distance of a peer without coordinates
-const SEED = 1 // the peer has the whole torrent
-const HAS_COORDINATES = 2
-const COMPLETED = 4 // its completed download has been counted, or is about to be
-const SEED_UNKNOWN = 8 // many DHT clients do not say whether they seed; the stored SEED flag is then kept
+// Peers stand in one string of bytes, a record each: the address (4 bytes, or 16), the port (2), when it was heard of (2, in units of
+// four seconds), its kind (1: the sum of SEED, PLACED, COMPLETED and UNSAID), its height in milliseconds (1), and its place (three times 2, in
+// quarters of a millisecond).
+const BESIDES = 12 // bytes of a record besides the address
+const STALE = 675 // units, 45 minutes: who announces every half hour may be late once
+const FULL = 450 // peers, from which on others share
+const ROOM = 900 // peers that a put may bring it to
+const SLICE = 256 // peers that are merged at a time, so that their names find room
+const FAR_MS = 200 // for whom nobody has measured
+const SEED = 1 // it has everything
+const PLACED = 2 // its place is known
+const COMPLETED = 4 // that it has completed its download was counted, or is to be
+const UNSAID = 8 // it did not say whether it has everything, as many clients by the DHT: what it said before holds
 
 export default {
   bytes: 4, // of an address
   peers: new Uint8Array(),
-  completed: {}, // the number of completed downloads, by the node that counted them
+  completed: {}, // downloads that ended, by the node that counted them
   branches: 0,
-  news: null, // the announcement in the put that creates the object
+  news: null, // of the put that makes the object
 
   onPut() {
-    if (!this.announce(this.news)) return null
+    if (!this.takes(this.news)) return null
     this.news = null
     comet.setTimer('forget', { every: '15m' })
   },
   onUpdate({ news }) {
-    if (!this.announce(news)) return null
+    if (!this.takes(news)) return null
   },
-  announce(news) {
+  takes(news) {
     const { peers, gone = new Uint8Array(), completed = 0 } = news ?? {}
     if (!(peers instanceof Uint8Array && gone instanceof Uint8Array && completed >= 0)) return false
     if (peers.length % this.size() !== 0 || gone.length % (this.bytes + 2) !== 0) return false
-    if (this.peers.length + peers.length > MAX_PEERS * this.size()) return false
-    // "Last seen" is set from this node's clock, because the gateway's may be wrong.
+    if (this.peers.length + peers.length > ROOM * this.size()) return false
+    // They were heard of now, whatever the clock of their gateway says.
     const now = unitsOf(comet.getSystemTime())
     for (let at = this.bytes + 2; at < peers.length; at += this.size()) {
       peers[at] = now >> 8
       peers[at + 1] = now
     }
     const fresh = completed - this.merge(peers, true)
-    if (gone.length > 0) this.remove(gone)
+    if (gone.length > 0) this.part(gone)
     const self = comet.getNodeID()
     if (fresh > 0) this.completed[self] = (this.completed[self] ?? 0) + fresh
     return true
   },
   size() {
-    return this.bytes + FIXED_BYTES
+    return this.bytes + BESIDES
   },
-  // Adds records. For a known peer the announced or the newer record wins. Returns how many completed downloads were already counted.
-  merge(peers, isAnnouncement) {
+  // Of two records of a peer the younger one stays, or the one that is news. Answers how many have completed what was counted before.
+  merge(peers, isNews) {
     const [size, width] = [this.size(), this.bytes + 2]
-    let duplicates = 0
+    let again = 0
     const { fromCharCode } = String
-    for (let from = 0; from < peers.length; from += MERGE_BATCH * size) {
-      const batch = new Map() // address and port → offset of the record
-      for (let at = from; at < Math.min(peers.length, from + MERGE_BATCH * size); at += size)
-        batch.set(fromCharCode.apply(null, peers.subarray(at, at + width)), at)
+    for (let from = 0; from < peers.length; from += SLICE * size) {
+      const news = new Map() // name of the peer → where its record is
+      for (let at = from; at < Math.min(peers.length, from + SLICE * size); at += size)
+        news.set(fromCharCode.apply(null, peers.subarray(at, at + width)), at)
       const known = this.peers
       for (let at = 0; at < known.length; at += size) {
         const name = fromCharCode.apply(null, known.subarray(at, at + width))
-        const incomingAt = batch.get(name)
-        if (incomingAt === undefined) continue
-        const flags = width + 2
-        const [before, incoming] = [known[at + flags], peers[incomingAt + flags]]
-        if (before & incoming & COMPLETED) duplicates++
-        const isNewer =
-          isAnnouncement || ageOf(known, at + this.bytes, lastSeenOf(peers, incomingAt + this.bytes)) < 32_768
-        if (isNewer) known.set(peers.subarray(incomingAt, incomingAt + size), at)
-        known[at + flags] |= ((before | incoming) & COMPLETED) | (incoming & SEED_UNKNOWN ? before & SEED : 0)
-        batch.delete(name)
+        const brought = news.get(name)
+        if (brought === undefined) continue
+        const kind = width + 2
+        const [before, said] = [known[at + kind], peers[brought + kind]]
+        if (before & said & COMPLETED) again++
+        const isYounger =
+          isNews || ageOf(known, at + this.bytes, seenOf(peers, brought + this.bytes)) < 32_768
+        if (isYounger) known.set(peers.subarray(brought, brought + size), at)
+        known[at + kind] |= ((before | said) & COMPLETED) | (said & UNSAID ? before & SEED : 0)
+        news.delete(name)
       }
       let end = known.length
-      this.peers = new Uint8Array(end + batch.size * size)
+      this.peers = new Uint8Array(end + news.size * size)
       this.peers.set(known)
-      for (const at of batch.values()) {
+      for (const at of news.values()) {
         this.peers.set(peers.subarray(at, at + size), end)
         end += size
       }
     }
-    if (this.peers.length >= SHARD_AT * this.size()) this.branches = 16
-    return duplicates
+    if (this.peers.length >= FULL * this.size()) this.branches = 16
+    return again
   },
-  remove(gone) {
+  part(gone) {
     const width = this.bytes + 2
     const names = new Set()
-    for (let at = 0; at < gone.length; at += width) names.add(endpointOf(gone, at, width))
-    this.keep((at) => !names.has(endpointOf(this.peers, at, width)))
+    for (let at = 0; at < gone.length; at += width) names.add(nameOf(gone, at, width))
+    this.keep((at) => !names.has(nameOf(this.peers, at, width)))
   },
-  // Drops stale peers. A record slightly in the future is kept: it was written before a clock was set back.
+  // One that is a little in the future was heard of before a clock was set back.
   forget(now) {
     this.keep((at) => (ageOf(this.peers, at + this.bytes, now) + STALE) % 65_536 <= 2 * STALE)
   },
-  keep(predicate) {
+  keep(stays) {
     const size = this.size()
     let end = 0
     for (let at = 0; at < this.peers.length; at += size) {
-      if (!predicate(at)) continue
+      if (!stays(at)) continue
       if (at !== end) this.peers.copyWithin(end, at, at + size)
       end += size
     }
@@ -112,7 +107,7 @@ export default {
   },
   onGet({ coordinates, payload }) {
     const { most = 20, all = false, coordinates: from = coordinates } = payload ?? {}
-    if (all) return this.allPeers()
+    if (all) return this.everybody()
     const [x, y, z] = from ? from.vector.map((place) => place * 4) : []
     const size = this.size()
     const table = new DataView(this.peers.buffer)
@@ -122,23 +117,24 @@ export default {
     const { bytes } = this
     const count = table.byteLength / size
     const first = Math.floor(Math.random() * count)
-    const stride = 1 + 2 * Math.floor(Math.random() * 512)
+    const odd = 1 + 2 * Math.floor(Math.random() * 512)
     for (let index = 0; index < count; index++) {
       const at = ((first + index) % count) * size
       const end = at + bytes
-      const flags = table.getUint8(end + 4)
-      counts[flags & SEED ? 0 : 1]++
-      if (index >= SHARD_AT) continue // ranking all would exceed the instruction limit; each get starts elsewhere
-      let distance = FAR_MS * 4 // in quarters of a millisecond
-      if (from && flags & HAS_COORDINATES) {
+      const kind = table.getUint8(end + 4)
+      counts[kind & SEED ? 0 : 1]++
+      if (index >= FULL) continue // others the next time: measuring all would take more than a handler may
+      let quarters = FAR_MS * 4
+      if (from && kind & PLACED) {
         const across = table.getInt16(end + 6) - x
         const along = table.getInt16(end + 8) - y
         const above = table.getInt16(end + 10) - z
-        distance = Math.hypot(across, along, above) + table.getUint8(end + 5) * 4
+        quarters = Math.hypot(across, along, above) + table.getUint8(end + 5) * 4
       }
-      // A sort key: the distance, then a random tie-breaker for peers of the same gateway, then the record's offset in the low 16 bits.
-      const order = (Math.floor(distance * 4) * 1_024 + ((index * stride) % 1_024)) * 65_536 + at
-      if (flags & SEED) seeds.push(order)
+      // When these are sorted, what is near comes first, and of the peers of one gateway others each time; the last 16 bits are where
+      // the record is.
+      const order = (Math.floor(quarters * 4) * 1_024 + ((index * odd) % 1_024)) * 65_536 + at
+      if (kind & SEED) seeds.push(order)
       else leechers.push(order)
     }
     return {
@@ -149,8 +145,8 @@ export default {
       branches: this.branches
     }
   },
-  // The addresses of all peers, for a gateway that counts them.
-  allPeers() {
+  // Who wants to count them gets the addresses of all.
+  everybody() {
     const [size, width] = [this.size(), this.bytes + 2]
     const seeds = []
     const leechers = []
@@ -164,7 +160,7 @@ export default {
     }
     return { seeds: named(seeds), leechers: named(leechers), branches: this.branches }
   },
-  // Up to `most` addresses: three quarters are the nearest peers, and the rest are drawn at random.
+  // The addresses of the nearest; of which a quarter are others, drawn.
   offer(orders, most) {
     const sorted = new Float64Array(orders).sort()
     const count = Math.min(most, sorted.length)
@@ -182,7 +178,7 @@ export default {
     }
     return offered
   },
-  // Concurrent versions: the union of their peers, and the highest count of each node.
+  // Versions that were written apart: all peers of each, and what each node has counted.
   onMerge(siblings) {
     for (const { state } of siblings.slice(0, -1)) {
       this.merge(state.peers)
@@ -191,7 +187,7 @@ export default {
         this.completed[node] = Math.max(this.completed[node] ?? 0, count)
     }
   },
-  // An empty swarm deletes itself. If it has shards, it first takes peers itself again; if they are many, it soon shards again.
+  // Without peers it ends. Where others have shared them it takes peers again first: if they are many, it soon says so again.
   onTimer() {
     this.forget(unitsOf(comet.getSystemTime()))
     if (this.peers.length > 0) return
@@ -203,9 +199,9 @@ export default {
 
 const unitsOf = (ms) => Math.floor(ms / 4_000) % 65_536
 
-const endpointOf = (table, at, width) => String.fromCharCode.apply(null, table.subarray(at, at + width))
+const nameOf = (table, at, width) => String.fromCharCode.apply(null, table.subarray(at, at + width))
 
-const lastSeenOf = (table, end) => table[end + 2] * 256 + table[end + 3]
+const seenOf = (table, end) => table[end + 2] * 256 + table[end + 3]
 
-// Time units since the peer was last seen. `end` is the offset after the record's address. Times wrap around after three days.
-const ageOf = (table, end, now) => (now - lastSeenOf(table, end) + 65_536) % 65_536
+// Units since a record was heard of: its time is behind an address that ends there. Times begin again after three days.
+const ageOf = (table, end, now) => (now - seenOf(table, end) + 65_536) % 65_536
