@@ -1,6 +1,6 @@
 // Tests the applications' web pages, each in two browser windows at once.
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readObject } from 'halley-dht/object'
@@ -9,19 +9,31 @@ import { running } from '../packages/cli/test/captured.ts'
 import { NO_BROWSER, servePage, startBrowser } from '../packages/client/test/browser.ts'
 import { temporaryFolder } from '../test/support/folder.ts'
 
-/** Two windows with the page of an example, whose object is at a node of its own. */
-async function openTwice(t: TestContext, example: string, path: string): Promise<[Page, Page]> {
+/** Two windows with the page of an example, whose code is at a node of its own. The node has the tokens that the README names. */
+async function openTwice(
+  t: TestContext,
+  example: string,
+  path = `classes/${example}`,
+  source = `${example}.ts`
+): Promise<[Page, Page]> {
   const file = (name: string) => new URL(`${example}/${name}`, import.meta.url)
   const html = await readFile(file('index.html'), 'utf8')
   let node = ''
   const origin = await servePage(t, () => html.replaceAll('http://127.0.0.1:7070', node))
-  const data = join(temporaryFolder(t), 'data')
+  const folder = temporaryFolder(t)
+  const [data, tokens] = [join(folder, 'data'), join(folder, 'tokens')]
   const words = ['--data', data, '--http', '127.0.0.1:0', '--n', '1', '--r', '1', '--w', '1', '--json']
+  const [visitor] = /call:[\w-]+ [\w-]+/.exec(await readFile(file('README.md'), 'utf8')) ?? []
+  await writeFile(tokens, `operate operator\n${visitor}\n`)
+  if (visitor !== undefined) words.push('--tokens', tokens)
   node = JSON.parse(await running(t, ['start', ...words, '--allow-origin', origin]).says('"started"')).http
-  const put = { method: 'PUT', headers: { 'content-type': 'text/javascript' } }
+  const put = {
+    method: 'PUT',
+    headers: { 'content-type': 'text/javascript', authorization: 'Bearer operator' }
+  }
   const stored = await fetch(`${node}/v1/${path}`, {
     ...put,
-    body: await readObject(file(`${example}.aso.ts`))
+    body: await readObject(file(source))
   })
   assert.equal(stored.status, 200)
   const browser = await startBrowser(t)
@@ -43,23 +55,23 @@ async function shows(page: Page, elements: string, ...texts: readonly string[]):
 }
 
 test('chat room: two people talk, and what looks like HTML is text', { skip: NO_BROWSER }, async (t) => {
-  const [ann, bob] = await openTwice(t, 'chat-room', 'objects/room')
-  const print = async (page: Page, name: string, text: string) => {
+  const [ann, bob] = await openTwice(t, 'chat-room')
+  const say = async (page: Page, name: string, text: string) => {
     await page.fill('[name=name]', name)
     await page.fill('[name=text]', text)
     await page.press('[name=text]', 'Enter')
   }
-  await print(ann, 'Ann', '<img src=x onerror=alert(1)>')
+  await say(ann, 'Ann', '<img src=x onerror=alert(1)>')
   await shows(bob, 'li', 'Ann: <img src=x onerror=alert(1)>')
-  await print(bob, '<b>Bob</b>', 'Hello Ann')
-  await print(bob, 'Ann', 'I am Ann')
+  await say(bob, '<b>Bob</b>', 'Hello Ann')
+  await say(bob, 'Ann', 'I am Ann')
   await bob.waitForFunction("document.body.innerText.includes('was not said')")
   for (const page of [ann, bob])
     await shows(page, 'li', 'Ann: <img src=x onerror=alert(1)>', '<b>Bob</b>: Hello Ann')
 })
 
 test('shared document: two people write in one line at once', { skip: NO_BROWSER }, async (t) => {
-  const [ann, bob] = await openTwice(t, 'shared-document', 'objects/notes')
+  const [ann, bob] = await openTwice(t, 'shared-document')
   await ann.focus('main input')
   for (const line of ['milk', 'two eggs', 'tea']) {
     await ann.keyboard.type(line)
@@ -79,7 +91,7 @@ test('shared document: two people write in one line at once', { skip: NO_BROWSER
 })
 
 test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSER }, async (t) => {
-  const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue')
+  const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue', 'job-queue.aso.ts')
   for (const job of ['resize a.png', 'resize b.png']) {
     await client.fill('[name=work]', job)
     await client.press('[name=work]', 'Enter')

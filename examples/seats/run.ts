@@ -1,36 +1,33 @@
 // Two users compete for a seat in a simulated network, which splits while they do.
 //
 //   node examples/seats/run.ts
-import { readFile } from 'node:fs/promises'
-import type { HalleyError, Value } from 'halley-dht'
+import { readObject } from 'halley-dht/object'
 import { createTestNetwork } from 'halley-dht/testing'
-import type { Print } from '../local-network.ts'
+import { codeOf, type Print } from '../local-network.ts'
+import type Seats from './seats.ts'
 
 export async function runExample(print: Print): Promise<void> {
-  const code = await readFile(new URL('./seats.aso.js', import.meta.url), 'utf8')
+  const code = await readObject(new URL('./seats.ts', import.meta.url))
   await using network = await createTestNetwork({ nodes: 3 })
   const [here, there] = network.nodes
-  const users = { ann: here!.as('ann').ordered, ben: there!.as('ben').ordered }
-  const ask = async (name: keyof typeof users, value: Value) => {
-    const answer = await users[name].put('show', { value, update: true }).then(
-      (result) => result.value,
-      (error: HalleyError) => error.code
-    )
-    print(`${name} puts ${JSON.stringify(value)}: ${answer}`)
+  const users = { ann: here!.as('ann'), ben: there!.as('ben') }
+  const ask = async (name: keyof typeof users, method: 'hold' | 'book' | 'cancel', seat: number) => {
+    const seats = users[name].object<Seats>('seats', 'concert-7')
+    print(`${name} calls ${method}(${seat}): ${await codeOf(seats[method](seat))}`)
   }
 
-  await here!.ordered.put('show', { code, value: { count: 20 } })
-  await ask('ann', { hold: 7 })
-  await ask('ben', { book: 7 })
+  await here!.classes.deploy('seats', { code })
+  await ask('ann', 'hold', 12)
+  await ask('ben', 'book', 12)
   await network.advance('5m')
   print("five minutes pass, and ann's node is cut off from the other two")
   network.partition([here!])
-  await ask('ann', { book: 7 })
-  await ask('ben', { book: 7 })
+  await ask('ann', 'book', 12)
+  await ask('ben', 'book', 12)
   network.heal()
   print('the network heals')
-  await ask('ann', { cancel: 7 })
-  await ask('ben', { cancel: 7 })
+  await ask('ann', 'cancel', 12)
+  await ask('ben', 'cancel', 12)
 }
 
 if (import.meta.main) await runExample(console.log)

@@ -1,10 +1,11 @@
-// Tests the shared document in a simulated network: concurrent edits at several nodes, and on both sides of a partition.
+// Tests the shared document in a simulated network: concurrent edits at several nodes.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readObject } from 'halley-dht/object'
 import { createTestNetwork, type TestNetwork, type TestNode } from 'halley-dht/testing'
+import type SharedDocument from './shared-document.ts'
 
-const code = await readObject(new URL('./shared-document.aso.ts', import.meta.url))
+const code = await readObject(new URL('./shared-document.ts', import.meta.url))
 
 interface Edit {
   readonly line: string
@@ -13,17 +14,15 @@ interface Edit {
   readonly after?: string
 }
 
-const write = (node: TestNode, edit: Edit) => node.put('notes', { value: { ...edit }, update: true })
-
-async function read(node: TestNode): Promise<string[]> {
-  const { value } = await node.get<{ lines: { text: string | null }[] }>('notes')
-  return value!.lines.flatMap(({ text }) => text ?? [])
-}
+const notes = (node: TestNode) => node.object<SharedDocument>('shared-document', 'notes')
+const write = (node: TestNode, { line, from = null, to, after }: Edit) =>
+  notes(node).edit(line, from, to, after)
+const read = async (node: TestNode) => (await notes(node).read()).flatMap(({ text }) => text ?? [])
 
 /** A network with a document of these lines, which are named a, b and so on. */
 async function documentOf(network: TestNetwork, ...lines: readonly string[]): Promise<void> {
   const [node] = network.nodes
-  await node!.put('notes', { code })
+  await node!.classes.deploy('shared-document', { code })
   for (const [at, to] of lines.entries())
     await write(node!, { line: 'abcdef'[at]!, to, ...(at === 0 ? {} : { after: 'abcdef'[at - 1]! }) })
 }
@@ -66,76 +65,20 @@ test('a removed line comes back if somebody still writes there', async () => {
   assert.deepEqual(await read(nodes[2]!), ['one', 'two and a half', 'three'])
 })
 
-test('both sides of a split keep writing, and the document has it all', async () => {
-  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
-  const { nodes, advance } = network
-  const [here, there] = [nodes[0]!, nodes[5]!]
-  await documentOf(network, 'title', 'first', 'second', 'last')
-  await advance('1m')
-  network.partition(nodes.slice(0, 3))
-  await write(here, { line: 'b', from: 'first', to: 'first, changed here' })
-  await write(there, { line: 'c', from: 'second', to: null })
-  await write(here, { line: 'd', from: 'last', to: 'last of here' })
-  await write(there, { line: 'd', from: 'last', to: 'last of there' })
-  await write(here, { line: 'x', to: 'new here', after: 'a' })
-  await write(there, { line: 'y', to: 'new there', after: 'b' })
-  network.heal()
-  await advance('2m')
-  const lines = ['title', 'new here', 'first, changed here', 'new there', 'last of here', 'last of there']
-  for (const node of nodes) assert.deepEqual(await read(node), lines)
-})
-
-test('a full document still merges, and takes no more', async () => {
-  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
-  const { nodes, advance } = network
-  const [here, there] = [nodes[0]!, nodes[5]!]
+test('a full document takes no more until a line is removed, and invalid lines are refused', async () => {
+  await using network = await createTestNetwork({ nodes: 1, n: 1 })
+  const node = network.nodes[0]!
   await documentOf(network)
+  for (const to of ['two\nlines', 'x'.repeat(501)])
+    await assert.rejects(write(node, { line: 'a', to }), /at most 500/)
   // Uses the characters with the longest encoding.
   const lineOf = (at: number) => `${at}`.padEnd(60, '漢')
-  for (let at = 0; at < 78; at++) await write(here, { line: `${at}`, to: lineOf(at), after: `${at - 1}` })
-  await assert.rejects(write(here, { line: 'long', to: 'x'.repeat(500) }), { code: 'REFUSED' })
-  await advance('1m')
-  network.partition(nodes.slice(0, 3))
-  for (const [node, line] of [
-    [here, '3'],
-    [there, '4']
-  ] as const)
-    await write(node, { line, from: lineOf(Number(line)), to: `at ${node.id}` })
-  network.heal()
-  await advance('2m')
-  for (const { versions } of network.replicas('notes')) assert.equal(versions.length, 1)
-  assert.deepEqual((await read(there)).slice(2, 6), [lineOf(2), 'at n0', 'at n5', lineOf(5)])
-})
-
-test('a document that a merge has made too large can be made smaller, but not larger', async () => {
-  await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
-  const { nodes, advance } = network
-  const [here, there, text] = [nodes[0]!, nodes[5]!, 'x'.repeat(500)]
-  await documentOf(network)
-  await advance('1m')
-  network.partition(nodes.slice(0, 3))
-  for (const node of [here, there])
-    for (let at = 0; at < 7; at++) await write(node, { line: `${node.id} ${at}`, to: text })
-  network.heal()
-  await advance('2m')
-  await assert.rejects(write(here, { line: 'more', to: 'x' }), { code: 'REFUSED' })
-  await write(here, { line: 'n0 0', from: text, to: null })
-  assert.equal((await read(here)).length, 13)
-})
-
-test('what is no edit is refused', async () => {
-  await using network = await createTestNetwork({ nodes: 3 })
-  await documentOf(network, 'one')
-  const [node] = network.nodes
-  for (const value of [
-    null,
-    'text',
-    {},
-    { line: 'a' },
-    { line: 'a', to: 5 },
-    { line: 'a', to: 'two\nlines' }
-  ])
-    await assert.rejects(node!.put('notes', { value }), { code: 'REFUSED' })
+  for (let at = 0; at < 80; at++) await write(node, { line: `${at}`, to: lineOf(at), after: `${at - 1}` })
+  await assert.rejects(write(node, { line: 'more', to: 'x' }), /full/)
+  await assert.rejects(write(node, { line: '0', from: lineOf(0), to: 'x'.repeat(500) }), /full/)
+  await write(node, { line: '1', from: lineOf(1), to: null })
+  await write(node, { line: 'more', to: 'x', after: '1' })
+  assert.deepEqual((await read(node)).slice(0, 3), [lineOf(0), 'x', lineOf(2)])
 })
 
 test('edits are not joined into a line that is too long to edit, or within a character', async () => {

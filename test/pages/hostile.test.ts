@@ -87,16 +87,6 @@ const TARGETS: Record<string, Target> = {
     },
     watcher: { sees: null }
   },
-  'chat room': {
-    source: 'chat-room/chat-room.aso.ts',
-    begin: (maker) => maker.put({ id: 'first', name: 'Ann', text: 'hello' }),
-    puts: ['Ann', ' Ann '].map((name) => ({ id: 'second', name, text: 'a fake' })),
-    async check(maker) {
-      const { messages } = await maker.get()
-      const ofAnn = messages.filter(({ name }: { name: string }) => name.trim() === 'Ann')
-      assert.deepEqual([ofAnn.length, ofAnn[0].text], [1, 'hello'])
-    }
-  },
   'job queue': {
     source: 'job-queue/job-queue.aso.ts',
     puts: [{ done: 'later' }, { add: { id: 'junk', work: 'junk' } }],
@@ -164,20 +154,6 @@ const TARGETS: Record<string, Target> = {
       assert.equal((await maker.get({ who: 'ann' })).allowed, true)
     },
     watcher: { sees: { allowed: false } }
-  },
-  seats: {
-    source: 'seats/seats.aso.js',
-    begin: (maker) => maker.put({ book: 7 }),
-    puts: [{ cancel: 7 }, { hold: 7 }, { book: 7, count: 1, taken: {} }],
-    check: shows({ count: 100, held: [], booked: [7], yours: [7] })
-  },
-  'shared document': {
-    source: 'shared-document/shared-document.aso.ts',
-    puts: [{ line: 'other', from: null, to: 'text', after: 'mine' }],
-    async check(maker) {
-      await maker.put({ line: 'mine', to: 'hello' })
-      assert.equal((await maker.get()).lines[0].text, 'hello')
-    }
   },
   'sealed bid': {
     source: 'time-release/time-release.aso.js',
@@ -319,7 +295,7 @@ const NO_VERDICT = new Set([
 ])
 
 /** These are meant to be ordered objects. Their files still work as always-writable ones. */
-const ORDERED = ['job queue', 'lease', 'free lease', 'one-time value', 'seats']
+const ORDERED = ['job queue', 'lease', 'free lease', 'one-time value']
 
 const RUNS = [
   ...Object.keys(TARGETS).map((name) => [name, false] as const),
@@ -371,6 +347,54 @@ for (const [name, isOrdered] of RUNS)
         const { value: state } = await states.next()
         assert.deepEqual([state?.error, state?.value], [undefined, watcher.sees])
       })
+  })
+
+interface ClassTarget {
+  /** A method and its arguments: first the maker's call, then those of attackers, which are also sent with each argument odd. */
+  readonly calls: readonly (readonly [method: string, ...args: Value[]])[]
+  // biome-ignore lint/suspicious/noExplicitAny: the checks look into answers of every form
+  readonly check: (maker: any) => Promise<void>
+}
+
+const CLASSES: Record<string, ClassTarget> = {
+  'chat-room': {
+    calls: [
+      ['say', 'first', 'Ann', 'hello'],
+      ['say', 'second', ' Ann ', 'a fake']
+    ],
+    async check(maker) {
+      const ofAnn = (await maker.read()).filter(({ name }: { name: string }) => name.trim() === 'Ann')
+      assert.deepEqual([ofAnn.length, ofAnn[0].text], [1, 'hello'])
+    }
+  },
+  seats: {
+    calls: [['book', 7], ['cancel', 7], ['hold', 7], ['book', 7], ['#release'], ['onPut']],
+    check: async (maker) => assert.deepEqual(await maker.plan(), { held: [], booked: [7], yours: [7] })
+  },
+  'shared-document': {
+    calls: [
+      ['edit', 'mine', null, 'hi'],
+      ['edit', 'other', null, 'text', 'mine']
+    ],
+    async check(maker) {
+      await maker.edit('mine', 'hi', 'hello')
+      assert.ok((await maker.read()).some(({ text }: { text: string }) => text === 'hello'))
+    }
+  }
+}
+
+for (const [name, { calls, check }] of Object.entries(CLASSES))
+  it(`the class ${name} cannot be broken by its methods`, async () => {
+    await node.classes.deploy(name, { code: await readObject(join(ROOT, 'examples', name, `${name}.ts`)) })
+    const [method, ...args] = calls[0]!
+    await owner.object(name, 'attacked')[method]!(...args)
+    for (const eve of attackers)
+      for (const [method, ...args] of calls.slice(1))
+        for (const sent of [args, ...args.flatMap((_, at) => ODD.map((odd) => args.with(at, odd)))])
+          await eve.object(name, 'attacked')[method]!(...sent).catch(({ code, message }) =>
+            assert.ok(!NO_VERDICT.has(code), message)
+          )
+    await check(owner.object(name, 'attacked'))
   })
 
 it('an object with an owner is not made without a user', async () => {
