@@ -6,6 +6,7 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { readObject } from '@halley/aso'
 import type { Page } from 'playwright-core'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { running } from '../../cli/test/captured.ts'
@@ -56,7 +57,7 @@ async function openConsole(t: TestContext, node: string, options = {}): Promise<
     if (!request.url().startsWith(`${node}/`)) faults.push(`asked ${request.url()}`)
   })
   t.after(() => assert.deepEqual(faults, []))
-  await page.goto(`${node}/console`)
+  assert.equal((await page.goto(`${node}/console`))?.status(), 200, 'the console is built')
   return page
 }
 
@@ -73,6 +74,13 @@ async function shoot(page: Page, name: string): Promise<void> {
   if (SCREENSHOTS !== undefined)
     await page.screenshot({ path: join(tmpdir(), `console-${name}.png`), fullPage: true })
 }
+
+const SEATS_METHODS = `
+  book(seat: number, name: string) {
+    if (seat in this.taken) throw new Error('seat ' + seat + ' is taken')
+    this.taken[seat] = name
+  }
+  cancel(seat: number) { delete this.taken[seat] }`
 
 const EVIL = '<img src=x onerror=alert(1)><script>alert(2)</script>\u202e'
 
@@ -111,6 +119,15 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.locator('.changes ins', { hasText: 'pears' }).waitFor()
     await send(other, 'PUT', '/v1/objects/cart', ['plums'])
     await page.getByText('2 concurrent versions').waitFor()
+    assert.deepEqual(await page.locator('.comparison tbody tr > *').allInnerTexts(), [
+      '[0]',
+      '"apples"',
+      '"plums"',
+      '[1]',
+      '"pears"',
+      'absent'
+    ])
+    await shoot(page, 'siblings')
     await button('Merge, from this one').first().click()
     await page.getByLabel('Value, as JSON').fill('["apples", "pears", "plums"]')
     await page.getByRole('dialog').getByRole('button', { name: 'Merge' }).click()
@@ -133,7 +150,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await button('Edit').click()
     await page.getByLabel('Value, as JSON').fill('after')
     await page.getByRole('dialog').getByRole('button', { name: 'Put' }).click()
-    await page.locator('article pre.value', { hasText: 'after' }).waitFor()
+    await page.locator('.card > pre.value', { hasText: 'after' }).waitFor()
     assert.deepEqual(await terms(), before)
     await send(node, 'DELETE', '/v1/objects/session')
   })
@@ -179,6 +196,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await button('Send a get').click()
     await page.getByText(/^The answer took/).waitFor()
     assert.equal(await page.locator('.key-space > circle').count(), 4)
+    assert.equal(await page.locator('summary', { hasText: '/ip4/127.0.0.1/tcp/' }).count(), 3)
   })
 
   await t.test('the figures of the last hour are drawn', async () => {
@@ -252,7 +270,7 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await button('Edit').click()
     await page.getByLabel('Value, as JSON').fill('third')
     await dialog.getByRole('button', { name: 'Put' }).click()
-    await page.locator('article pre.value', { hasText: 'third' }).waitFor()
+    await page.locator('.card > pre.value', { hasText: 'third' }).waitFor()
     await button('Delete').click()
     await dialog.getByRole('button', { name: 'Delete' }).click()
     await page.getByText('Choose an object').waitFor()
@@ -281,6 +299,74 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await shoot(page, 'network')
   })
 
+  await t.test('keys are grouped by prefix, and a large value folds', async () => {
+    const rows = Array.from({ length: 20_000 }, (_, id) => ({ id, name: `row ${id}`.padEnd(30, '.') }))
+    await send(node, 'PUT', '/v1/objects/user:ann', { rows, note: 'long '.repeat(10_000) })
+    await send(node, 'PUT', '/v1/objects/user:bo', 1)
+    await page.goto(`${node}/console#objects`)
+    await button(/^user:… 2 objects/).click()
+    await page
+      .getByRole('link', { name: /^user:ann/ })
+      .last()
+      .click()
+    await button('… 19,900 more').waitFor()
+    await shoot(page, 'large')
+    assert.ok((await page.locator('.value *').count()) < 2_000)
+    await button('rows').click()
+    await button('… 20,000 items').waitFor()
+    await button('… 49,500 more characters').waitFor()
+    await button('Up').click()
+  })
+
+  await t.test('methods are called, and a rollout is followed and taken back', async () => {
+    const file = join(temporaryFolder(t), 'seats.ts')
+    const deploy = async (more: string, query = '') => {
+      await writeFile(
+        file,
+        `export default class Seats { taken: Record<number, string> = {}; ${SEATS_METHODS}; ${more} }`
+      )
+      const put = {
+        method: 'PUT',
+        headers: { 'content-type': 'text/javascript' },
+        body: await readObject(file)
+      }
+      assert.equal((await fetch(`${node}/v1/classes/seats${query}`, put)).status, 200)
+    }
+    await deploy('')
+    for (let at = 1; at <= 8; at++) {
+      const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[1, "Bo"]' }
+      await fetch(`${other}/v1/classes/seats/concert-${at}/book`, post)
+    }
+    await page.getByRole('link', { name: /^seats\s*class/ }).click()
+    await page.getByText('Version 1 is on 8 of 8 instances.').waitFor()
+    await page.getByLabel('Id', { exact: true }).fill(EVIL)
+    await button('Open').click()
+    await page.getByText('It does not exist until a method changes it.').waitFor()
+    await page.getByLabel('seat: number').fill('12')
+    await page.getByLabel('name: string').fill('007')
+    await button('Call').click()
+    await page.getByText('"12": "007"').waitFor()
+    await page.getByText('of the class seats, version 1.').waitFor()
+    await button('Call').click()
+    await page.getByRole('alert').getByText('seat 12 is taken').waitFor()
+    await shoot(page, 'instance')
+
+    await deploy(`onUpgrade() { if (12 in this.taken) throw new Error(${JSON.stringify(EVIL)}) }`)
+    await page.getByRole('link', { name: 'seats', exact: true }).click()
+    await page.getByText('Version 2 is on 8 of 9 instances, with 1 to upgrade.').waitFor()
+    await page.getByText('These instances failed to upgrade').waitFor()
+    assert.equal(await page.locator('main img').count(), 0)
+    await page.getByLabel('Only those still to upgrade').check()
+    await page.locator('.instances:not(:has(li + li))', { hasText: 'version 1' }).waitFor()
+    await shoot(page, 'failed')
+    await button('Roll back…').click()
+    await button('Roll back').click()
+    await page.getByText('Version 3 is on 9 of 9 instances.').waitFor()
+
+    await deploy('count() { return Object.keys(this.taken).length }', '?percent=50')
+    await page.getByText(/^Version 4 is on \d of 9 instances. It goes to 50 % of them/).waitFor()
+  })
+
   await t.test('an object is deleted', async () => {
     await page.goto(`${node}/console#objects/cart`)
     await button('Delete').click()
@@ -291,7 +377,16 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
 
   await t.test('it fits on a telephone', async () => {
     await page.setViewportSize({ width: 390, height: 800 })
-    for (const section of ['objects', 'objects/greeting', 'network', 'code', 'figures', 'play']) {
+    for (const section of [
+      'objects',
+      'objects/greeting',
+      'objects.class/seats',
+      'objects.ordered/seats%2Fconcert-1',
+      'network',
+      'code',
+      'figures',
+      'play'
+    ]) {
       await page.goto(`${node}/console#${section}`)
       await page.locator('main :is(h1, h2):visible').first().waitFor()
       const width = await page.evaluate('document.documentElement.scrollWidth')
@@ -305,7 +400,7 @@ test('with tokens, the console shows what the token allows', {
   timeout: 300_000
 }, async (t) => {
   const file = join(temporaryFolder(t), 'tokens')
-  await writeFile(file, 'read reader\noperate operator\n')
+  await writeFile(file, 'read reader\noperate operator\ncall:seats visitor\n')
   const [node = ''] = await startNodes(t, 1, '--n', '1', '--r', '1', '--w', '1', '--tokens', file)
   const page = await openConsole(t, node)
   const enter = async (token: string) => {
@@ -317,6 +412,10 @@ test('with tokens, the console shows what the token allows', {
   await enter('reader')
   await page.getByText('Listing keys needs').waitFor()
   assert.equal(await page.getByRole('button', { name: 'Put' }).count(), 0)
+  await page.getByRole('button', { name: 'Forget the token' }).click()
+  await enter('visitor')
+  await page.getByText('It loads.').waitFor()
+  assert.deepEqual(await page.getByRole('navigation').getByRole('link').allInnerTexts(), ['Code', 'Play'])
   await page.getByRole('button', { name: 'Forget the token' }).click()
   await enter('operator')
   await page.getByText('No objects yet.').waitFor()

@@ -79,14 +79,30 @@ function unreachable(): never {
   throw new ApiError({ code: 'NODE_UNREACHABLE', message: `the node at ${location.host} does not answer` })
 }
 
-/** @throws ApiError for the keys `.` and `..`, which browsers treat as path segments */
+/** A key or an id as one segment of a path. @throws ApiError for `.` and `..`, which browsers resolve */
+export function segmentOf(key: string): string {
+  if (key !== '.' && key !== '..') return encodeURIComponent(key)
+  const message = `a browser cannot ask for "${key}"; the halley command can`
+  throw new ApiError({ code: 'URL_INVALID', message })
+}
+
+/** @throws ApiError as `segmentOf` does */
 export function objectPath(name: string, rest = ''): string {
-  const key = bareKey(name)
-  if (key === '.' || key === '..') {
-    const message = `a browser cannot ask for the key "${key}"; halley get can`
-    throw new ApiError({ code: 'URL_INVALID', message })
+  return `/v1/${isOrdered(name) ? 'ordered' : 'objects'}/${segmentOf(bareKey(name))}${rest}`
+}
+
+/**
+ * The text itself if it is JSON, because reading and writing it would round large numbers.
+ * @throws ApiError if it begins like JSON but is invalid
+ */
+export function jsonOf(text: string): string {
+  try {
+    JSON.parse(text)
+    return text
+  } catch (error) {
+    if (!/^\s*["[{]/.test(text)) return JSON.stringify(text)
+    throw new ApiError({ code: 'JSON_INVALID', message: `this is not JSON: ${(error as Error).message}` })
   }
-  return `/v1/${isOrdered(name) ? 'ordered' : 'objects'}/${encodeURIComponent(key)}${rest}`
 }
 
 /** The object's state and code, or undefined if there is none. This runs no handler, and creates no groups. @throws ApiError */
@@ -112,6 +128,8 @@ export async function findAccess(): Promise<Access> {
     return { right: 'operate', isPublic: false }
   } catch (error) {
     const { code, details } = error as ApiError
+    // A token that can only call classes may not even list them.
+    if (code === 'RIGHT_MISSING' && !RIGHTS.includes(details.right)) return { right: 'none', isPublic: false }
     if (code === 'RIGHT_MISSING') return { right: details.right, isPublic: await isOnlyForObjects() }
     if (code === 'ADMIN_ONLY') return { right: 'write', isPublic: true }
     if (code === 'TOKEN_INVALID') return { right: undefined, isPublic: false }

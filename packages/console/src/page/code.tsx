@@ -5,11 +5,13 @@ import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
 import { acting, asUser } from './acting.tsx'
 import { type Access, type ApiError, ask, exportOf, type Json, may, objectPath } from './api.ts'
+import { differences } from './differences.ts'
 import { Editor } from './editor.tsx'
 import { linkTo } from './hooks.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
-import { Card, Dialog, Difference, KeyName, Meter, OrderedBox, Problem, Value } from './parts.tsx'
-import { bytes, jsonText, printable } from './text.ts'
+import { Card, Dialog, KeyName, Meter, OrderedBox, Problem } from './parts.tsx'
+import { bytes, printable } from './text.ts'
+import { Changes, MAX_DIFFERENCES, Value } from './value.tsx'
 import { WorkerClient } from './worker-client.ts'
 
 /** Runs events in a web worker of this page (worker/trials.ts). */
@@ -300,7 +302,7 @@ function Trials(props: {
 function Result({ run: { event, answer, before } }: { readonly run: Run }) {
   const { error } = answer
   const outcome = answer.outcome as Json
-  const [old, fresh] = [jsonText(before ?? null), jsonText(outcome?.state ?? null)]
+  const changes = differences([before ?? null, outcome?.state ?? null], MAX_DIFFERENCES)
   return (
     <Card title={`After the ${event}`}>
       <Problem error={error as ApiError | undefined} />
@@ -320,11 +322,11 @@ function Result({ run: { event, answer, before } }: { readonly run: Run }) {
               </dd>
             </>
           )}
-          {old !== fresh && (
+          {changes.length > 0 && (
             <>
               <dt>Changed</dt>
               <dd>
-                <Difference before={old} after={fresh} />
+                <Changes found={changes} />
               </dd>
             </>
           )}

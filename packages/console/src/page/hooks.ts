@@ -1,18 +1,19 @@
 // Hooks shared by the console's sections: the current route, and data loading.
+import { steadyMs } from '@halley/clock'
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { ApiError } from './api.ts'
 import { bareKey, isOrdered, keyIn } from './keys.ts'
 
-/** `#objects/caf%C3%A9` → `['objects', 'café']`. After `#objects.ordered/`, the key is that of an ordered object. */
-export function useRoute(): readonly [section: string, rest: string] {
+/** `#objects/caf%C3%A9` → `['objects', 'café']`. `#objects.ordered/` is followed by an ordered key, and `#objects.class/` by a class. */
+export function useRoute(): readonly [section: string, key: string, className?: string] {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
     const changed = () => setHash(location.hash)
     addEventListener('hashchange', changed)
     return () => removeEventListener('hashchange', changed)
   }, [])
-  const [, section = '', ordered, rest = ''] = /^#(\w*)(\.ordered(?=\/.))?\/?(.*)$/s.exec(hash) ?? []
-  return [section, keyIn(ordered !== undefined, decoded(rest))]
+  const [, section = '', kind, rest = ''] = /^#(\w*)(?:\.(ordered|class)(?=\/.))?\/?(.*)$/s.exec(hash) ?? []
+  return kind === 'class' ? [section, '', decoded(rest)] : [section, keyIn(kind === 'ordered', decoded(rest))]
 }
 
 function decoded(text: string): string {
@@ -31,6 +32,10 @@ export function linkTo(section: string, name = ''): string {
     : `#${section}${isOrdered(name) ? '.ordered' : ''}/${encodeURIComponent(key)}`
 }
 
+export function linkToClass(name: string): string {
+  return `#objects.class/${name}`
+}
+
 export interface Loaded<T> {
   /** What was loaded last for these inputs. */
   readonly value: T | undefined
@@ -40,6 +45,9 @@ export interface Loaded<T> {
   reload(): Promise<void>
 }
 
+/** A costly load is followed by a pause this many times as long, so that an open page takes a tenth of a node's time at most. */
+const PAUSE_FACTOR = 9
+
 /**
  * Loads data on mount, whenever `inputs` change, and at an interval while the page is visible.
  * @param inputs everything that `load` depends on
@@ -47,17 +55,21 @@ export interface Loaded<T> {
 export function useLoaded<T>(
   load: () => Promise<T>,
   inputs: readonly unknown[],
-  everyMs?: number
+  everyMs?: number,
+  { isCostly = false } = {}
 ): Loaded<T> {
   const [state, setState] = useState<{ value?: T; error?: ApiError; inputs?: string }>({})
   const current = useRef(0)
   const inFlight = useRef(0)
+  const pauseUntil = useRef(0)
   const name = JSON.stringify(inputs)
   const reload = useCallback(async () => {
     const mine = ++current.current
+    const start = steadyMs()
     inFlight.current++
     try {
       const value = await load()
+      if (isCostly) pauseUntil.current = steadyMs() + PAUSE_FACTOR * (steadyMs() - start)
       if (mine === current.current) setState({ value, inputs: name })
     } catch (error) {
       if (mine === current.current)
@@ -74,7 +86,7 @@ export function useLoaded<T>(
     void reload()
     // A slow node is not asked again before it has answered.
     const again = () => {
-      if (!document.hidden && inFlight.current === 0) void reload()
+      if (!document.hidden && inFlight.current === 0 && steadyMs() >= pauseUntil.current) void reload()
     }
     const timer = everyMs === undefined ? undefined : setInterval(again, everyMs)
     return () => {

@@ -25,7 +25,7 @@ const SECTIONS = {
 } as const
 
 function Console() {
-  const [section, chosen] = useRoute()
+  const [section, chosen, className] = useRoute()
   const { value: access, error, reload } = useLoaded(findAccess, [])
   if (access === undefined)
     return (
@@ -37,7 +37,7 @@ function Console() {
   const shown = Object.entries(SECTIONS).filter(([, { right }]) => may(access, right))
   const [name, { title, View }] =
     shown.find(([name]) => name === section) ?? (shown[0] as (typeof shown)[number])
-  document.title = `${name === section && chosen !== '' ? printable(bareKey(chosen)) : title} · Halley`
+  document.title = `${name === section && chosen !== '' ? printable(bareKey(chosen)) : printable(className ?? title)} · Halley`
   return (
     <>
       <header class="top">
@@ -66,7 +66,7 @@ function Console() {
         )}
       </header>
       <main>
-        <View access={access} chosen={name === section ? chosen : ''} />
+        <View access={access} chosen={name === section ? chosen : ''} className={className} />
       </main>
     </>
   )

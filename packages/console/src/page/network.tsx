@@ -20,6 +20,7 @@ interface Member {
   readonly id: string
   readonly isUp: boolean
   readonly position: number
+  readonly addresses: readonly string[]
   readonly rttMs?: number
   readonly version?: string
   readonly relayed?: boolean
@@ -186,16 +187,22 @@ async function loadNodes(): Promise<NetworkState> {
     return {
       status,
       // A ring member owns partitions everywhere and has no single position, so members are spaced evenly around the circle.
-      members: joined.map(({ id, up, version, self }: Json, at: number) => ({
+      members: joined.map(({ id, up, version, self, addresses }: Json, at: number) => ({
         ...peers.get(id),
         id,
+        addresses,
         isUp: up || self,
         position: at / joined.length,
         version
       }))
     }
   }
-  const self = { id: status.id, connected: true, version: status.programs.version }
+  const self = {
+    id: status.id,
+    addresses: status.addresses,
+    connected: true,
+    version: status.programs.version
+  }
   return {
     status,
     members: [self, ...peers.values()].map((peer: Json) => ({
@@ -305,6 +312,26 @@ function seatsOf(id: string, groups: readonly Group[]): string {
   return own.length === 0 ? '' : `leads ${own.filter(({ leader }) => leader === id).length} of ${own.length}`
 }
 
+/** The first address. It unfolds to all of them, in the form that `--bootstrap` takes. */
+function Addresses({ id, addresses }: Pick<Member, 'id' | 'addresses'>) {
+  const suffix = `/p2p/${id}`
+  const bare = addresses.map((one) => printable(one.endsWith(suffix) ? one.slice(0, -suffix.length) : one))
+  if (bare[0] === undefined) return <p class="quiet">no known address</p>
+  return (
+    <details class="addresses">
+      <summary>
+        {withShortIds(bare[0])}
+        {bare.length > 1 && ` and ${bare.length - 1} more`}
+      </summary>
+      {bare.map((one) => (
+        <p class="address" key={one}>
+          {one + suffix}
+        </p>
+      ))}
+    </details>
+  )
+}
+
 function Nodes(props: {
   readonly members: readonly Member[]
   readonly self: string
@@ -318,7 +345,7 @@ function Nodes(props: {
         <table>
           <thead>
             <tr>
-              <th scope="col">Node</th>
+              <th scope="col">Node and address</th>
               <th scope="col">State</th>
               <th scope="col">Round trip</th>
               <th scope="col">Version</th>
@@ -327,10 +354,11 @@ function Nodes(props: {
             </tr>
           </thead>
           <tbody>
-            {members.slice(0, LISTED).map(({ id, isUp, rttMs, version, relayed }) => (
+            {members.slice(0, LISTED).map(({ id, isUp, rttMs, version, relayed, addresses }) => (
               <tr key={id}>
                 <th scope="row">
                   <NodeName id={id} self={self} />
+                  <Addresses id={id} addresses={addresses} />
                 </th>
                 <td class={isUp ? '' : 'down'}>{isUp ? (relayed ? 'up, by relay' : 'up') : 'down'}</td>
                 <td>{rttMs === undefined ? '' : `${rttMs.toFixed(1)} ms`}</td>

@@ -4,15 +4,19 @@
 // `operate` right. Without that right, the view falls back to a get if the object has no `onGet`.
 import { wallMs } from '@halley/clock'
 import { Fragment } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useMemo, useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type Access, ApiError, ask, exportOf, type Json, may, objectPath, watch } from './api.ts'
+import type { Instance } from './class.tsx'
+import { type Difference, differences } from './differences.ts'
 import { Editor } from './editor.tsx'
-import { linkTo, useLoaded } from './hooks.ts'
+import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { isOrdered } from './keys.ts'
-import { Card, Dialog, Difference, KeyName, Level, Meter, Name, NodeName, Problem, Value } from './parts.tsx'
+import { Methods } from './methods.tsx'
+import { Card, Dialog, KeyName, Level, Meter, Name, NodeName, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
+import { Changes, Comparison, MAX_DIFFERENCES, Value } from './value.tsx'
 
 /** One concurrent version. */
 interface Version {
@@ -36,14 +40,27 @@ const POLL_MS = 2_000
 /** Changes that are kept while the page is open. */
 const CHANGES = 50
 
-export function ObjectView({ name, access }: { readonly name: string; readonly access: Access }) {
-  const { value: shown, error, reload } = useLoaded(() => load(name, access), [name, access.right])
-  useChanges(name, shown, reload)
-  if (error?.code === 'NOT_FOUND') return <Missing name={name} access={access} reload={reload} />
-  if (shown === undefined)
+export function ObjectView(props: {
+  readonly name: string
+  readonly access: Access
+  /** Present if the key belongs to a class. */
+  readonly instance: Instance | undefined
+}) {
+  const { name, access } = props
+  const { value, error, reload } = useLoaded(() => load(name, access), [name, access.right])
+  const isMissing = error?.code === 'NOT_FOUND'
+  // Every instance has an onGet, also one that does not exist yet.
+  useChanges(name, value?.handlers ?? (props.instance && ['onGet']), reload)
+  const shown = isMissing ? undefined : value
+  const code = shown?.versions?.at(-1)?.code
+  const version = STUB.exec(code ?? '')?.[1]
+  // Another object may have taken the key of an instance.
+  const isOther = shown !== undefined && (code === undefined ? !shown.isActive : version === undefined)
+  const instance = isOther ? undefined : props.instance
+  if (isMissing && instance === undefined) return <Missing name={name} access={access} reload={reload} />
+  if (shown === undefined && !isMissing)
     return error === undefined ? <p class="empty">Loading…</p> : <Problem error={error} />
-  const { inspection, versions, isActive, handlers } = shown
-  const latest = inspection.versions.at(-1)
+  const part = { name, access, reload }
   return (
     <article>
       <header class="title">
@@ -53,62 +70,97 @@ export function ObjectView({ name, access }: { readonly name: string; readonly a
         <h2>
           <KeyName name={name} />
         </h2>
-        <Actions name={name} shown={shown} access={access} reload={reload} />
+        {shown !== undefined && <Actions {...part} shown={shown} isInstance={instance !== undefined} />}
       </header>
-      <Problem error={error} />
-      {isActive && <p class="lead">{explain(handlers)}</p>}
+      {!isMissing && <Problem error={error} />}
+      {instance === undefined ? (
+        shown?.isActive && <p class="lead">{explain(shown.handlers)}</p>
+      ) : (
+        <p class="lead">
+          An <strong>instance</strong> of the class{' '}
+          <a href={linkToClass(instance.of.name)}>{instance.of.name}</a>
+          {version !== undefined && `, version ${version}`}.
+          {isMissing && ' It does not exist until a method changes it.'}
+        </p>
+      )}
       <Level.Provider value="h3">
         <div class="columns">
           <div>
-            {isActive && <Get name={name} access={access} handlers={handlers} reload={reload} />}
-            {versions === undefined ? (
-              <Card title="State">
-                <p class="quiet">
-                  The object keeps its state to itself.{' '}
-                  {access.isPublic
-                    ? 'The address for operators shows it.'
-                    : 'A token with the right “operate” shows it.'}
-                </p>
-              </Card>
-            ) : (
-              <Versions name={name} shown={shown} versions={versions} access={access} reload={reload} />
+            {instance !== undefined && may(access, 'write') && (
+              <Methods instance={instance} onCalled={reload} />
             )}
-            {versions?.at(-1)?.code !== undefined && (
-              <Card title="Code" aside={<a href={linkTo('code', name)}>Edit and try</a>}>
-                <Editor text={versions.at(-1)?.code?.trimEnd() ?? ''} label="Code of the object" />
-              </Card>
-            )}
-            <History versions={versions} />
+            {shown !== undefined && <Contents {...part} shown={shown} isInstance={instance !== undefined} />}
           </div>
-          <div>
-            <Copies inspection={inspection} name={name} access={access} />
-            <Card title="Facts">
-              <dl>
-                <dt>Written</dt>
-                <dd title={new Date(latest.writtenAt).toISOString()}>{relative(latest.writtenAt)}</dd>
-                <dt>{isOrdered(name) ? 'Revision' : 'Version'}</dt>
-                <dd>
-                  <code>{inspection.revision ?? latest.version}</code>
-                </dd>
-                <dt>Expires</dt>
-                <dd>{latest.expiresAt === undefined ? 'never' : relative(latest.expiresAt)}</dd>
-              </dl>
-              <Meter
-                label="State"
-                used={latest.stateBytes}
-                allowed={
-                  latest.codeHash === undefined ? inspection.limits.valueBytes : inspection.limits.stateBytes
-                }
-                show={bytes}
-              />
-            </Card>
-            {isActive && <Timers timers={latest.timers ?? []} />}
-            {isActive && <Budgets spent={inspection.spent} />}
-            {isActive && <Log name={name} />}
-          </div>
+          <div>{shown !== undefined && <Details {...part} shown={shown} />}</div>
         </div>
       </Level.Provider>
     </article>
+  )
+}
+
+/** The code of an instance only names a version of its class (model/src/instance.ts). */
+const STUB = /^throw 'version (\d+) of a class /
+
+interface ShownPart extends Part {
+  readonly shown: ObjectState
+}
+
+function Contents({ name, access, reload, shown, isInstance }: ShownPart & { readonly isInstance: boolean }) {
+  const { versions, isActive, handlers } = shown
+  return (
+    <>
+      {isActive && !isInstance && <Get name={name} access={access} handlers={handlers} reload={reload} />}
+      {versions === undefined ? (
+        <Card title="State">
+          <p class="quiet">
+            The object keeps its state to itself.{' '}
+            {access.isPublic
+              ? 'The address for operators shows it.'
+              : 'A token with the right “operate” shows it.'}
+          </p>
+        </Card>
+      ) : (
+        <Versions name={name} shown={shown} versions={versions} access={access} reload={reload} />
+      )}
+      {!isInstance && versions?.at(-1)?.code !== undefined && (
+        <Card title="Code" aside={<a href={linkTo('code', name)}>Edit and try</a>}>
+          <Editor text={versions.at(-1)?.code?.trimEnd() ?? ''} label="Code of the object" />
+        </Card>
+      )}
+      <History versions={versions} />
+    </>
+  )
+}
+
+function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
+  const latest = inspection.versions.at(-1)
+  return (
+    <>
+      <Copies inspection={inspection} name={name} access={access} />
+      <Card title="Facts">
+        <dl>
+          <dt>Written</dt>
+          <dd title={new Date(latest.writtenAt).toISOString()}>{relative(latest.writtenAt)}</dd>
+          <dt>{isOrdered(name) ? 'Revision' : 'Version'}</dt>
+          <dd>
+            <code>{inspection.revision ?? latest.version}</code>
+          </dd>
+          <dt>Expires</dt>
+          <dd>{latest.expiresAt === undefined ? 'never' : relative(latest.expiresAt)}</dd>
+        </dl>
+        <Meter
+          label="State"
+          used={latest.stateBytes}
+          allowed={
+            latest.codeHash === undefined ? inspection.limits.valueBytes : inspection.limits.stateBytes
+          }
+          show={bytes}
+        />
+      </Card>
+      {isActive && <Timers timers={latest.timers ?? []} />}
+      {isActive && <Budgets spent={inspection.spent} />}
+      {isActive && <Log name={name} />}
+    </>
   )
 }
 
@@ -131,8 +183,12 @@ async function load(name: string, access: Access): Promise<ObjectState> {
 }
 
 /** Loads the object again when it changes. */
-function useChanges(name: string, shown: ObjectState | undefined, reload: () => Promise<void>): void {
-  const isWatched = shown === undefined ? undefined : !shown.handlers.includes('onGet')
+function useChanges(
+  name: string,
+  handlers: readonly string[] | undefined,
+  reload: () => Promise<void>
+): void {
+  const isWatched = handlers && !handlers.includes('onGet')
   useEffect(() => {
     if (isWatched === undefined) return
     if (!isWatched) {
@@ -217,7 +273,7 @@ function Missing({ name, access, reload }: Part) {
   )
 }
 
-function Actions({ name, shown, access, reload }: Part & { readonly shown: ObjectState }) {
+function Actions({ name, shown, access, reload, isInstance }: ShownPart & { readonly isInstance: boolean }) {
   const [open, setOpen] = useState<'put' | 'delete'>()
   const [error, setError] = useState<ApiError>()
   if (!may(access, 'write')) return null
@@ -233,7 +289,7 @@ function Actions({ name, shown, access, reload }: Part & { readonly shown: Objec
     }, setError)
   return (
     <div class="row">
-      {(versions === undefined || versions.length === 1 || isActive) && (
+      {!isInstance && (versions === undefined || versions.length === 1 || isActive) && (
         <button type="button" onClick={() => setOpen('put')}>
           {isActive ? 'Put' : 'Edit'}
         </button>
@@ -325,9 +381,17 @@ function Get({ name, handlers, reload }: Part & { readonly handlers: readonly st
   )
 }
 
-function Versions(props: Part & { readonly shown: ObjectState; readonly versions: readonly Version[] }) {
+function Versions(props: ShownPart & { readonly versions: readonly Version[] }) {
   const { name, shown, versions, access, reload } = props
   const [merging, setMerging] = useState<string>()
+  const found = useMemo(
+    () =>
+      differences(
+        versions.map(({ value }) => value),
+        MAX_DIFFERENCES
+      ),
+    [versions]
+  )
   if (versions.length === 1)
     return (
       <Card title={shown.isActive ? 'State' : 'Value'}>
@@ -343,15 +407,17 @@ function Versions(props: Part & { readonly shown: ObjectState; readonly versions
           ? 'Deploy code with an onMerge, which makes one of them.'
           : 'Choose one, or write what should replace them all.'}
       </p>
+      <Comparison found={found} heads={versions.map((_, at) => `Version ${at + 1}`)} />
       <div class="versions">
         {versions.map(({ value }, at) => {
           const { version, writtenAt } = shown.inspection.versions[at] ?? {}
           return (
             <div key={version ?? at}>
               <small>
-                <code>{version}</code> {writtenAt !== undefined && relative(writtenAt)}
+                <strong>Version {at + 1}</strong> <code>{version}</code>{' '}
+                {writtenAt !== undefined && relative(writtenAt)}
               </small>
-              <Value value={value} />
+              <Value value={value} lines={0} />
               {canMerge && (
                 <button type="button" onClick={() => setMerging(jsonText(value))}>
                   Merge, from this one
@@ -380,33 +446,30 @@ function Versions(props: Part & { readonly shown: ObjectState; readonly versions
 
 interface Change {
   readonly at: Date
-  readonly before: string
-  readonly after: string
+  readonly found: readonly Difference[]
 }
 
 /** How the state has changed since the page was opened. */
 function History({ versions }: { readonly versions: readonly Version[] | undefined }) {
-  const [{ changes }, setSeen] = useState<{ text?: string; changes: readonly Change[] }>({ changes: [] })
-  const text = versions?.map(({ value }) => jsonText(value)).join('\n')
+  const [{ changes }, setSeen] = useState<{ state?: unknown; changes: readonly Change[] }>({ changes: [] })
   useEffect(() => {
-    setSeen(({ text: before, changes }) =>
-      before === undefined || text === undefined || before === text
-        ? { changes, ...(text !== undefined && { text }) }
-        : {
-            text,
-            changes: [{ at: new Date(wallMs()), before, after: text }, ...changes].slice(0, CHANGES)
-          }
-    )
-  }, [text])
+    if (versions === undefined) return
+    const state = versions.at(-1)?.value
+    setSeen(({ state: before = state, changes }) => {
+      const found = differences([before, state], MAX_DIFFERENCES)
+      const added = found.length === 0 ? [] : [{ at: new Date(wallMs()), found }]
+      return { state, changes: [...added, ...changes].slice(0, CHANGES) }
+    })
+  }, [versions])
   if (versions === undefined) return null
   return (
     <Card title="Changes">
       {changes.length === 0 && <p class="quiet">None since this page was opened. They appear here.</p>}
       <ol class="changes" aria-live="polite">
-        {changes.map(({ at, before, after }) => (
+        {changes.map(({ at, found }) => (
           <li key={at.getTime()}>
             <time dateTime={at.toISOString()}>{at.toLocaleTimeString()}</time>
-            <Difference before={before} after={after} />
+            <Changes found={found} />
           </li>
         ))}
       </ol>

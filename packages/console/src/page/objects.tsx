@@ -1,38 +1,37 @@
-// The console's Objects section: the keys that the node has copies of, those of all ordered objects, and beside them the selected object
-// (object.tsx).
+// The console's Objects section: the list of classes and keys (key-list.tsx), and beside it the selected class or object.
+import type { ClassView } from 'halley'
 import { useState } from 'preact/hooks'
-import { type Access, ask, may, NODE } from './api.ts'
+import { type Access, ask, may } from './api.ts'
+import { ClassPage, instanceAt } from './class.tsx'
 import { linkTo, useLoaded } from './hooks.ts'
-import { bareKey, keyIn, keyOfForm } from './keys.ts'
+import { ClassList, KeyList, REFRESH_MS } from './key-list.tsx'
+import { keyOfForm } from './keys.ts'
+import type { Listed } from './listing.ts'
 import { ObjectView } from './object.tsx'
-import { KeyName, OrderedBox, Problem } from './parts.tsx'
+import { KeyName, Name, OrderedBox, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
-import { bytes, plural, relative } from './text.ts'
 
-interface Listed {
-  readonly key: string
-  readonly versions: number
-  readonly stateBytes: number
-  readonly codeHash?: string
-  readonly writtenAt: number
-}
-
-interface Keys {
-  readonly keys: readonly Listed[]
-  readonly unread: readonly string[]
-  readonly next?: string
-}
-
-const PAGE = 100
-const REFRESH_MS = 5_000
-
-export function Objects({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
+export function Objects(props: {
+  readonly access: Access
+  readonly chosen: string
+  readonly className: string | undefined
+}) {
+  const { access, chosen, className } = props
   const [isPutting, setPutting] = useState(false)
+  const catalog = useLoaded(
+    async (): Promise<readonly ClassView[]> => (await ask('GET', '/v1/classes')).body.classes,
+    [access.right],
+    REFRESH_MS
+  )
+  const classes = catalog.value ?? []
+  const instance = instanceAt(chosen, classes)
+  const view = classes.find(({ name }) => name === className)
+  const chosenClass = className ?? instance?.of.name
   const open = (key: string) => {
     location.hash = linkTo('objects', key)
   }
   return (
-    <div class={chosen === '' ? 'split' : 'split chosen'}>
+    <div class={chosen === '' && className === undefined ? 'split' : 'split chosen'}>
       <aside>
         <div class="row">
           <h1>Objects</h1>
@@ -43,10 +42,14 @@ export function Objects({ access, chosen }: { readonly access: Access; readonly 
           )}
         </div>
         {may(access, 'operate') ? (
-          <KeyList access={access} chosen={chosen} />
+          <>
+            <KeyList chosen={chosen} classes={classes} chosenClass={chosenClass} />
+            <Share access={access} />
+          </>
         ) : (
           <>
             <OpenKey />
+            <ClassList classes={classes} chosen={chosenClass} />
             <p class="quiet">
               {access.isPublic
                 ? 'This address lists no keys. The one for operators does.'
@@ -54,13 +57,21 @@ export function Objects({ access, chosen }: { readonly access: Access; readonly 
             </p>
           </>
         )}
+        <Problem error={catalog.error} />
       </aside>
       <div class="detail">
-        {chosen === '' ? (
-          <Welcome access={access} />
-        ) : (
-          <ObjectView key={chosen} name={chosen} access={access} />
+        {chosen !== '' && <ObjectView key={chosen} name={chosen} access={access} instance={instance} />}
+        {view !== undefined && (
+          <ClassPage key={view.name} view={view} access={access} reload={catalog.reload} />
         )}
+        {className !== undefined && view === undefined && catalog.value !== undefined && (
+          <p class="empty">
+            <span>
+              There is no class <Name text={className} />.
+            </span>
+          </p>
+        )}
+        {chosen === '' && className === undefined && <Welcome access={access} />}
       </div>
       {isPutting && (
         <PutDialog
@@ -78,9 +89,11 @@ export function Objects({ access, chosen }: { readonly access: Access; readonly 
 /** The introduction, which suggests one of this node's active objects to start with. */
 function Welcome({ access }: { readonly access: Access }) {
   const { value } = useLoaded(
-    async () => (may(access, 'operate') ? (await listKeys(false, '', PAGE)).keys : []),
+    async (): Promise<readonly Listed[]> =>
+      may(access, 'operate') ? (await ask('GET', '/v1/keys')).body.keys : [],
     [access.right],
-    REFRESH_MS
+    REFRESH_MS,
+    { isCostly: true }
   )
   const active = value?.find(({ codeHash }) => codeHash !== undefined)
   return (
@@ -113,103 +126,6 @@ function OpenKey() {
       <OrderedBox />
       <button type="submit">Open</button>
     </form>
-  )
-}
-
-function KeyList({ access, chosen }: { readonly access: Access; readonly chosen: string }) {
-  const [prefix, setPrefix] = useState('')
-  const [pages, setPages] = useState(1)
-  // While the user types, the list stays until the next one has loaded.
-  const { previous: value, error } = useLoaded(
-    () => listKeys(false, prefix, pages * PAGE),
-    [prefix, pages],
-    REFRESH_MS
-  )
-  // Loaded separately, so that a group without a majority does not hold up the other keys.
-  const { previous: ordered, error: orderedError } = useLoaded(
-    () => listKeys(true, prefix, pages * PAGE),
-    [prefix, pages],
-    REFRESH_MS
-  )
-  const keys = [...(value?.keys ?? []), ...(ordered?.keys ?? [])].sort(byKey)
-  return (
-    <>
-      <input
-        type="search"
-        aria-label="Keys that begin with"
-        placeholder="Keys that begin with…"
-        value={prefix}
-        spellcheck={false}
-        onInput={({ currentTarget }) => {
-          setPrefix(currentTarget.value)
-          setPages(1)
-        }}
-      />
-      <Problem error={error} />
-      {error === undefined && <Problem error={orderedError} />}
-      {value !== undefined && keys.length === 0 && <NoObjects prefix={prefix} />}
-      <ul class="keys">
-        {keys.map((listed) => (
-          <li key={listed.key}>
-            <a href={linkTo('objects', listed.key)} aria-current={listed.key === chosen ? 'page' : undefined}>
-              <KeyName name={listed.key} />
-              {listed.codeHash !== undefined && <span class="badge">active</span>}
-              {listed.versions > 1 && <span class="badge warn">{listed.versions} versions</span>}
-              <small>
-                {bytes(listed.stateBytes)}, {relative(listed.writtenAt)}
-              </small>
-            </a>
-          </li>
-        ))}
-      </ul>
-      {(value?.next ?? ordered?.next) !== undefined && (
-        <button type="button" onClick={() => setPages(pages + 1)}>
-          More
-        </button>
-      )}
-      {value !== undefined && value.unread.length > 0 && (
-        <p class="problem">The copies of {plural(value.unread.length, 'key')} are damaged at this node.</p>
-      )}
-      {ordered !== undefined && ordered.unread.length > 0 && (
-        <p class="problem">Damaged: {plural(ordered.unread.length, 'ordered object')}.</p>
-      )}
-      <Share access={access} />
-    </>
-  )
-}
-
-function byKey(one: Listed, other: Listed): number {
-  const [a, b] = [bareKey(one.key), bareKey(other.key)]
-  return Number(a > b) - Number(a < b)
-}
-
-async function listKeys(isOrdered: boolean, prefix: string, max: number): Promise<Keys> {
-  const found: Keys = { keys: [], unread: [] }
-  let next: string | undefined = ''
-  let keys = found.keys
-  let unread = found.unread
-  while (next !== undefined && keys.length < max) {
-    const query = new URLSearchParams({
-      prefix,
-      after: next,
-      limit: String(Math.min(1_000, max - keys.length))
-    })
-    const { body } = await ask('GET', `/v1/${isOrdered ? 'ordered' : 'keys'}?${query}`)
-    keys = [...keys, ...body.keys.map((listed: Listed) => ({ ...listed, key: keyIn(isOrdered, listed.key) }))]
-    unread = [...unread, ...body.unread]
-    next = body.next
-  }
-  return { keys, unread, ...(next === undefined ? {} : { next }) }
-}
-
-function NoObjects({ prefix }: { readonly prefix: string }) {
-  if (prefix !== '')
-    return <p class="empty">This node has no copies of objects whose keys begin like that.</p>
-  return (
-    <div class="empty">
-      <p>No objects yet. Put one with the button above, or in a terminal:</p>
-      <pre>npx halley set colour blue --node {NODE}</pre>
-    </div>
   )
 }
 

@@ -4,12 +4,13 @@ import { type ComponentChildren, createContext, Fragment, h, type VNode } from '
 import { useContext, useEffect, useRef } from 'preact/hooks'
 import type { ApiError } from './api.ts'
 import { bareKey, isOrdered } from './keys.ts'
-import { changedLines, grouped, jsonText, printable, shortId } from './text.ts'
+import { grouped, printable, shortId } from './text.ts'
 
 /** Shows an error, with advice on what to do. */
 export function Problem({ error }: { readonly error: ApiError | undefined }) {
   if (error === undefined) return null
-  const remedy = REMEDIES[error.code]
+  // A method chooses its own codes, so Halley's advice does not apply.
+  const remedy = error.details?.method === undefined ? REMEDIES[error.code] : undefined
   return (
     <div class="problem" role="alert">
       <p>
@@ -75,47 +76,6 @@ export function NodeName({ id, self }: { readonly id: string; readonly self?: st
       {shortId(id)}
       {id === self && <small> this node</small>}
     </span>
-  )
-}
-
-/** Longer values are shown without colours, because so many elements would make the page slow. */
-const MAX_HIGHLIGHTED_LENGTH = 60_000
-const TOKENS = /("(?:[^"\\]|\\.)*")(\s*:)?|\b(?:true|false|null)\b|-?\d[\d.eE+-]*/g
-
-/** A value as JSON. It is always rendered as text, never as markup. */
-export function Value({ value }: { readonly value: unknown }) {
-  const text = jsonText(value)
-  return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: so that the keyboard can scroll it
-    <pre class="value" tabIndex={0}>
-      {text.length > MAX_HIGHLIGHTED_LENGTH ? text : coloured(text)}
-    </pre>
-  )
-}
-
-function coloured(text: string): (VNode | string)[] {
-  const parts: (VNode | string)[] = []
-  let end = 0
-  for (const { 0: token, 1: string, 2: colon, index } of text.matchAll(TOKENS)) {
-    parts.push(text.slice(end, index))
-    if (string === undefined) parts.push(<i class="other">{token}</i>)
-    else {
-      parts.push(<bdi class={colon === undefined ? 'string' : 'property'}>{string}</bdi>)
-      parts.push(colon ?? '')
-    }
-    end = index + token.length
-  }
-  return [...parts, text.slice(end)]
-}
-
-/** The lines of a text that have changed. */
-export function Difference({ before, after }: { readonly before: string; readonly after: string }) {
-  const { removed, added } = changedLines(before, after)
-  return (
-    <pre class="difference">
-      {removed.length > 0 && <del>{removed.join('\n')}</del>}
-      {added.length > 0 && <ins>{added.join('\n')}</ins>}
-    </pre>
   )
 }
 

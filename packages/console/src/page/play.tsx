@@ -5,8 +5,9 @@ import type { PlayAnswer, PlayRequest, World } from '../trial/messages.ts'
 import { acting } from './acting.tsx'
 import type { ApiError, Json } from './api.ts'
 import { Editor } from './editor.tsx'
-import { Card, OrderedBox, Problem, Value } from './parts.tsx'
+import { Card, OrderedBox, Problem } from './parts.tsx'
 import { duration, jsonText } from './text.ts'
+import { Value } from './value.tsx'
 import { WorkerClient } from './worker-client.ts'
 
 const OBJECT = `// A list that everybody may add to, on both sides of a split network.

@@ -1,7 +1,7 @@
 // The dialog for editing and putting a value.
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
-import { ApiError, ask, objectPath } from './api.ts'
+import { type ApiError, ask, jsonOf, objectPath } from './api.ts'
 import { keyIn } from './keys.ts'
 import { Dialog, KeyName, OrderedBox, Problem } from './parts.tsx'
 
@@ -106,18 +106,4 @@ export function PutDialog(props: PutDialogProps) {
 function conditionOf({ context, isActive }: PutDialogProps): Record<string, string> {
   if (isActive) return {}
   return context === undefined ? { 'if-none-match': '*' } : { 'if-match': `"${context}"` }
-}
-
-/**
- * The text itself if it is JSON, because reading and writing it would round large numbers.
- * @throws ApiError if it begins like JSON but is invalid
- */
-function jsonOf(text: string): string {
-  try {
-    JSON.parse(text)
-    return text
-  } catch (error) {
-    if (!/^\s*["[{]/.test(text)) return JSON.stringify(text)
-    throw new ApiError({ code: 'JSON_INVALID', message: `this is not JSON: ${(error as Error).message}` })
-  }
 }

@@ -65,16 +65,3 @@ export function relative(at: number): string {
   if (Math.abs(ms) < 1_000) return 'now'
   return ms > 0 ? `${duration(ms)} ago` : `in ${duration(-ms)}`
 }
-
-/** A simple diff: the lines of each text that remain after the common prefix and suffix are removed. */
-export function changedLines(
-  before: string,
-  after: string
-): { readonly removed: string[]; readonly added: string[] } {
-  const [old, fresh] = [before.split('\n'), after.split('\n')]
-  let start = 0
-  while (start < old.length && start < fresh.length && old[start] === fresh[start]) start++
-  let end = 0
-  while (end < Math.min(old.length, fresh.length) - start && old.at(-1 - end) === fresh.at(-1 - end)) end++
-  return { removed: old.slice(start, old.length - end), added: fresh.slice(start, fresh.length - end) }
-}

@@ -1,0 +1,317 @@
+// The view of one class: the progress of its rollout, its methods and its instances.
+import type { ClassStatus, ClassView, InstancesPage } from 'halley'
+import { useState } from 'preact/hooks'
+import { type Access, type ApiError, ask, may } from './api.ts'
+import { linkTo, useLoaded } from './hooks.ts'
+import { bareKey, isOrdered, keyIn } from './keys.ts'
+import { Card, Dialog, Level, Name, NodeName, Problem } from './parts.tsx'
+import { grouped, plural, printable, relative } from './text.ts'
+
+export interface Instance {
+  readonly of: ClassView
+  readonly id: string
+}
+
+/** The instance that has this key, whether it exists or not. */
+export function instanceAt(name: string, classes: readonly ClassView[]): Instance | undefined {
+  const [, className, id = ''] = /^([^/]+)\/(.+)$/s.exec(bareKey(name)) ?? []
+  const of = classes.find((one) => one.name === className && one.ordered === isOrdered(name))
+  return of && { of, id }
+}
+
+function linkToInstance({ name, ordered }: ClassView, id: string): string {
+  return linkTo('objects', keyIn(ordered, `${name}/${id}`))
+}
+
+function latestOf({ versions }: ClassView): number {
+  return versions.at(-1)?.version ?? 0
+}
+
+/** `version 3 for 10 %, upgrading` */
+export function summaryOf(view: ClassView): string {
+  const { percent, state } = view
+  return `version ${latestOf(view)}${percent < 100 ? ` for ${percent} %` : ''}${state === 'current' ? '' : `, ${state}`}`
+}
+
+interface Props {
+  readonly view: ClassView
+  readonly access: Access
+  /** Loads the list of classes again. */
+  readonly reload: () => Promise<void>
+}
+
+export function ClassPage({ view, access, reload }: Props) {
+  return (
+    <article>
+      <header class="title">
+        <a class="back" href={linkTo('objects')}>
+          Objects
+        </a>
+        <h2>
+          <Name text={view.name} />
+          <span class="badge">class</span>
+          {view.ordered && <span class="badge">ordered</span>}
+        </h2>
+        {may(access, 'operate') && view.versions.length > 1 && view.state !== 'removing' && (
+          <Rollback view={view} reload={reload} />
+        )}
+      </header>
+      <Level.Provider value="h3">
+        <div class="columns">
+          <div>
+            {may(access, 'operate') ? (
+              <Rollout view={view} />
+            ) : (
+              <Card title="Rollout">
+                <p>The class is at {summaryOf(view)}.</p>
+                <p class="quiet">Counting its instances needs the right “operate”.</p>
+              </Card>
+            )}
+            <Card title="Methods">
+              <ul>
+                {view.methods.map(({ name, parameters }) => (
+                  <li key={name}>
+                    <code class="line">{printable(`${name}(${parameters.join(', ')})`)}</code>
+                  </li>
+                ))}
+              </ul>
+              <p class="quiet">
+                {view.methods.length === 0 ? 'None is public.' : 'Open an instance to call them.'}
+              </p>
+            </Card>
+          </div>
+          <div>
+            <Instances key={summaryOf(view)} view={view} access={access} />
+          </div>
+        </div>
+      </Level.Provider>
+    </article>
+  )
+}
+
+const RECOUNT_MS = 3_000
+
+/** Counting reads every instance. So it is repeated only during a sweep, when the class has changed, or on request. */
+function Rollout({ view }: { readonly view: ClassView }) {
+  const { previous, error, reload } = useLoaded(
+    async (): Promise<ClassStatus> => (await ask('GET', `/v1/classes/${view.name}`)).body,
+    [summaryOf(view)],
+    view.state === 'current' ? undefined : RECOUNT_MS,
+    { isCostly: true }
+  )
+  return (
+    <Card
+      title="Rollout"
+      aside={
+        <button type="button" onClick={() => void reload()}>
+          Count again
+        </button>
+      }
+    >
+      <Problem error={error} />
+      {previous !== undefined && <Progress status={previous} />}
+      {previous === undefined && error === undefined && <p class="quiet">Counting the instances…</p>}
+    </Card>
+  )
+}
+
+function Progress({ status }: { readonly status: ClassStatus }) {
+  const { versions, instances, outdated, percent, stable, state, failures, silent } = status
+  const upgraded = versions.at(-1)?.instances ?? 0
+  return (
+    <>
+      {state === 'removing' ? (
+        <p>The class is being removed: {plural(instances, 'instance')} left.</p>
+      ) : (
+        <>
+          <p role="status">
+            Version {latestOf(status)} is on {grouped(upgraded)} of {plural(instances, 'instance')}
+            {outdated > 0 && `, with ${grouped(outdated)} to upgrade`}.
+            {percent < 100 && ` It goes to ${percent} % of them; the others get version ${stable}.`}
+          </p>
+          <meter min={0} max={upgraded + outdated} value={upgraded} aria-label="Upgraded instances" />
+        </>
+      )}
+      <table>
+        <thead>
+          <tr>
+            <th scope="col">Version</th>
+            <th scope="col">Code</th>
+            <th scope="col">Deployed</th>
+            <th scope="col">Instances</th>
+          </tr>
+        </thead>
+        <tbody>
+          {versions.toReversed().map(({ version, hash, deployedAt, instances }) => (
+            <tr key={version}>
+              <th scope="row">{version}</th>
+              <td title={hash}>
+                <code>{hash.slice(0, 8)}</code>
+              </td>
+              <td>{relative(deployedAt)}</td>
+              <td>{grouped(instances)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {failures.length > 0 && (
+        <div class="problem">
+          <p>These instances failed to upgrade, and keep working with their version:</p>
+          <ul>
+            {failures.map(({ id, code, message }) => (
+              <li key={id}>
+                <a href={linkToInstance(status, id)}>
+                  <Name text={id} />
+                </a>
+                : <Name text={message} /> <code>{printable(code)}</code>
+              </li>
+            ))}
+          </ul>
+        </div>
+      )}
+      <Silent nodes={silent} />
+    </>
+  )
+}
+
+function Silent({ nodes }: { readonly nodes: readonly string[] }) {
+  if (nodes.length === 0) return null
+  return (
+    <p class="problem">
+      Instances may be missing. No answer came from
+      {nodes.map((id) => [' ', <NodeName key={id} id={id} />])}.
+    </p>
+  )
+}
+
+function Rollback({ view, reload }: Omit<Props, 'access'>) {
+  const [isOpen, setOpen] = useState(false)
+  const [error, setError] = useState<ApiError>()
+  const close = () => {
+    setOpen(false)
+    setError(undefined)
+  }
+  const rollBack = (version: number) =>
+    ask('POST', `/v1/classes/${view.name}/rollback`, { json: JSON.stringify({ version }) })
+      .then(reload)
+      .then(close, setError)
+  return (
+    <>
+      <button type="button" onClick={() => setOpen(true)}>
+        Roll back…
+      </button>
+      {isOpen && (
+        <Dialog title="Roll back the class?" onClose={close}>
+          <form
+            class="stack"
+            onSubmit={(event) => {
+              event.preventDefault()
+              void rollBack(Number(new FormData(event.currentTarget).get('version')))
+            }}
+          >
+            <label>
+              To the code of
+              <select name="version">
+                {view.versions
+                  .slice(0, -1)
+                  .toReversed()
+                  .map(({ version }) => (
+                    <option key={version} value={version}>
+                      version {version}
+                    </option>
+                  ))}
+              </select>
+            </label>
+            <p class="quiet">All instances get that code as a new version. Their state is not rolled back.</p>
+            <Problem error={error} />
+            <div class="row end">
+              <button type="button" onClick={close}>
+                Cancel
+              </button>
+              <button type="submit" class="danger">
+                Roll back
+              </button>
+            </div>
+          </form>
+        </Dialog>
+      )}
+    </>
+  )
+}
+
+/** Instances that each click on "More" adds. */
+const LISTED = 50
+
+function Instances({ view, access }: Omit<Props, 'reload'>) {
+  const [outdated, setOutdated] = useState(false)
+  return (
+    <Card title="Instances">
+      <form
+        class="row"
+        onSubmit={(event) => {
+          event.preventDefault()
+          location.hash = linkToInstance(view, String(new FormData(event.currentTarget).get('id')))
+        }}
+      >
+        <input
+          name="id"
+          aria-label="Id"
+          placeholder="Any id"
+          required
+          autocomplete="off"
+          spellcheck={false}
+        />
+        <button type="submit">Open</button>
+      </form>
+      {may(access, 'operate') ? (
+        <div>
+          {view.versions.length > 1 && (
+            <label class="check">
+              <input type="checkbox" checked={outdated} onChange={() => setOutdated(!outdated)} />
+              Only those still to upgrade
+            </label>
+          )}
+          <InstanceList key={outdated} view={view} query={outdated ? { outdated: 'true' } : {}} />
+        </div>
+      ) : (
+        <p class="quiet">Listing them needs the right “operate”.</p>
+      )}
+    </Card>
+  )
+}
+
+/** One page of instances, and on request the pages after it. */
+function InstanceList({ view, query }: { readonly view: ClassView; readonly query: Record<string, string> }) {
+  const [max, setMax] = useState(LISTED)
+  const { value, error } = useLoaded(
+    async (): Promise<InstancesPage> =>
+      (await ask('GET', `/v1/classes/${view.name}/instances?${new URLSearchParams(query)}`)).body,
+    [query]
+  )
+  if (value === undefined)
+    return error === undefined ? <p class="quiet">Loading…</p> : <Problem error={error} />
+  const { instances, silent, next } = value
+  const sorted = instances.toSorted((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }))
+  const isNextShown = next !== undefined && max >= instances.length + LISTED
+  return (
+    <>
+      {instances.length === 0 && query.next === undefined && <p class="quiet">None.</p>}
+      <ul class="keys instances">
+        {sorted.slice(0, max).map(({ id, version }) => (
+          <li key={id}>
+            <a href={linkToInstance(view, id)}>
+              <Name text={id} /> <small class="version">version {version}</small>
+            </a>
+          </li>
+        ))}
+      </ul>
+      <Silent nodes={silent} />
+      {isNextShown && <InstanceList view={view} query={{ ...query, next }} />}
+      {!isNextShown && (max < instances.length || next !== undefined) && (
+        <button type="button" onClick={() => setMax(max + LISTED)}>
+          More
+        </button>
+      )}
+    </>
+  )
+}

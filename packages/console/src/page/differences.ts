@@ -1,0 +1,77 @@
+// Finds where JSON values differ: the concurrent versions of an object, or a state before and after a change.
+
+/** One place at which the values differ. */
+export interface Difference {
+  /** As in JavaScript: `rows[3].name`. Empty for the whole value. */
+  readonly path: string
+  /** What each value has there; undefined if it has nothing. */
+  readonly values: readonly unknown[]
+}
+
+/** Characters that are kept on each side of the change in a long text. */
+const CONTEXT = 40
+
+/** The first `max` places at which the values differ. */
+export function differences(values: readonly unknown[], max: number): Difference[] {
+  const found: Difference[] = []
+  for (const difference of compare(values, '')) if (found.push(difference) === max) break
+  return found
+}
+
+function* compare(values: readonly unknown[], path: string): Generator<Difference> {
+  if (values.every((value) => value === values[0])) return
+  if (values.every(Array.isArray)) {
+    const rests = unshared(values)
+    for (const at of [...new Set(rests.flatMap((rest) => [...rest.keys()]))].sort((a, b) => a - b))
+      yield* compare(
+        rests.map((rest) => rest.get(at)),
+        `${path}[${at}]`
+      )
+  } else if (values.every(isRecord)) {
+    for (const name of new Set(values.flatMap(Object.keys)))
+      yield* compare(
+        values.map((value) => (Object.hasOwn(value, name) ? value[name] : undefined)),
+        /^[a-z_$][\w$]*$/i.test(name) ? `${path}${path && '.'}${name}` : `${path}[${JSON.stringify(name)}]`
+      )
+  } else
+    yield { path, values: values.every((value) => typeof value === 'string') ? excerpts(values) : values }
+}
+
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/**
+ * The items of each list, by index, without those that all lists have. So one inserted item does not show as a change of all after it. If the
+ * shared items are not in the same order, the lists are compared index by index.
+ */
+function unshared(lists: readonly (readonly unknown[])[]): Map<number, unknown>[] {
+  const texts = lists.map((list) => list.map((item) => JSON.stringify(item)))
+  const moved = texts.map((own) =>
+    [...own.entries()].filter(([at, text]) => texts.some((other) => other[at] !== text))
+  )
+  const sets = moved.map((own) => new Set(own.map(([, text]) => text)))
+  const isShared = ([, text]: [number, string]) => sets.every((set) => set.has(text))
+  const orders = moved.map((own) =>
+    own
+      .filter(isShared)
+      .map(([, text]) => text)
+      .join()
+  )
+  const isInOrder = orders.every((order) => order === orders[0])
+  return moved.map(
+    (own, list) =>
+      new Map(own.filter((item) => !isInOrder || !isShared(item)).map(([at]) => [at, lists[list]?.[at]]))
+  )
+}
+
+/** The texts, without most of their common beginning and end. */
+function excerpts(texts: readonly string[]): string[] {
+  const shortest = Math.min(...texts.map(({ length }) => length))
+  const isCommon = (at: number) => texts.every((text) => text.at(at) === texts[0]?.at(at))
+  let [start, end] = [0, 0]
+  while (start < shortest && isCommon(start)) start++
+  while (end < shortest - start && isCommon(-1 - end)) end++
+  const [head = 0, tail = 0] = [start, end].map((common) => (common > 2 * CONTEXT ? common - CONTEXT : 0))
+  return texts.map((text) => `${head ? '…' : ''}${text.slice(head, text.length - tail)}${tail ? '…' : ''}`)
+}

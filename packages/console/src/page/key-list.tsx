@@ -1,0 +1,137 @@
+// The list beside the selected object: the classes, and the other keys grouped by prefix (listing.ts).
+import type { ClassView } from 'halley'
+import { useState } from 'preact/hooks'
+import { ask, NODE } from './api.ts'
+import { summaryOf } from './class.tsx'
+import { linkTo, linkToClass, useLoaded } from './hooks.ts'
+import { keyIn } from './keys.ts'
+import { type Entry, listEntries, parentOf } from './listing.ts'
+import { KeyName, Name, Problem } from './parts.tsx'
+import { bytes, grouped, plural, relative } from './text.ts'
+
+export const REFRESH_MS = 5_000
+
+export function ClassList(props: {
+  readonly classes: readonly ClassView[]
+  readonly chosen: string | undefined
+}) {
+  return (
+    <ul class="keys" aria-label="Classes">
+      {props.classes.map((view) => (
+        <li key={view.name}>
+          <a href={linkToClass(view.name)} aria-current={view.name === props.chosen ? 'page' : undefined}>
+            <Name text={view.name} />
+            <span class="badge">class</span>
+            <small>{summaryOf(view)}</small>
+          </a>
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+/** The entries of one key space. The spaces load separately, so that a group without a majority does not hold up the other keys. */
+function useEntries(isOrdered: boolean, prefix: string, pages: number) {
+  const read = async (after: string) =>
+    (await ask('GET', `/v1/${isOrdered ? 'ordered' : 'keys'}?${new URLSearchParams({ prefix, after })}`)).body
+  const { previous, error } = useLoaded(() => listEntries(read, prefix, pages), [prefix, pages], REFRESH_MS, {
+    isCostly: true
+  })
+  // While the user types, the list stays until the next one has loaded.
+  return { ...previous, entries: previous?.entries.map((entry) => ({ ...entry, isOrdered })), error }
+}
+
+export function KeyList(props: {
+  readonly chosen: string
+  readonly classes: readonly ClassView[]
+  readonly chosenClass: string | undefined
+}) {
+  const { chosen, classes, chosenClass } = props
+  const [{ prefix, pages }, setQuery] = useState({ prefix: '', pages: 1 })
+  const setPrefix = (prefix: string) => setQuery({ prefix, pages: 1 })
+  const [plain, ordered] = [useEntries(false, prefix, pages), useEntries(true, prefix, pages)]
+  const matching = classes.filter(({ name }) => name.startsWith(prefix))
+  const entries = [...(plain.entries ?? []), ...(ordered.entries ?? [])]
+    .filter(
+      ({ name, isOrdered }) => !classes.some((one) => `${one.name}/` === name && one.ordered === isOrdered)
+    )
+    .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name))
+  const hasMore = plain.hasMore || ordered.hasMore
+  return (
+    <>
+      <div class="row">
+        {prefix !== '' && (
+          <button type="button" onClick={() => setPrefix(parentOf(prefix))}>
+            Up
+          </button>
+        )}
+        <input
+          type="search"
+          aria-label="Keys that begin with"
+          placeholder="Keys that begin with…"
+          value={prefix}
+          spellcheck={false}
+          onInput={({ currentTarget }) => setPrefix(currentTarget.value)}
+        />
+      </div>
+      <Problem error={plain.error ?? ordered.error} />
+      {matching.length > 0 && <ClassList classes={matching} chosen={chosenClass} />}
+      {plain.entries !== undefined && entries.length + matching.length === 0 && !hasMore && (
+        <NoObjects prefix={prefix} />
+      )}
+      <ul class="keys">
+        {entries.map((entry) => (
+          <li key={keyIn(entry.isOrdered, entry.name)}>
+            {entry.count > 1 || entry.isCut ? (
+              <button type="button" onClick={() => setPrefix(entry.name)}>
+                <KeyName name={keyIn(entry.isOrdered, `${entry.name}…`)} />
+                <small>
+                  {grouped(entry.count)}
+                  {entry.isCut && ' or more'} objects
+                </small>
+              </button>
+            ) : (
+              <KeyLink
+                listed={{ ...entry.first, key: keyIn(entry.isOrdered, entry.first.key) }}
+                chosen={chosen}
+              />
+            )}
+          </li>
+        ))}
+      </ul>
+      {hasMore && (
+        <button type="button" onClick={() => setQuery({ prefix, pages: pages + 1 })}>
+          More
+        </button>
+      )}
+      {!!plain.unread && (
+        <p class="problem">The copies of {plural(plain.unread, 'key')} are damaged at this node.</p>
+      )}
+      {!!ordered.unread && <p class="problem">Damaged: {plural(ordered.unread, 'ordered object')}.</p>}
+    </>
+  )
+}
+
+function KeyLink({ listed, chosen }: { readonly listed: Entry['first']; readonly chosen: string }) {
+  return (
+    <a href={linkTo('objects', listed.key)} aria-current={listed.key === chosen ? 'page' : undefined}>
+      <KeyName name={listed.key} />
+      {listed.codeHash !== undefined && <span class="badge">active</span>}
+      {listed.versions > 1 && <span class="badge warn">{listed.versions} versions</span>}
+      <small>
+        {bytes(listed.stateBytes)}, {relative(listed.writtenAt)}
+      </small>
+    </a>
+  )
+}
+
+function NoObjects({ prefix }: { readonly prefix: string }) {
+  if (prefix !== '')
+    return <p class="empty">This node has no copies of objects whose keys begin like that.</p>
+  return (
+    <div class="empty">
+      <p>No objects yet. Put one with the button above, or in a terminal:</p>
+      <pre>npx halley set colour blue --node {NODE}</pre>
+    </div>
+  )
+}

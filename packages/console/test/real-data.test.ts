@@ -1,0 +1,81 @@
+// How the console groups many keys, and finds the differences between values.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
+import fc from 'fast-check'
+import { differences } from '../src/page/differences.ts'
+import { listEntries, parentOf } from '../src/page/listing.ts'
+
+/** Lists sorted keys as a node does, and counts the requests. */
+async function list(keys: readonly string[], prefix: string, pages = 1) {
+  let requests = 0
+  const read = async (after: string) => {
+    requests++
+    const rest = keys.filter((key) => key.startsWith(prefix) && key > after)
+    const page = rest.slice(0, 100).map((key) => ({ key, versions: 1, stateBytes: 1, writtenAt: 0 }))
+    return { keys: page, unread: [], ...(rest.length > 100 && { next: rest[99]! }) }
+  }
+  const { entries, hasMore } = await listEntries(read, prefix, pages)
+  return {
+    names: entries.map(({ name, count, isCut }) => `${name} ${count}${isCut ? '+' : ''}`),
+    hasMore,
+    requests
+  }
+}
+
+const many = (prefix: string, count: number) => Array.from({ length: count }, (_, at) => prefix + at)
+
+test('100,000 keys with one prefix take one request, and hide no others', async () => {
+  const keys = ['a', ...many('seats/', 100_000), 'seats0', 'user:ann:cart', 'user:ann:name', 'user:bo'].sort()
+  assert.deepEqual(await list(keys, ''), {
+    names: ['a 1', 'seats/ 99+', 'seats0 1', 'user: 3'],
+    hasMore: false,
+    requests: 2
+  })
+  assert.deepEqual((await list(keys, 'user:')).names, ['user:ann: 2', 'user:bo 1'])
+  assert.equal((await list(keys, 'seats/', 2)).names.length, 200)
+  assert.deepEqual(['user:ann:', 'user:a', 'user:'].map(parentOf), ['user:', 'user:', ''])
+})
+
+test('many large groups are listed a few at a time', async () => {
+  const keys = many('', 30)
+    .flatMap((group) => many(`${group}/`, 150))
+    .sort()
+  const { names, hasMore, requests } = await list(keys, '')
+  assert.deepEqual([names.length, hasMore, requests], [10, true, 10])
+})
+
+const found = (...values: unknown[]) => differences(values, 50).map(({ path, values }) => [path, ...values])
+
+test('differences name their place, and leave out what is shared', () => {
+  assert.deepEqual(found({ a: 1, 'b c': { d: [1, 2] } }, { 'b c': { d: [1, 3] }, a: 1, constructor: null }), [
+    ['["b c"].d[1]', 2, 3],
+    ['constructor', undefined, null]
+  ])
+  assert.deepEqual(found(['a', 'b', 'c'], ['b', 'c', 'd'], ['b', 'c']), [
+    ['[0]', 'a', undefined, undefined],
+    ['[2]', undefined, 'd', undefined]
+  ])
+  assert.deepEqual(found([0, 0, 0], [1, 0, 0]), [['[0]', 0, 1]])
+  const [half, kept] = ['x'.repeat(500_000), 'x'.repeat(40)]
+  assert.deepEqual(found(`${half}a${half}`, `${half}bb${half}`), [
+    ['', `…${kept}a${kept}…`, `…${kept}bb${kept}…`]
+  ])
+  assert.equal(found(many('a', 50_000), many('b', 50_000)).length, 50)
+})
+
+test('values have a difference exactly if they are not equal', () => {
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 2 },
+      fc.constantFrom(0, 1),
+      fc.array(tie('value'), { maxLength: 3 }),
+      fc.dictionary(fc.constantFrom('a', 'b'), tie('value'), { noNullPrototype: true })
+    )
+  }))
+  const list = fc.array(value, { maxLength: 3 })
+  fc.assert(
+    fc.property(list, list, (a, b) => (found(a, b).length === 0) === isDeepStrictEqual(a, b)),
+    { seed: 1, numRuns: 3_000 }
+  )
+})
