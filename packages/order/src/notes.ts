@@ -1,4 +1,5 @@
-// What nodes tell each other about groups. Each note concerns one group; notes for the same node travel together in one message.
+// The messages ("notes") that nodes exchange about Raft groups. Each note concerns one group; notes for the same node travel together in
+// one message.
 import type { Caller, ClientRequest, ClientResponse, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
@@ -36,7 +37,7 @@ export interface Page {
 }
 
 /** The revision of an object, or that of its group if it does not exist. */
-export interface Presence {
+export interface ObjectRevision {
   readonly revision: number
   readonly exists: boolean
 }
@@ -46,7 +47,7 @@ export type Result =
   | { readonly kind: 'elsewhere'; readonly mayHaveRun: boolean }
   /** `isRecorded`: the request has a receipt, so every attempt gets this response. */
   | { readonly kind: 'response'; readonly response: ClientResponse; readonly isRecorded: boolean }
-  | ({ readonly kind: 'presence' } & Presence)
+  | ({ readonly kind: 'presence' } & ObjectRevision)
   | ({ readonly kind: 'page' } & Page)
 
 /** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the seat. */
@@ -55,7 +56,7 @@ export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const
 export type MemberState = (typeof MEMBER_STATES)[number]
 
 /** What a node that has data of a group knows about it. */
-export interface Standing {
+export interface GroupStatus {
   /** Absent: the node has given up its seat, and keeps the data only for a recovery. */
   readonly seat?: Seat | undefined
   readonly term: number
@@ -64,10 +65,10 @@ export interface Standing {
   /** The leader, if the node has heard from it lately. */
   readonly leader?: NodeId | undefined
   /** From the leader itself. */
-  readonly leading?: Leading | undefined
+  readonly leading?: LeaderStatus | undefined
 }
 
-export interface Leading {
+export interface LeaderStatus {
   /** Whether it takes requests. */
   readonly isServing: boolean
   /** Of each voter, in the order of `allVoters`. */
@@ -94,7 +95,7 @@ export type NoteBody =
       readonly founds: boolean
       readonly stray?: { readonly seat: Seat; readonly term: number } | undefined
     }
-  | { readonly type: 'found'; readonly standing?: Standing | undefined }
+  | { readonly type: 'found'; readonly standing?: GroupStatus | undefined }
   /** A follower passes these two on, for an origin that cannot reach the leader itself. */
   | { readonly type: 'ask'; readonly origin: NodeId; readonly id: number; readonly query: Query }
   | { readonly type: 'answer'; readonly origin: NodeId; readonly id: number; readonly result: Result }

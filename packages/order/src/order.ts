@@ -5,8 +5,16 @@
 //                          origin/watches                │                 │
 //                          origin/survey           groups/steward ──► raft/ ──► disk/journal
 //
-// The groups are founded once, at the first ordered request, by the node that made up the cluster's id. Until then this core sends nothing,
-// stores nothing and has no deadline.
+// The groups are founded once, at the first ordered request, by the node that generated the cluster's id. Until then this core sends
+// nothing, stores nothing and has no deadline.
+//
+// Terms that Raft does not have:
+//
+//   founding   the one-time creation of a cluster's groups
+//   seat       a node's membership of one group, with its Raft state. A node that loses its disk gets a new seat, never the old one.
+//   era        the number of a group's forced recoveries
+//   note       one message about one group (notes.ts)
+//   receipt    the stored answer to a request, for its retries
 import {
   type Caller,
   type ClientRequest,
@@ -56,7 +64,7 @@ export interface OrderInit {
   readonly wall: () => Millis
   /** Checks the proof of a request from another node. */
   readonly prove: (request: ClientRequest, caller: Caller) => Caller | Failure
-  /** Why a request of this caller must not be sent to that node, if so. */
+  /** A failure if this caller's request must not be sent to that node. */
   readonly refusalFor?: (node: NodeId, caller: Caller) => Failure | undefined
   /** Has the objects core run an event. */
   readonly run: (event: OrderedEvent) => void
@@ -65,9 +73,9 @@ export interface OrderInit {
   readonly emit: (effect: OrderEffect) => void
 }
 
-/** What the network knows about the beginnings of the cluster. */
+/** What the network knows about which node founded the cluster. */
 export interface Beginnings {
-  /** The node that made up the cluster's id. There is at most one, so it may found the groups. */
+  /** The node that generated the cluster's id. There is at most one, so it may found the groups. */
   readonly founder?: NodeId | undefined
   /** Whether this node has never been in a cluster with others. */
   readonly isAlone: boolean
@@ -139,7 +147,7 @@ export class Order {
 
   // ── clients and operators ──
 
-  /** A request of this node's client. Returns a function that gives it up. */
+  /** A request of this node's client. Returns a function that cancels it. */
   request(request: ClientRequest, caller: Caller, done: (response: ClientResponse) => void): () => void {
     const { self, boot, wall } = this.#init
     const expiresAt = request.op === 'put' ? request.expiresAt : undefined
@@ -161,14 +169,14 @@ export class Order {
     )
   }
 
-  /** How the groups stand. There are none if they were never founded. */
+  /** Reports the state of the groups. There are none if they were never founded. */
   survey(done: (groups: readonly GroupView[]) => void): void {
     this.#survey.begin(done)
   }
 
   /**
    * Founds the groups here if no node knows of any. Otherwise each group without a majority continues from its longest log that can be
-   * found. `done` gets the groups as they stood before.
+   * found. `done` gets the groups in their state before the recovery.
    */
   recover(done: (groups: readonly GroupView[]) => void): void {
     this.#survey.begin((groups) => {
@@ -330,7 +338,7 @@ export class Order {
   // ── the founding ──
 
   /**
-   * A node that has never had company founds nothing, unless it is meant to be alone. It may be the first node of an existing cluster, back
+   * A node that has never had a peer founds nothing, unless it is meant to be alone. It may be the first node of an existing cluster, back
    * on an empty disk, and would say that none of that cluster's objects exist.
    */
   get #founder(): NodeId | undefined {
@@ -363,7 +371,10 @@ export class Order {
     this.#survey.founded()
   }
 
-  /** Two foundings have met. Nothing is merged: each side keeps its own objects. The other node is told, so that it reports this too. */
+  /**
+   * A peer's groups come from another founding. Nothing is merged: each side keeps its own objects. The other node is told, so that it
+   * reports this too.
+   */
   #foreign(peer: NodeId): void {
     if (this.#foreigners.get(peer)) return
     this.#foreigners.set(peer, true)

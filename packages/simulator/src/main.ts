@@ -11,10 +11,10 @@
 import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { type Command, readCommand, USAGE } from './cli/arguments.ts'
-import { keep, small } from './cli/keep.ts'
+import { savePlan, shrunkPlan } from './cli/keep.ts'
 import { runAll } from './cli/pool.ts'
 import { summary, Tally } from './cli/report.ts'
-import type { Figures } from './measure/large-world.ts'
+import type { Results } from './measure/large-world.ts'
 import { measure } from './measure/measure.ts'
 import { readPlan } from './plan/plan-text.ts'
 import { planOf, type RunResult, runPlan, runSeed } from './run/run.ts'
@@ -39,7 +39,7 @@ async function main(): Promise<number> {
     case 'plan':
       return show(runPlan(readPlan(readFileSync(command.file, 'utf8'))), command.trace)
     case 'shrink':
-      process.stdout.write(small(planOf(command.seed, { fair: command.fair })).text)
+      process.stdout.write(shrunkPlan(planOf(command.seed, { fair: command.fair })).text)
       return 0
     case 'seeds':
       return seeds(command)
@@ -58,7 +58,7 @@ function show(result: RunResult, trace: boolean): number {
 
 function figures({ name, rest }: Command & { what: 'measure' }): number {
   const startedAt = performance.now()
-  let found: Figures
+  let found: Results
   try {
     found = measure(name, rest)
   } catch (error) {
@@ -94,6 +94,6 @@ async function hunt({ minutes, family, fair, workers }: Command & { what: 'hunt'
     tally.note(run)
   )
   for (const seed of tally.failed.slice(0, KEPT))
-    console.log(`seed ${seed} is kept in ${keep(planOf(seed, { fair }))}`)
+    console.log(`seed ${seed} is kept in ${savePlan(planOf(seed, { fair }))}`)
   return tally.conclude()
 }

@@ -28,13 +28,13 @@ import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
 import { exactly } from './world/latency.ts'
 import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
-import { type Handle, handleAtOnce, type Rejecting } from './world/sandbox.ts'
+import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
 import type { TraceEvent } from './world/trace.ts'
 import { line } from './world/trace-text.ts'
 import {
-  type Question,
+  type OperatorQuery,
   type Report,
-  type Said,
+  type RequestOptions,
   SIMULATED_DEFAULTS,
   World,
   type WorldOptions
@@ -66,7 +66,7 @@ export interface SimulationOptions {
   /** Runs the handlers of objects. Default: a stand-in for the sandbox (world/sandbox.ts). */
   readonly handle?: Handle
   /** Is told which outcomes of handlers a node rejects. Default: they are ignored. */
-  readonly rejecting?: Rejecting
+  readonly rejecting?: OnRejected
 }
 
 /** One request of a client. */
@@ -98,7 +98,7 @@ export interface Simulation {
   /** The trace as text, one line per event. */
   lines(): string[]
   /** Sends a request to `node`. No time passes until `advance` or `answer` is called. */
-  ask(node: NodeId, request: ClientRequest, said?: Said): Call
+  ask(node: NodeId, request: ClientRequest, said?: RequestOptions): Call
   /**
    * A client waits at `node` for a state of an object that it has not seen.
    *
@@ -110,7 +110,7 @@ export interface Simulation {
   delete(node: NodeId, request: Without<DeleteRequest>): Call
   inspect(node: NodeId, request: Without<InspectRequest>): Call
   /** An operator asks `node` about ordered objects. `report` is absent until it has answered, and `broken` says that it crashed before. */
-  question(node: NodeId, question: Question): { readonly report?: Report; readonly broken: boolean }
+  question(node: NodeId, question: OperatorQuery): { readonly report?: Report; readonly broken: boolean }
   /** The number of groups of ordered objects, if the node is up and knows of their founding. */
   groups(node: NodeId): number | undefined
   /** Lets time pass, or ends earlier if `stop` returns true. */
@@ -195,7 +195,7 @@ export function createSimulation({
     world.add(name, inOrder.slice(0, at), { offsetMs: time - EPOCH_MS, drift: 0 }, isBehind(name))
   world.agenda.run(10 * farthestMs)
 
-  const ask = (node: NodeId, request: ClientRequest, said: Said = {}): Call => {
+  const ask = (node: NodeId, request: ClientRequest, said: RequestOptions = {}): Call => {
     const call: { response?: ClientResponse; broken: boolean } = { broken: false }
     const caller = {
       answered: (response: ClientResponse) => {

@@ -1,4 +1,4 @@
-// Where the groups keep their data, and the small records among it.
+// The key layout of the Raft groups' data on disk, and the formats of its small records. order.ts defines founding, seat and era.
 //
 //   F                     the founding: its id, and the number of groups
 //   G group s             this node's seat in the group, and the group's era
@@ -91,7 +91,7 @@ export function format<T>(write: (to: Writer, value: T) => void, read: (from: Re
   }
 }
 
-/** The act that created a cluster's groups. Its id tells them apart from the groups of any other founding. */
+/** The record of the creation of a cluster's groups. Its id tells them apart from the groups of any other founding. */
 export interface Founding {
   readonly id: string
   readonly groups: number

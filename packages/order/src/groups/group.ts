@@ -1,8 +1,9 @@
-// This node's seat in one group: a Raft member and, while that leads, the group's service and its steward.
+// This node's seat (its membership) in one Raft group. While the node is the leader, the seat also runs the group's service, which serves
+// objects, and its steward, which changes the members.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Journal, Pair } from '../disk/journal.ts'
 import { type Founding, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/layout.ts'
-import type { NoteBody, Send, Standing } from '../notes.ts'
+import type { GroupStatus, NoteBody, Send } from '../notes.ts'
 import { type OrderedEvent, Service } from '../objects/service.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
@@ -12,7 +13,7 @@ import { Raft } from '../raft/raft.ts'
 import { type Placement, Steward } from './steward.ts'
 
 /** What all groups of a node share. */
-export interface Surroundings {
+export interface SharedParts {
   readonly self: NodeId
   readonly options: OrderOptions
   readonly placement: Placement
@@ -26,7 +27,7 @@ export interface Surroundings {
   readonly led: (group: number, era: number, term: number, leader: NodeId) => void
 }
 
-export interface GroupInit extends Surroundings {
+export interface GroupInit extends SharedParts {
   readonly founding: Founding
   readonly group: number
   readonly era: number
@@ -71,7 +72,7 @@ export class Group {
     return this.service?.deadline ?? this.raft.deadline
   }
 
-  get standing(): Standing {
+  get standing(): GroupStatus {
     const { seat, term, log, leaderSeat } = this.raft
     const { members } = log.configuration
     const reign = this.#reign
@@ -128,7 +129,7 @@ export class Group {
     leader.inspect = (seat, pairs) => {
       if (!pairs.some(([, value]) => isLocalDamage(value))) return pairs
       const marker = damaged() ? SUSPECT : LOST
-      // A newcomer waits for a sound leader. A voter cannot: this leader may need its vote to leave.
+      // A newcomer waits for a leader with an undamaged state. A voter cannot: this leader may need its vote to leave.
       if (marker === SUSPECT && !isVoter(leader.members, seat)) return undefined
       return pairs.map(([key, value]): Pair => [key, isLocalDamage(value) ? marker : value])
     }

@@ -1,4 +1,5 @@
-// The seats that this node has, from their creation to their removal from the disk.
+// Manages this node's seats, from their creation to their removal from the disk. A seat is a node's membership of one Raft group. An era
+// counts a group's forced recoveries. "Remains" are a group's data at a node that no longer has a seat in it.
 //
 //   nothing ──founding, invitation──► seat ──dismissed──► purged ──► nothing
 //                                      │ ▲
@@ -20,13 +21,13 @@ import {
   unlessDamaged,
   VOTE
 } from '../disk/layout.ts'
-import type { Note, NoteBody, NoteOf, Standing } from '../notes.ts'
+import type { GroupStatus, Note, NoteBody, NoteOf } from '../notes.ts'
 import { Log } from '../raft/log.ts'
 import { allVoters, NO_MEMBERS, NONCE_DIGITS, nodeOf, type Seat } from '../raft/members.ts'
 import type { Checkpoint } from '../raft/messages.ts'
-import { Group, type Surroundings } from './group.ts'
+import { Group, type SharedParts } from './group.ts'
 
-export interface SeatsInit extends Surroundings {
+export interface SeatsInit extends SharedParts {
   readonly disk: Disk
   /** Differs from call to call and from start to start, and no other node can guess it. */
   readonly unique: () => string
@@ -43,7 +44,7 @@ type Place =
   | { readonly is: 'changing'; readonly era: number }
 
 /** Keys that one write removes. */
-const PURGED_AT_ONCE = 2_000
+const PURGE_BATCH = 2_000
 
 export class Seats {
   readonly journal: Journal
@@ -64,7 +65,7 @@ export class Seats {
     this.#init = init
     this.journal = new Journal(disk)
     const stored = disk.read(FOUNDING_KEY)
-    // If it is damaged, other nodes tell it again.
+    // If the stored record is damaged, it is learned again from other nodes.
     const founding = stored && unlessDamaged(() => FOUNDING.decode(stored))
     if (founding !== undefined) this.#open(founding)
   }
@@ -186,7 +187,7 @@ export class Seats {
     const group = era === place?.era ? seated : undefined
     const answer = (body: NoteBody, inEra = era): void =>
       this.#init.send(from, { ...body, group: index, era: inEra })
-    const tellStanding = (): void => answer({ type: 'found', standing: standingOf(place) }, place?.era ?? 0)
+    const reportStatus = (): void => answer({ type: 'found', standing: statusOf(place) }, place?.era ?? 0)
     if (note.type === 'found') {
       if (place?.is === 'remains' && era >= place.era && note.standing?.leading?.isServing)
         this.#purge(index, era)
@@ -196,8 +197,8 @@ export class Seats {
         group?.raft.observe(note.stray.term)
         group?.steward?.stray(note.stray.seat)
       }
-      tellStanding()
-    } else if (era < (place?.era ?? era)) tellStanding()
+      reportStatus()
+    } else if (era < (place?.era ?? era)) reportStatus()
     else if (note.type === 'invite') this.#invited(note, (seat) => answer({ type: 'seated', seat }))
     else if (note.type === 'raft' && note.to !== group?.raft.seat)
       // Until a purge is durable, a crash brings the seat back.
@@ -245,7 +246,7 @@ export class Seats {
     if (place?.is === 'changing' || era <= (place?.era ?? 0) || raft?.leaderSeat !== undefined) return
     if (era <= (this.#recovered.get(index) ?? 0)) return
     // Another node chose this one for its log. If that is gone, the note is late, and an empty era would wipe out the group.
-    if (from !== this.#init.self && (standingOf(place)?.last.index ?? 0) === 0) return
+    if (from !== this.#init.self && (statusOf(place)?.last.index ?? 0) === 0) return
     this.#recovered.set(index, era)
     this.#resign(index)
     this.#places.set(index, { is: 'changing', era })
@@ -358,7 +359,7 @@ export class Seats {
   #purgeRest(index: number, era: number): void {
     const changes: Change[] = []
     for (const [key] of this.#init.disk.scan(under(groupKeys(index).all)))
-      if (changes.push([key, null]) === PURGED_AT_ONCE) break
+      if (changes.push([key, null]) === PURGE_BATCH) break
     if (changes.length === 0) return void this.#places.delete(index)
     this.#places.set(index, { is: 'changing', era })
     this.journal.after(this.journal.write(changes), () => this.#purgeRest(index, era))
@@ -382,7 +383,7 @@ function isResting(place: Place): boolean {
   return place.is === 'seat' && place.group.raft.isResting
 }
 
-function standingOf(place: Place | undefined): Standing | undefined {
+function statusOf(place: Place | undefined): GroupStatus | undefined {
   if (place?.is !== 'remains') return place?.is === 'seat' ? place.group.standing : undefined
   const last = place.log?.last ?? { index: 0, term: 0 }
   return { term: last.term, last, members: place.log?.configuration.members ?? NO_MEMBERS }

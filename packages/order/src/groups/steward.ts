@@ -1,10 +1,10 @@
-// Keeps the members of a group in line with the placement, for one term of its leader. The placement only says who they should become: the
-// first N nodes of the preference list of the group's name. Who they are is in the log.
+// Manages a Raft group's membership changes: keeps its members in line with the placement, for one term of its leader. The placement only
+// says who they should be: the first N nodes of the preference list of the group's name. Who they are is in the log.
 //
 //   wanted ──invite──► seated ──snapshot, log──► caught up ──joint consensus──► voter ──no longer wanted──► removed ──► dismissed
 //
-// A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy. A node that does not answer is passed over
-// until it does. Once the members are right, the first of them gets the leadership, so that leaders spread as keys do.
+// A voter that falls silent keeps its place for a while, because a restart is cheaper than a copy. A node that does not answer is passed
+// over until it does. Once the members are right, the first of them gets the leadership, so that leaders spread as keys do.
 import type { Millis, NodeId } from '@halley/model'
 import type { MemberState, NoteBody } from '../notes.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
@@ -44,8 +44,8 @@ interface Newcomer {
 const INVITATION_MS = 1_000
 const LONGEST_INVITATION_MS = 10_000
 
-/** The leadership moves only after the group has been calm for this long. Otherwise unsteady links would keep it moving. */
-const CALM_MS = 3_000
+/** The leadership moves only after the group has been stable for this long. Otherwise unsteady links would keep it moving. */
+const STABLE_MS = 3_000
 
 export class Steward {
   readonly #init: StewardInit
@@ -146,7 +146,7 @@ export class Steward {
     if (this.#list === undefined || !leader.isSettled || leader.isHandingOver) return
     const { voters, isForming } = leader.members
     const wanted = this.#isRetiring ? this.#others : this.#wanted(this.#list)
-    this.#tidy()
+    this.#dismissUnneeded()
     const isReady = (seat: Seat | undefined): seat is Seat =>
       seat !== undefined && (voters.includes(seat) || this.stateOf(seat) === 'current')
     const isRight = wanted.length === voters.length && voters.every((seat) => wanted.includes(seat))
@@ -155,7 +155,7 @@ export class Steward {
     else if (wanted.every(isReady) && isMajority({ voters: wanted }, (seat) => this.#answers(seat))) {
       counts.add('memberChanges')
       leader.reconfigure(wanted)
-    } else if (this.#isRetiring) this.#makeWay()
+    } else if (this.#isRetiring) this.#transferLeadership()
     this.#calmSince = now()
     leader.rouse()
   }
@@ -203,7 +203,7 @@ export class Steward {
   }
 
   /** Dismisses the seats that neither vote nor are about to. */
-  #tidy(): void {
+  #dismissUnneeded(): void {
     const { members, followers } = this.#init.leader
     const voters = allVoters(members)
     for (const seat of followers.keys()) {
@@ -220,15 +220,18 @@ export class Steward {
     send(nodeOf(seat), { type: 'dismiss', seat, term: leader.term })
   }
 
-  /** The founder does not serve by itself, because it would acknowledge writes with a single copy. After a recovery, an operator has said so. */
+  /**
+   * The founder does not serve by itself, because it would acknowledge writes with a single copy. After a recovery, an operator has said
+   * so.
+   */
   #finishForming(): void {
     const { leader, options, era } = this.#init
     const { voters } = leader.members
     if (voters.length >= Math.min(2, options.quorum.n) || era > 0) leader.append([], { voters })
   }
 
-  /** The others have no majority without this member, and it cannot give a newcomer a sound snapshot. Another leader can. */
-  #makeWay(): void {
+  /** The others have no majority without this member, and it cannot give a newcomer an intact snapshot. Another leader can. */
+  #transferLeadership(): void {
     const successor = this.#others.find((seat) => this.stateOf(seat) === 'current')
     if (successor !== undefined) this.#init.leader.handOver(successor)
   }
@@ -237,7 +240,7 @@ export class Steward {
     const { leader, seat: own, now } = this.#init
     const isMoved = first !== own && this.stateOf(first) === 'current'
     this.#isContent = !isMoved && this.#newcomers.size === 0
-    if (isMoved && now() - this.#calmSince < CALM_MS) return
+    if (isMoved && now() - this.#calmSince < STABLE_MS) return
     this.#calmSince = now()
     if (isMoved) leader.handOver(first)
   }
@@ -253,5 +256,5 @@ export class Steward {
   }
 }
 
-/** Far more than one term sees, unless a node makes seats up. */
+/** Far more than one term sees, unless a hostile node invents seats. */
 const DISMISSED_SEATS = 10_000

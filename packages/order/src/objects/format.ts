@@ -1,4 +1,4 @@
-// What the state of a group holds. Raft knows only keys and values; the leader gives them this meaning.
+// The keys and value formats of a group's replicated state. Raft knows only keys and values; the leader gives them this meaning.
 //
 //   c                     the group's clocks (store.ts)
 //   o key                 an object: the hash of its code, and a record with one version, without the code

@@ -1,8 +1,9 @@
-// Gives a request with an id exactly one effect (Raft dissertation, section 6.3). The entry that carries the request's changes also carries a
-// receipt with its answer. So every later leader knows it, and a retry gets that answer instead of being run.
+// Makes a request with an id take effect exactly once (Raft dissertation, section 6.3). The entry that carries the request's changes also
+// carries a receipt with its answer. So every later leader knows it, and a retry gets that answer instead of being run.
 //
-// An answer without a change gets a receipt as well, if another attempt may be on its way. Otherwise the client could be told "refused", and
-// the late attempt could succeed afterwards. Only the first attempt at a get that changes nothing needs none, so plain reads write nothing.
+// An answer without a change gets a receipt as well, if another attempt may be on its way. Otherwise the client could be told "refused",
+// and the late attempt could succeed afterwards. Only the first attempt at a get that changes nothing needs none, so plain reads write
+// nothing.
 //
 // Receipts are stored by generations of the group's age. The current and the previous generation are consulted; older ones are removed.
 import {
@@ -28,7 +29,7 @@ import { KEYS, RECEIPT } from './format.ts'
 import type { Store } from './store.ts'
 
 /** A request with an id. */
-export interface Identified {
+export interface IdentifiedRequest {
   readonly request: ClientRequest
   readonly caller: Caller
   readonly attempt: Attempt
@@ -37,9 +38,9 @@ export interface Identified {
 }
 
 /** Receipts that one entry removes. */
-const SWEPT_AT_ONCE = 1_000
+const SWEEP_BATCH = 1_000
 
-export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): Identified {
+export function identify(request: ClientRequest, caller: Caller, attempt: Attempt): IdentifiedRequest {
   const hashed = (name: string): string => Buffer.from(sha256(name), 'hex').toString('latin1', 0, 16)
   return { request, caller, attempt, names: namesOfAttempt(caller, attempt).map(hashed) }
 }
@@ -57,7 +58,7 @@ export class Receipts {
   }
 
   /** The answer to the request, if it must not be run. @throws Damaged */
-  find({ request, caller, attempt, names }: Identified): ClientResponse | undefined {
+  find({ request, caller, attempt, names }: IdentifiedRequest): ClientResponse | undefined {
     const generation = this.#generation
     for (const name of names)
       for (const one of generation === 0 ? [0] : [generation, generation - 1]) {
@@ -72,7 +73,7 @@ export class Receipts {
 
   /** The changes that store the request's receipt; none if it needs none. */
   issue(
-    { request, caller, attempt, names }: Identified,
+    { request, caller, attempt, names }: IdentifiedRequest,
     response: ClientResponse,
     hasEffect: boolean
   ): Change[] {
@@ -95,10 +96,10 @@ export class Receipts {
       after: KEYS.receipt,
       before: KEYS.receipt + numberKey(kept)
     }))
-      if (changes.push([key, null]) === SWEPT_AT_ONCE) break
+      if (changes.push([key, null]) === SWEEP_BATCH) break
     this.#store.append(changes)
-    if (changes.length < SWEPT_AT_ONCE) this.#oldest = this.#findOldest()
-    return changes.length === SWEPT_AT_ONCE
+    if (changes.length < SWEEP_BATCH) this.#oldest = this.#findOldest()
+    return changes.length === SWEEP_BATCH
   }
 
   get #generation(): number {

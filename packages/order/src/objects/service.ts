@@ -1,5 +1,5 @@
-// Serves the objects of a group for one term of its leader. The objects core runs the events, as it does for all objects; this file gives it
-// the object to read and takes its changes.
+// Serves the objects of a group for one term of its leader. The objects core runs the events, as it does for all objects; this file gives
+// it the object to read and takes its changes.
 //
 //   request ──► has a receipt ──────────────────────────────────────────────► held ──► answered
 //      └──► waits for an earlier attempt                                       ▲
@@ -29,7 +29,7 @@ import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { Query, Result } from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
-import { type Identified, identify, Receipts } from './receipts.ts'
+import { type IdentifiedRequest, identify, Receipts } from './receipts.ts'
 import { type Draft, Store, type StoreInit } from './store.ts'
 import { Wakes } from './wakes.ts'
 
@@ -43,7 +43,7 @@ export interface OrderedEvent {
   read(): ReadObject | Failure
   /** Takes the event's changes. `end` must follow before any other event of the group continues. */
   commit(commit: Commit): { readonly record: ObjectRecord; readonly dots: readonly Dot[] } | Failure
-  /** Calls `action` when the event counts, and not at all if it is discarded. */
+  /** Calls `action` when the event is committed, and not at all if it is discarded. */
   afterwards(action: () => void): void
   /** @param response undefined for a tick */
   end(response: ClientResponse | undefined): void
@@ -61,15 +61,15 @@ export interface ServiceInit extends Omit<StoreInit, 'changed'> {
 }
 
 /** A query that is not answered yet. */
-interface Asker {
+interface Requester {
   readonly reply: (result: Result) => void
   /** Whether the log has an entry for it. */
   isLogged: boolean
 }
 
 interface Run {
-  readonly asker: Asker | undefined
-  readonly identified: Identified | undefined
+  readonly requester: Requester | undefined
+  readonly identified: IdentifiedRequest | undefined
   readonly actions: (() => void)[]
   /** Later attempts at the same request. */
   readonly waiting: (() => void)[]
@@ -91,9 +91,9 @@ export class Service {
   readonly #store: Store
   readonly #receipts: Receipts
   readonly #wakes: Wakes
-  readonly #askers = new Set<Asker>()
+  readonly #askers = new Set<Requester>()
   readonly #byName = new Map<string, Run>()
-  readonly #polls = new Map<Key, { readonly until: Millis; readonly askers: Asker[] }>()
+  readonly #polls = new Map<Key, { readonly until: Millis; readonly askers: Requester[] }>()
   #isOver = false
 
   constructor(init: ServiceInit) {
@@ -101,7 +101,7 @@ export class Service {
     this.#store = new Store({ ...init, changed: (key, wakeAt) => this.#changed(key, wakeAt) })
     this.#receipts = new Receipts(this.#store, init.options.receiptMs)
     this.#wakes = new Wakes(this.#store, (key) => {
-      const run = { asker: undefined, identified: undefined, actions: [], waiting: [] }
+      const run = { requester: undefined, identified: undefined, actions: [], waiting: [] }
       this.#begin(run, { op: 'tick', key, on: 'primary' }, { id: init.self })
     })
   }
@@ -128,12 +128,12 @@ export class Service {
 
   ask(query: Query, reply: (result: Result) => void): void {
     if (!this.isServing) return reply({ kind: 'elsewhere', mayHaveRun: false })
-    const asker = { reply, isLogged: false }
-    this.#askers.add(asker)
-    if (query.kind === 'watch') this.#poll(asker, query.key, query.revision)
-    else if (!this.#hasRoom) this.#answer(asker, failed(BUSY))
-    else if (query.kind === 'request') this.#admit(asker, query.request, query.caller)
-    else this.#confirm(asker, { kind: 'page', ...this.#store.list(query) })
+    const requester = { reply, isLogged: false }
+    this.#askers.add(requester)
+    if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
+    else if (!this.#hasRoom) this.#answer(requester, failed(BUSY))
+    else if (query.kind === 'request') this.#admit(requester, query.request, query.caller)
+    else this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
   }
 
   tick(): void {
@@ -156,7 +156,7 @@ export class Service {
   /** The term is over. */
   close(): void {
     this.#isOver = true
-    for (const asker of this.#askers) this.#redirect(asker)
+    for (const requester of this.#askers) this.#redirect(requester)
   }
 
   get #hasRoom(): boolean {
@@ -169,24 +169,24 @@ export class Service {
 
   // ── requests ──
 
-  #admit(asker: Asker, request: ClientRequest, caller: Caller): void {
+  #admit(requester: Requester, request: ClientRequest, caller: Caller): void {
     const { attempt } = caller
     const identified =
       attempt !== undefined && mayTakeEffect(request) ? identify(request, caller, attempt) : undefined
-    const run: Run = { asker, identified, actions: [], waiting: [] }
+    const run: Run = { requester, identified, actions: [], waiting: [] }
     if (identified === undefined) return this.#begin(run, request, caller)
     const earlier = identified.names.map((name) => this.#byName.get(name)).find((one) => one !== undefined)
     if (earlier !== undefined) {
-      if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(asker, failed(BUSY))
-      else earlier.waiting.push(() => this.#admit(asker, request, caller))
+      if (earlier.waiting.length >= WAITING_ATTEMPTS) this.#answer(requester, failed(BUSY))
+      else earlier.waiting.push(() => this.#admit(requester, request, caller))
       return
     }
     const found = this.#readOrRetire(() => ({ response: this.#receipts.find(identified) }))
-    if ('code' in found) return this.#fail(asker, found)
+    if ('code' in found) return this.#fail(requester, found)
     const { response } = found
     if (response !== undefined) {
       this.#init.counts.add('orderedRepeats')
-      return this.#confirm(asker, { kind: 'response', response, isRecorded: true })
+      return this.#confirm(requester, { kind: 'response', response, isRecorded: true })
     }
     for (const name of identified.names) this.#byName.set(name, run)
     // The origin's clock may differ from the group's.
@@ -255,16 +255,16 @@ export class Service {
 
   #end(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
     if (this.#isOver) return
-    const { asker, identified, draft, waiting } = run
+    const { requester, identified, draft, waiting } = run
     for (const name of identified?.names ?? []) this.#byName.delete(name)
-    if (response?.ok === false && response.failure === ELSEWHERE) this.#fail(asker, ELSEWHERE)
+    if (response?.ok === false && response.failure === ELSEWHERE) this.#fail(requester, ELSEWHERE)
     else this.#conclude(run, response)
     if (request.op === 'tick') this.#wakes.ended(request.key, draft !== undefined)
     this.#init.touched()
     for (const admit of waiting) admit()
   }
 
-  #conclude({ asker, identified, draft, actions }: Run, response: ClientResponse | undefined): void {
+  #conclude({ requester, identified, draft, actions }: Run, response: ClientResponse | undefined): void {
     const { leader, counts } = this.#init
     const hasEffect = draft !== undefined || actions.length > 0
     const receipt: Change[] =
@@ -272,11 +272,11 @@ export class Service {
     const release = (): void => {
       if (draft !== undefined) counts.add('orderedChanges')
       for (const action of actions) action()
-      if (asker && response)
-        this.#answer(asker, { kind: 'response', response, isRecorded: receipt.length > 0 })
+      if (requester && response)
+        this.#answer(requester, { kind: 'response', response, isRecorded: receipt.length > 0 })
     }
     if (draft === undefined && receipt.length === 0) return leader.afterConfirmation(release)
-    if (asker !== undefined) asker.isLogged = true
+    if (requester !== undefined) requester.isLogged = true
     this.#store.append(receipt, draft)
     leader.afterCommit(release)
   }
@@ -292,30 +292,30 @@ export class Service {
 
   // ── answers ──
 
-  #confirm(asker: Asker, result: Result): void {
-    this.#init.leader.afterConfirmation(() => this.#answer(asker, result))
+  #confirm(requester: Requester, result: Result): void {
+    this.#init.leader.afterConfirmation(() => this.#answer(requester, result))
   }
 
-  #fail(asker: Asker | undefined, failure: Failure): void {
-    if (asker !== undefined && failure === ELSEWHERE) this.#redirect(asker)
-    else if (asker !== undefined) this.#answer(asker, failed(failure))
+  #fail(requester: Requester | undefined, failure: Failure): void {
+    if (requester !== undefined && failure === ELSEWHERE) this.#redirect(requester)
+    else if (requester !== undefined) this.#answer(requester, failed(failure))
   }
 
-  #redirect(asker: Asker): void {
-    this.#answer(asker, { kind: 'elsewhere', mayHaveRun: asker.isLogged })
+  #redirect(requester: Requester): void {
+    this.#answer(requester, { kind: 'elsewhere', mayHaveRun: requester.isLogged })
   }
 
-  #answer(asker: Asker, result: Result): void {
-    if (this.#askers.delete(asker)) asker.reply(result)
+  #answer(requester: Requester, result: Result): void {
+    if (this.#askers.delete(requester)) requester.reply(result)
   }
 
   // ── watches ──
 
-  #poll(asker: Asker, key: Key, revision: number): void {
+  #poll(requester: Requester, key: Key, revision: number): void {
     const found = unlessDamaged(() => this.#store.load(key)?.dot.counter ?? 0)
-    if (this.#askers.size > POLLS) return void this.#askers.delete(asker)
+    if (this.#askers.size > POLLS) return void this.#askers.delete(requester)
     const poll = this.#polls.get(key) ?? { until: this.#init.now() + POLL_MS, askers: [] }
-    poll.askers.push(asker)
+    poll.askers.push(requester)
     this.#polls.set(key, poll)
     if ((found ?? revision) !== revision) this.#notify(key)
   }
@@ -330,9 +330,9 @@ export class Service {
     const askers = this.#polls.get(key)?.askers
     if (askers === undefined) return
     this.#polls.delete(key)
-    const presence = this.#store.presenceOf(unlessDamaged(() => this.#store.load(key)))
+    const presence = this.#store.revisionOf(unlessDamaged(() => this.#store.load(key)))
     const answer = (): void => {
-      for (const asker of askers) this.#answer(asker, { kind: 'presence', ...presence })
+      for (const requester of askers) this.#answer(requester, { kind: 'presence', ...presence })
     }
     if (entryOfRevision(presence.revision) <= leader.commit) answer()
     else leader.afterCommit(answer)

@@ -3,7 +3,7 @@
 //
 // A group has two clocks, and every entry records both:
 //
-// - `time` is what handlers, timers and lifetimes go by. It is the leader's wall clock, but does not go back when a leader with a slower
+// - `time` is for handlers, timers and lifetimes. It is the leader's wall clock, but does not go back when a leader with a slower
 //   clock takes over. It then runs at half speed until the wall clock has caught up.
 // - `age` adds up how long leaders have led, by their monotonic clocks. It is never ahead of real time, so no wrong clock can make receipts
 //   expire early.
@@ -24,7 +24,7 @@ import {
 } from '@halley/model'
 import { type Change, keyNumber, numberKey, under } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
-import type { Listed, Listing, Page, Presence } from '../notes.ts'
+import type { Listed, Listing, ObjectRevision, Page } from '../notes.ts'
 import type { OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
@@ -124,11 +124,11 @@ export class Store {
 
   /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
   recordOf(version: Sibling | undefined): ObjectRecord {
-    const context = { [this.#init.actor]: this.presenceOf(version).revision }
+    const context = { [this.#init.actor]: this.revisionOf(version).revision }
     return { context, siblings: version === undefined ? [] : [version] }
   }
 
-  presenceOf(version: Sibling | undefined): Presence {
+  revisionOf(version: Sibling | undefined): ObjectRevision {
     const revision = version?.dot.counter ?? revisionAt(this.#init.log.last.index, false)
     return { revision, exists: version !== undefined }
   }

@@ -1,8 +1,8 @@
 // Wakes the objects of a group whose timers are due or whose lifetimes have ended. Only the leader does this, and a tick's changes and its
 // timer's next due time are one entry. So a tick commits once.
 //
-// The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at the
-// end of the pass, and is tried again a little later without holding up the others.
+// The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at
+// the end of the pass, and is tried again a little later without holding up the others.
 import { type Key, type Millis, orderedKey } from '@halley/model'
 import { keyNumber, NUMBER_KEY_BYTES, under } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
@@ -10,7 +10,7 @@ import { KEYS, keyText } from './format.ts'
 import { type Store, wakeTime } from './store.ts'
 
 /** Ticks in flight. */
-const AT_ONCE = 32
+const CONCURRENCY = 32
 
 const RETRY_MS = 1_000
 
@@ -32,7 +32,7 @@ export class Wakes {
   /** In how many milliseconds `run` is due. */
   get dueIn(): Millis {
     if (this.#cursor === undefined) return this.#nextAt - this.#store.time
-    return this.#running.size <= AT_ONCE / 2 ? 0 : Number.POSITIVE_INFINITY
+    return this.#running.size <= CONCURRENCY / 2 ? 0 : Number.POSITIVE_INFINITY
   }
 
   expect(time: Millis): void {
@@ -62,7 +62,7 @@ export class Wakes {
         this.expect(due)
         break
       }
-      if (names.push(name) + this.#running.size < AT_ONCE) continue
+      if (names.push(name) + this.#running.size < CONCURRENCY) continue
       this.#cursor = name
       break
     }

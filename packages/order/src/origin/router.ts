@@ -1,5 +1,5 @@
-// Gets the queries of this node's clients to the leaders of their groups, and sends them again until one is answered or the time is over.
-// Every request has an id, so sending it twice does no harm (objects/receipts.ts).
+// Routes the queries of this node's clients to the leaders of their groups, and retries each until it is answered or times out.
+// Every request has an id, so sending it twice is harmless (objects/receipts.ts).
 //
 //   no leader known ──find──► the group's preference list, its last known members, the founder
 //         ▲                      │ the leader answers: ask it
@@ -44,7 +44,7 @@ interface Pending {
   readonly ids: number[]
   /** Sendings that may have been carried out. */
   inDoubt: number
-  /** Where the latest sending went, unless that node has turned it away. */
+  /** The node that the query was last sent to, unless it has refused the query. */
   sentTo: NodeId | undefined
   sentAt: Millis
 }
@@ -74,7 +74,7 @@ const SILENCE_MS = 400
 const FIND_MS = { first: 20, longest: 250 }
 /** How long the leader has to answer itself before a follower is asked to pass queries on. */
 const DETOUR_MS = 300
-/** A query that has no answer from a leader that is there is sent again after this time, which doubles. */
+/** A query that a live leader has not answered is sent again after this time, which doubles. */
 const RESEND_MS = 1_000
 /** How often queries are checked while only watches wait. */
 const IDLE_MS = 500
@@ -84,7 +84,7 @@ export class Router {
   readonly #routes = new Map<number, Route>()
   readonly #byId = new Map<number, Pending>()
   #nextId: number
-  #lookAt: Millis = Number.POSITIVE_INFINITY
+  #checkAt: Millis = Number.POSITIVE_INFINITY
 
   constructor(init: RouterInit) {
     this.#init = init
@@ -92,10 +92,10 @@ export class Router {
   }
 
   get deadline(): Millis {
-    return this.#lookAt
+    return this.#checkAt
   }
 
-  /** Returns a function that gives the query up. `done` is not called then. */
+  /** Returns a function that cancels the query. `done` is not called then. */
   ask(query: Query, groupOf: Pending['groupOf'], done: Pending['done']): () => void {
     const { founding, now } = this.#init
     // Until the founding is known, all queries wait at the first group.
@@ -113,7 +113,7 @@ export class Router {
     }
     route.pending.add(pending)
     this.#send(pending)
-    this.#lookBy(
+    this.#checkBy(
       route.via === undefined ? route.findAt : now() + (query.kind === 'watch' ? IDLE_MS : SILENCE_MS)
     )
     return () => this.#remove(pending)
@@ -127,7 +127,7 @@ export class Router {
       pending.route = this.#route(pending.groupOf(groups))
       pending.route.pending.add(pending)
       pending.route.findAt = 0
-      this.#lookBy(0)
+      this.#checkBy(0)
     }
   }
 
@@ -203,14 +203,14 @@ export class Router {
       if (!result.mayHaveRun) pending.inDoubt--
       if (isLatest) pending.sentTo = undefined
       if (isLatest && from === route.via) this.#lose(route)
-      return this.#lookBy(route.findAt)
+      return this.#checkBy(route.findAt)
     }
     if (from === route.via) {
       route.heardAt = this.#init.now()
       route.findMs = FIND_MS.first
     }
     const mayAct = query.kind === 'request' && mayTakeEffect(query.request)
-    // Without a receipt, this answer says nothing about another sending, which could still take effect.
+    // Without a receipt, this answer says nothing about another attempt, which could still take effect.
     if (mayAct && result.kind === 'response' && !result.isRecorded && pending.inDoubt > 1) {
       if (!isLatest || !result.response.ok) return void pending.inDoubt--
     }
@@ -223,12 +223,12 @@ export class Router {
   }
 
   tick(): void {
-    if (this.#init.now() < this.#lookAt) return
-    this.#lookAt = Number.POSITIVE_INFINITY
-    for (const route of this.#routes.values()) if (route.pending.size > 0) this.#look(route)
+    if (this.#init.now() < this.#checkAt) return
+    this.#checkAt = Number.POSITIVE_INFINITY
+    for (const route of this.#routes.values()) if (route.pending.size > 0) this.#check(route)
   }
 
-  #look(route: Route): void {
+  #check(route: Route): void {
     const now = this.#init.now()
     let oldest = Number.POSITIVE_INFINITY
     for (const pending of [...route.pending]) {
@@ -244,7 +244,7 @@ export class Router {
     const hasRequests = Number.isFinite(oldest)
     const silence = now - (hasRequests ? Math.max(oldest, route.heardAt) : route.heardAt + 2 * IDLE_MS)
     if (route.via !== undefined && silence < SILENCE_MS)
-      return this.#lookBy(now + (hasRequests ? FIND_MS.longest : IDLE_MS))
+      return this.#checkBy(now + (hasRequests ? FIND_MS.longest : IDLE_MS))
     const { relay } = route
     if (relay !== undefined && now - relay.at < 2 * SILENCE_MS && relay.at - relay.since >= DETOUR_MS) {
       route.isDirect = false
@@ -256,7 +256,7 @@ export class Router {
       route.findMs = Math.min(2 * route.findMs, FIND_MS.longest)
       this.find(route.group, { founds: true })
     }
-    this.#lookBy(route.findAt)
+    this.#checkBy(route.findAt)
   }
 
   #timeoutMs(isWatch: boolean): Millis {
@@ -275,7 +275,7 @@ export class Router {
   #lose(route: Route): void {
     route.via = undefined
     for (const pending of route.pending) pending.sentTo = undefined
-    if (route.pending.size > 0) this.#lookBy(route.findAt)
+    if (route.pending.size > 0) this.#checkBy(route.findAt)
   }
 
   /** Returns false for an era that is over. */
@@ -293,7 +293,7 @@ export class Router {
     const { group, era, via } = pending.route
     if (via === undefined) return
     const id = this.#nextId++
-    send(via, { type: 'ask', group, era, origin: self, id, query: this.#aged(pending) })
+    send(via, { type: 'ask', group, era, origin: self, id, query: this.#withElapsedTime(pending) })
     pending.ids.push(id)
     pending.inDoubt++
     pending.sentTo = via
@@ -302,7 +302,7 @@ export class Router {
   }
 
   /** A request that may have been carried out before says so, as a client's retry does. */
-  #aged({ query, inDoubt, since }: Pending): Query {
+  #withElapsedTime({ query, inDoubt, since }: Pending): Query {
     if (query.kind !== 'request' || inDoubt === 0 || query.caller.attempt === undefined) return query
     const { attempt } = query.caller
     const elapsedMs = Math.min(
@@ -347,8 +347,8 @@ export class Router {
     for (const id of pending.ids) this.#byId.delete(id)
   }
 
-  #lookBy(at: Millis): void {
-    this.#lookAt = Math.min(this.#lookAt, Math.max(at, this.#init.now()))
+  #checkBy(at: Millis): void {
+    this.#checkAt = Math.min(this.#checkAt, Math.max(at, this.#init.now()))
   }
 
   #route(group: number): Route {

@@ -1,7 +1,8 @@
-// Asks the nodes how all groups stand: for `health`, for listings, and before a founding or a recovery. A survey changes nothing.
+// Asks the nodes for the state of all Raft groups: for `health`, for listings, and before a founding or a recovery. A survey changes
+// nothing.
 import { type Millis, type NodeId, revisionAt } from '@halley/model'
 import type { Founding } from '../disk/layout.ts'
-import type { MemberState, NoteOf, Standing } from '../notes.ts'
+import type { GroupStatus, MemberState, NoteOf } from '../notes.ts'
 import { allVoters, isMajority, nodeOf } from '../raft/members.ts'
 import { isBehind } from '../raft/raft.ts'
 import type { Router } from './router.ts'
@@ -35,7 +36,7 @@ export interface GroupView {
 interface Report {
   readonly node: NodeId
   readonly era: number
-  readonly standing: Standing
+  readonly standing: GroupStatus
 }
 
 interface Poll {

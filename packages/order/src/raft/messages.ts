@@ -5,7 +5,7 @@ import type { Members } from './members.ts'
 
 /**
  * The state machine is a sorted map, and an entry says which keys to set and remove. So applying an entry runs no code, and applying it
- * twice does no harm.
+ * twice is harmless.
  */
 export interface Entry {
   readonly term: number

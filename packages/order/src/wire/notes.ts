@@ -22,13 +22,13 @@ import {
 } from '@halley/model'
 import { type Founding, MAX_GROUPS, readFounding, writeFounding } from '../disk/layout.ts'
 import {
+  type GroupStatus,
   type Listed,
   MEMBER_STATES,
   type Note,
   type NoteBody,
   type Query,
-  type Result,
-  type Standing
+  type Result
 } from '../notes.ts'
 import {
   readBoolean,
@@ -52,7 +52,7 @@ export interface Packet {
   readonly notes: readonly Note[]
 }
 
-/** Most objects on a page. */
+/** The maximum number of objects on a page. */
 const PAGE_OBJECTS = 1_000
 
 /** A packet is closed at this size, so that it stays on the connection's lane for small messages. */
@@ -122,7 +122,7 @@ function writeNote(to: Writer, note: Note): void {
       to.byte(Number(note.founds))
       return writeOptional(to, note.stray, writeSeatInTerm)
     case 'found':
-      return writeOptional(to, note.standing, writeStanding)
+      return writeOptional(to, note.standing, writeGroupStatus)
     case 'ask':
     case 'answer':
       to.text(note.origin)
@@ -153,7 +153,7 @@ function readBody(from: Reader, type: Note['type']): NoteBody {
     case 'find':
       return { type, founds: readBoolean(from, 'founds'), stray: readOptional(from, readSeatInTerm) }
     case 'found':
-      return { type, standing: readOptional(from, readStanding) }
+      return { type, standing: readOptional(from, readGroupStatus) }
     case 'ask':
       return { type, origin: readNode(from), id: from.varint('the id'), query: readQuery(from) }
     case 'answer':
@@ -176,7 +176,7 @@ function writeText(to: Writer, text: string | NodeId): void {
   to.text(text)
 }
 
-function writeStanding(to: Writer, { seat, term, last, members, leader, leading }: Standing): void {
+function writeGroupStatus(to: Writer, { seat, term, last, members, leader, leading }: GroupStatus): void {
   writeOptional(to, seat, writeSeat)
   to.varint(term)
   writePosition(to, last)
@@ -189,7 +189,7 @@ function writeStanding(to: Writer, { seat, term, last, members, leader, leading 
   })
 }
 
-function readStanding(from: Reader): Standing {
+function readGroupStatus(from: Reader): GroupStatus {
   return {
     seat: readOptional(from, readSeat),
     term: readCounter(from, 'the term'),

@@ -4,7 +4,7 @@
 // There are three exceptions:
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
-// - Version vectors were pruned while a fault lasted (bringsBack in versions.ts).
+// - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
 // - A node was away for longer than tombstones are kept (the grace time), and fewer than two homes stayed up throughout to tell it about
 //   the deletion; or it was running but cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
@@ -13,7 +13,7 @@ import { Holders } from './holders.ts'
 import { homesOf } from './homes.ts'
 import { Absences, WITNESSES, wasKeptForAll } from './sleepers.ts'
 import { type Checker, type Story, successOf, type Violation } from './story.ts'
-import { bringsBack, nameOf, supersedes } from './versions.ts'
+import { mayResurrect, nameOf, supersedes } from './versions.ts'
 
 /** A tombstone that an acknowledged delete wrote. */
 interface Tombstone {
@@ -26,7 +26,7 @@ interface Tombstone {
 
 export const buried: Checker = (story, plan) => {
   const tombstones = tombstonesOf(story)
-  if (tombstones.length === 0 || bringsBack(plan)) return []
+  if (tombstones.length === 0 || mayResurrect(plan)) return []
   const holders = new Holders(story, plan)
   const { absentees: absent, cutOff } = new Absences(story, plan)
   const isWitnessed = (key: Key): boolean => {

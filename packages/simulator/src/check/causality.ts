@@ -1,9 +1,9 @@
 // Checks that a put supersedes what its context covers. Wherever the put is known, the versions that its client had read before are gone.
 //
-// This does not hold if version vectors are pruned while a fault lasts (bringsBack in versions.ts).
+// This does not hold if version vectors are pruned while a fault lasts (mayResurrect in versions.ts).
 import type { Dot, Key, VersionVector } from '@halley/model'
 import { type Checker, type Stored, successOf, type Violation } from './story.ts'
-import { bringsBack, knows, nameOf } from './versions.ts'
+import { knows, mayResurrect, nameOf } from './versions.ts'
 
 interface Write {
   readonly call: number
@@ -12,7 +12,7 @@ interface Write {
 }
 
 export const causality: Checker = ({ operations, stores }, plan) => {
-  if (bringsBack(plan)) return []
+  if (mayResurrect(plan)) return []
   const plainKeys = new Set(plan.keys.filter(({ program }) => program === undefined).map(({ key }) => key))
   const writes = new Map<Key, Write[]>()
   for (const operation of operations) {

@@ -12,7 +12,7 @@ import type { ObjectRecord, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'
 import type { Checker, Stored, Violation } from './story.ts'
-import { bringsBack, EVER_MS, forgetsWithin, knows, knowsAll, nameOf, resurrected } from './versions.ts'
+import { EVER_MS, forgetsWithin, knows, knowsAll, mayResurrect, nameOf, resurrected } from './versions.ts'
 
 export const growth: Checker = (story, plan) => {
   const absences = new Absences(story, plan)
@@ -37,7 +37,7 @@ function shrunk(before: ObjectRecord, { node, key, record, at }: Stored, plan: P
   if (!knowsAll(record.context, requiredEntries(before, record, plan)))
     violations.push({ check, message: `${node} forgot events of ${key}`, at })
   // One store may contain two changes. The first may drop an entry, and the second may then bring an old version back.
-  for (const dot of bringsBack(plan) ? [] : resurrected(before, record)) {
+  for (const dot of mayResurrect(plan) ? [] : resurrected(before, record)) {
     const message = `${node}: ${nameOf(key, dot)} came back after it was superseded`
     violations.push({ check, message, at })
   }
@@ -68,7 +68,7 @@ function requiredEntries(before: ObjectRecord, after: ObjectRecord, plan: Plan):
     const isThere = after.siblings.some(({ dot }) => dot.actor === actor)
     const isOld = (before.times?.[actor] ?? 0) < latest - vectorGraceMs / 1_000
     const isGone = !isThere && after.context[actor] === undefined
-    return mayForget && isOld && (isGone || bringsBack(plan))
+    return mayForget && isOld && (isGone || mayResurrect(plan))
   }
   return Object.fromEntries(Object.entries(before.context).filter(([actor]) => !mayBePruned(actor)))
 }

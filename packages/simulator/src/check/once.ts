@@ -9,7 +9,7 @@ import type { Plan } from '../plan/plan.ts'
 import { type Properties, runsIn } from '../world/programs.ts'
 import { type Checker, endOf, type Operation, type Story, successOf, type Violation } from './story.ts'
 import { tagOf } from './tags.ts'
-import { clocksApart, nameOf } from './versions.ts'
+import { maxClockSkew, nameOf } from './versions.ts'
 
 export const once: Checker = (story, plan) => [...ledgerRuns(story, plan), ...blindDeletes(story)]
 
@@ -39,7 +39,7 @@ export function overtaken({ byCall, starts }: Story): Operation[] {
 const SKEW_MS = 60_000
 
 function ledgerRuns(story: Story, plan: Plan): Violation[] {
-  const isSkewed = clocksApart(plan) > SKEW_MS
+  const isSkewed = maxClockSkew(plan) > SKEW_MS
   const late = overtaken(story)
   const isOvertaken = (call: string, node: NodeId): boolean =>
     late.some((first) => callOf(first) === call && (successOf(first)?.coordinator ?? node) === node)

@@ -4,7 +4,7 @@ import type { ClientRequest, Key, Millis, NodeId } from '@halley/model'
 import { WAITS } from '../world/sandbox.ts'
 import { type Checker, type Operation, successOf, type Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
-import { Makers, nameOf } from './versions.ts'
+import { nameOf, VersionAuthors } from './versions.ts'
 
 /**
  * A request may be handed to several coordinators in succession. Some writes must not happen twice, and need permission from the
@@ -72,7 +72,7 @@ export const late: Checker = ({ only, operations, byCall }, plan) => {
   const resumesAt = new Map<NodeId, Millis>()
   /** When the node that was paused resumed, by `node key tag` of each put that had reached it by then. */
   const piledUp = new Map<string, Millis>()
-  const makers = new Makers()
+  const makers = new VersionAuthors()
   const made = new Set<string>()
   const violations: Violation[] = []
   const stored = (node: NodeId, key: Key, tag: string, askedAt: Millis): void => {

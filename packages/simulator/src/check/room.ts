@@ -13,7 +13,7 @@ import {
   type Sibling
 } from '@halley/model'
 import type { Checker, Violation } from './story.ts'
-import { knows, Makers, nameOf, supersedes } from './versions.ts'
+import { knows, nameOf, supersedes, VersionAuthors } from './versions.ts'
 
 /**
  * A disk has to be over its quota for this long, because a write may wait nearly as long for its disk. A node that starts first has to
@@ -32,7 +32,7 @@ export const room: Checker = ({ only }, { world: { node: options } }) => {
   const disks = new Map<NodeId, DiskUsage>()
   /** All records that any disk ever held, by key. */
   const records = new Map<string, ObjectRecord[]>()
-  const makers = new Makers()
+  const makers = new VersionAuthors()
   /** Versions that their coordinator (maker) has stored, or failed to store. The latter may come back from nodes that received them. */
   const seen = new Set<string>()
   /** Versions that were sent to other nodes, by `node key` of their makers. */

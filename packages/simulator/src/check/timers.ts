@@ -8,13 +8,13 @@ import { type ClockOptions, readingOf } from '../world/clock.ts'
 import { BEATS, programOf } from '../world/programs.ts'
 import { liveNodes } from './homes.ts'
 import type { Checker, Story, Violation } from './story.ts'
-import { bringsBack } from './versions.ts'
+import { mayResurrect } from './versions.ts'
 
 const check = 'timers'
 
 export const timers: Checker = (story, plan) => [
   // An event may run again if a storage quota refuses its result, or if the version before it comes back.
-  ...(isCalm(plan) && !lacksRoom(plan) && !bringsBack(plan) ? runTwice(story) : []),
+  ...(isCalm(plan) && !lacksRoom(plan) && !mayResurrect(plan) ? runTwice(story) : []),
   ...repeated(story),
   ...(isScarce(plan) ? [] : overdue(story, plan)),
   ...lostTimers(story)

@@ -18,16 +18,16 @@ const BACKGROUND_MESSAGES = 1_000
 /** The last part of the healing phase, in which the network has to be quiet: all hints have been delivered by then. */
 const QUIET_MS = 30_000
 
-/** The most messages that a quiet node sends per second, besides anti-entropy. */
+/** The maximum number of messages that a quiet node sends per second, besides anti-entropy. */
 const IDLE_RATE = 1
 
 /** Milliseconds between two checks of a watched key. */
 const WATCH_EVERY_MS = 5_000
 
-/** The most messages of one anti-entropy exchange without differences, and of the checks that go with it: five RPCs. */
+/** The maximum number of messages of one anti-entropy exchange without differences, and of the checks that go with it: five RPCs. */
 const MESSAGES_PER_EXCHANGE = 10
 
-/** The most probes of dead nodes in the quiet time, for each pair of a live and a dead node. */
+/** The maximum number of probes of dead nodes in the quiet time, for each pair of a live and a dead node. */
 const PROBES_PER_DEAD_PEER = 0.4
 
 export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {

@@ -40,7 +40,7 @@ const FAULTS_MS: Millis = 10_000
  * - In a ring, a home died, and no operator removes it. Copies are then kept for it until the grace time has passed, which is longer than
  *   vectors remember.
  */
-export function bringsBack(plan: Plan): boolean {
+export function mayResurrect(plan: Plan): boolean {
   if (cached?.plan !== plan) cached = { plan, bringsBack: computeBringsBack(plan) }
   return cached.bringsBack
 }
@@ -54,13 +54,13 @@ function computeBringsBack(plan: Plan): boolean {
   const removed = new Set(faults.map((step) => (step.do === 'remove' ? step.node : undefined)))
   const staysMember = faults.some((step) => step.do === 'die' && !removed.has(step.node))
   return (
-    forgetsWithin(FAULTS_MS + clocksApart(plan), plan) ||
+    forgetsWithin(FAULTS_MS + maxClockSkew(plan), plan) ||
     (placement === 'ring' && staysMember && vectorGraceMs < graceMs)
   )
 }
 
 /** The largest difference between any two clocks of the plan, without their drift. */
-export function clocksApart({ nodes, clocks, faults }: Plan): Millis {
+export function maxClockSkew({ nodes, clocks, faults }: Plan): Millis {
   const offsets = nodes.flatMap((node, at) => {
     const steps = faults.flatMap((step) => (step.do === 'clock' && step.node === node ? [step.byMs] : []))
     let offset = clocks[at]?.offsetMs ?? 0
@@ -75,7 +75,7 @@ export function clocksApart({ nodes, clocks, faults }: Plan): Millis {
  */
 export function remembered(vector: VersionVector, by: VersionVector, plan: Plan): VersionVector {
   if (Object.keys(by).length === 0 || !forgetsWithin(EVER_MS, plan)) return vector
-  if (bringsBack(plan)) return {}
+  if (mayResurrect(plan)) return {}
   return Object.fromEntries(Object.entries(vector).filter(([actor]) => by[actor] !== undefined))
 }
 
@@ -132,7 +132,7 @@ export function unlessPurgeable(record: ObjectRecord | undefined, { world: { nod
 }
 
 /** The node that made each version: the first one to send it or to store it. The other homes may store it before its coordinator has. */
-export class Makers {
+export class VersionAuthors {
   readonly #makers = new Map<string, NodeId>()
 
   /** Processes the next event of the trace. */

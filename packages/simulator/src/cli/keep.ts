@@ -12,7 +12,7 @@ const FOLDER = fileURLToPath(new URL('../../seeds/', import.meta.url))
 const SHRINKING_MS = 60_000
 
 /** Returns the smallest plan that fails the same check, as text. Its first line is the message of the check. */
-export function small(plan: Plan): { readonly text: string; readonly check: string } {
+export function shrunkPlan(plan: Plan): { readonly text: string; readonly check: string } {
   const check = runPlan(plan).violations[0]?.check ?? ''
   const violated = (tried: Plan): string | undefined =>
     runPlan(tried).violations.find((violation) => violation.check === check)?.message
@@ -30,8 +30,8 @@ export function small(plan: Plan): { readonly text: string; readonly check: stri
 }
 
 /** Writes the failing plan to a file, and returns the path. */
-export function keep(plan: Plan): string {
-  const { text, check } = small(plan)
+export function savePlan(plan: Plan): string {
+  const { text, check } = shrunkPlan(plan)
   mkdirSync(FOLDER, { recursive: true })
   const path = `${FOLDER}${check}-${plan.seed}.txt`
   writeFileSync(path, text)

@@ -9,7 +9,7 @@ import { runPlan } from '../run/run.ts'
 import { exactly } from '../world/latency.ts'
 import { OVERLAY_DEFAULTS } from '../world/network/overlay.ts'
 import { SIMULATED_DEFAULTS } from '../world/world.ts'
-import type { Figures } from './large-world.ts'
+import type { Results } from './large-world.ts'
 
 export interface CartOptions {
   /** Runs, each with its own seed. */
@@ -26,7 +26,7 @@ const SESSIONS = 10
 /** How often a session reads and writes its cart. */
 const ROUNDS = 3
 
-export function measureCart({ runs, shared }: CartOptions): Figures {
+export function measureCart({ runs, shared }: CartOptions): Results {
   const versions = [0, 0, 0, 0, 0]
   let requests = 0
   let failed = 0

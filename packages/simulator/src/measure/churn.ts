@@ -5,7 +5,7 @@
 import { encodeValue, type Key, type Millis, type NodeId } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/node'
 import type { TraceEvent } from '../world/trace.ts'
-import { type Figures, type LargeWorld, largeWorld } from './large-world.ts'
+import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 
 export interface ChurnOptions {
   readonly nodes: number
@@ -30,7 +30,7 @@ export const CHURN_DEFAULTS: ChurnOptions = {
 
 const MINUTE: Millis = 60_000
 
-export function measureChurn(options: ChurnOptions): Figures {
+export function measureChurn(options: ChurnOptions): Results {
   const { nodes, objects, hours, reads, seed } = options
   const watch = new Watch()
   const large = largeWorld({ seed, reach: 'near', listen: (event) => watch.listen(event) })
@@ -143,7 +143,7 @@ class Watch {
     this.#holders += live.filter(hasIt).length
   }
 
-  figures(keys: readonly Key[]): Figures {
+  figures(keys: readonly Key[]): Results {
     const { live, holds, world } = this.world as LargeWorld
     const there = keys.filter((key) => live.some((node) => holds(node, key).siblings.length > 0))
     const messagesPerNodeAndSecond = this.#messages / live.length / (world.agenda.now / 1_000)

@@ -4,7 +4,7 @@
 // All nodes have the same room, but some are responsible for more keys than others. Objects are put until they would fill one and a half
 // times the room of all nodes.
 import { bytesByOwner, encodeValue, type Millis, type NodeId } from '@halley/model'
-import { type Figures, largeWorld } from './large-world.ts'
+import { largeWorld, type Results } from './large-world.ts'
 
 export interface FillingOptions {
   readonly nodes: number
@@ -23,10 +23,10 @@ const VALUE_BYTES = 744
 const BYTES = 1_000
 const OFFERED = 1.5
 /** Objects that are put at the same time. */
-const AT_ONCE = 20
+const CONCURRENCY = 20
 const BATCH_MS: Millis = 1_000
 
-export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Figures {
+export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Results {
   const storageBytes = room * BYTES
   const held = new Map<NodeId, Map<string, number>>()
   const { world, prng, live, grow } = largeWorld({
@@ -75,7 +75,7 @@ export function measureFilling({ nodes, room, tries, seed }: FillingOptions): Fi
   const refusedAt: number[] = []
   let refusedAt95: number | undefined
   while (put < (OFFERED * nodes * room) / COPIES) {
-    for (let at = 0; at < AT_ONCE; at++) insert(put++, 1)
+    for (let at = 0; at < CONCURRENCY; at++) insert(put++, 1)
     pass(BATCH_MS)
     const { used } = usage()
     while (refusedAt.length < 10 && used >= (refusedAt.length + 1) / 10)

@@ -10,7 +10,7 @@ import type { TraceEvent } from '../world/trace.ts'
 import { type Handlers, SIMULATED_DEFAULTS, World } from '../world/world.ts'
 
 /** The result of a measurement: numbers by name, printed as JSON. */
-export type Figures = Readonly<Record<string, number | string | readonly number[]>>
+export type Results = Readonly<Record<string, number | string | readonly number[]>>
 
 export interface LargeWorldOptions {
   readonly seed: string

@@ -2,7 +2,7 @@
 import { CART_DEFAULTS, measureCart } from './cart.ts'
 import { CHURN_DEFAULTS, measureChurn } from './churn.ts'
 import { FILLING_DEFAULTS, measureFilling } from './filling.ts'
-import type { Figures } from './large-world.ts'
+import type { Results } from './large-world.ts'
 import { measureNat, NAT_DEFAULTS } from './nat.ts'
 import { measurePartition, PARTITION_DEFAULTS } from './partition.ts'
 import { measureReplication, REPLICATION_DEFAULTS } from './replication.ts'
@@ -10,7 +10,7 @@ import { measureWatching, WATCHING_DEFAULTS } from './watching.ts'
 
 interface Measurement {
   readonly defaults: object
-  run(settings: never): Figures
+  run(settings: never): Results
 }
 
 const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
@@ -27,7 +27,7 @@ const MEASUREMENTS: Readonly<Record<string, Measurement>> = {
  * Runs a measurement with settings such as `nodes=1000`.
  * @throws Error if there is no such measurement or setting
  */
-export function measure(name: string, args: readonly string[]): Figures {
+export function measure(name: string, args: readonly string[]): Results {
   if (!Object.hasOwn(MEASUREMENTS, name))
     throw new Error(`there is no measurement "${name}"; there are ${Object.keys(MEASUREMENTS).join(', ')}`)
   const { defaults, run } = MEASUREMENTS[name] as Measurement

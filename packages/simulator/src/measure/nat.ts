@@ -11,7 +11,7 @@ import {
   type NodeId,
   type VersionVector
 } from '@halley/model'
-import { type Figures, largeWorld } from './large-world.ts'
+import { largeWorld, type Results } from './large-world.ts'
 
 export interface NatOptions {
   readonly nodes: number
@@ -43,7 +43,7 @@ const KEYS = 20
 /** Much longer than a node takes, and short enough for every timeout. */
 const WAY_MS: Millis = 20
 
-export function measureNat(options: NatOptions): Figures {
+export function measureNat(options: NatOptions): Results {
   const { nodes, behind, connects, punches, requests, restartSeconds, seed } = options
   const large = largeWorld({ seed, reach: 'all', relays: { connects, punches }, listen: () => {} })
   const { world, prng, live } = large

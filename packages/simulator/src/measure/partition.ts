@@ -4,7 +4,7 @@ import { encodeValue, type Key, type Millis } from '@halley/model'
 import { versionsOf } from '../check/versions.ts'
 import { nearestToKey } from '../world/network/overlay.ts'
 import type { TraceEvent } from '../world/trace.ts'
-import { type Figures, type LargeWorld, largeWorld } from './large-world.ts'
+import { type LargeWorld, largeWorld, type Results } from './large-world.ts'
 
 export interface PartitionOptions {
   readonly nodes: number
@@ -27,7 +27,7 @@ const COMPARE_EVERY_MS = 100
 /** When the measurement gives up. */
 const GIVE_UP_MS = 3_600_000
 
-export function measurePartition(options: PartitionOptions): Figures {
+export function measurePartition(options: PartitionOptions): Results {
   const { nodes, keys: count, written, seed } = options
   let messages = 0
   const listen = (event: TraceEvent): void => {
@@ -101,7 +101,7 @@ function differ({ live, holds }: LargeWorld, keys: readonly Key[]): Key[] {
 }
 
 /** Measures when 50 %, 90 %, 99 % and all of the keys have equal copies at all homes. */
-function until(large: LargeWorld, keys: readonly Key[], from: Millis): Figures {
+function until(large: LargeWorld, keys: readonly Key[], from: Millis): Results {
   const { agenda } = large.world
   const marks = { halfMs: 0.5, nineTenthsMs: 0.1, ninetyNineMs: 0.01, allMs: 0 }
   const reached: Record<string, number> = {}

@@ -7,7 +7,7 @@
 import { encodeMessage, encodeValue, type Message, REPLICAS } from '@halley/model'
 import { type Program, sourceOf } from '../world/programs.ts'
 import type { TraceEvent } from '../world/trace.ts'
-import { type Figures, largeWorld } from './large-world.ts'
+import { largeWorld, type Results } from './large-world.ts'
 
 export interface ReplicationOptions {
   readonly nodes: number
@@ -30,7 +30,7 @@ const KEY = 'letter'
 /** Messages that ask for a copy, send it, or confirm it. */
 const ABOUT_COPIES: ReadonlySet<string> = new Set(['lease', 'leased', 'write', 'stored'])
 
-export function measureReplication(options: ReplicationOptions): Figures {
+export function measureReplication(options: ReplicationOptions): Results {
   const mirror = dayOf('mirror', options)
   const chooser = dayOf('chooser', options)
   const rounds = options.hours * 6

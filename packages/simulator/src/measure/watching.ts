@@ -4,7 +4,7 @@
 import { encodeValue, type Millis, type PutRequest } from '@halley/model'
 import { createSimulation, type Simulation, type Watch } from '../scenario.ts'
 import { sourceOf } from '../world/programs.ts'
-import type { Figures } from './large-world.ts'
+import type { Results } from './large-world.ts'
 
 export interface WatchingOptions {
   readonly nodes: number
@@ -30,7 +30,7 @@ const GIVE_UP_MS = 60_000
 /** Long enough for all notices and checks that a write causes. */
 const REST_MS = 6_000
 
-export function measureWatching(options: WatchingOptions): Figures {
+export function measureWatching(options: WatchingOptions): Results {
   const { nodes, watchers, writes, seed, handler } = options
   const latencyMs = (from: string, to: string): Millis =>
     1 + ((7 * Number(from.slice(1)) + 7 * Number(to.slice(1))) % 10)

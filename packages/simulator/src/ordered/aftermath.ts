@@ -19,7 +19,7 @@ const SERVING_MS = 15_000
 const REQUEST_MS = 5_000
 const TIDY_MS = 70_000
 
-const LOOK_MS = 1_000
+const POLL_MS = 1_000
 
 export class Aftermath {
   readonly #plan: Plan
@@ -65,7 +65,7 @@ export class Aftermath {
       const message = wrong()
       const recoveredAt = this.#faults.recoveries.slice(0, RECOVERIES).at(-1)?.at ?? since
       if (message === undefined || agenda.now > Math.max(since, recoveredAt) + ms) return message
-      agenda.run(agenda.now + LOOK_MS)
+      agenda.run(agenda.now + POLL_MS)
     }
   }
 
@@ -194,7 +194,7 @@ export class Aftermath {
     return groups ?? [{ group: -1, state: 'electing', members: [], revision: 0, era: 0 }]
   }
 
-  /** Has a new client make these requests, one after the other. */
+  /** Has a new client make these requests, one at a time. */
   #ask(steps: readonly Step[]): Call[] {
     const planned = steps.map((step) => ({
       ...step,

@@ -134,8 +134,8 @@ export class OrderedClient {
       ...(proof === undefined ? {} : { proof }),
       ...(waitMs === undefined ? {} : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
     }
-    const said = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
-    if (!world.ask(node, name, request, { answered, broken: over }, said)) over(undefined, false)
+    const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
+    if (!world.ask(node, name, request, { answered, broken: over }, requestOptions)) over(undefined, false)
     else world.agenda.after(isLost ? lostMs : PATIENCE_MS, over)
   }
 

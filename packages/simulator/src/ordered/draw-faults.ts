@@ -2,7 +2,7 @@
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Aim, FaultStep } from '../plan/plan.ts'
 
-export interface FaultWishes {
+export interface FaultOptions {
   readonly nodes: readonly NodeId[]
   readonly founders: number
   /** About how long the clients are busy. */
@@ -14,7 +14,7 @@ export interface FaultWishes {
 /** A fault without its time. */
 type Untimed<Step = FaultStep> = Step extends unknown ? Omit<Step, 'atMs'> : never
 
-export function drawFaults(prng: Prng, wishes: FaultWishes): FaultStep[] {
+export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
   const { nodes, founders, spanMs, fair } = wishes
   const joins = nodes
     .slice(founders)
@@ -46,7 +46,7 @@ export function drawSingleFault(prng: Prng, nodes: readonly NodeId[]): FaultStep
 }
 
 type Kind = (
-  drawn: FaultWishes & { readonly prng: Prng; readonly node: NodeId; readonly forMs: Millis }
+  drawn: FaultOptions & { readonly prng: Prng; readonly node: NodeId; readonly forMs: Millis }
 ) => Untimed
 
 const KINDS: readonly Kind[] = [

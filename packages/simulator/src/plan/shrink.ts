@@ -7,10 +7,10 @@ import type { WorldOptions } from '../world/world.ts'
 import type { ClientPlan, Plan } from './plan.ts'
 
 /** Runs a plan, and returns whether it still fails in the same way. */
-export type IsBad = (plan: Plan) => boolean
+export type StillFails = (plan: Plan) => boolean
 
 /** @param mayRun is called before each run. If it returns false, the smallest plan so far is returned. */
-export function shrink(plan: Plan, isBad: IsBad, mayRun: () => boolean): Plan {
+export function shrink(plan: Plan, isBad: StillFails, mayRun: () => boolean): Plan {
   let smallest = plan
   const attempt = (smaller: Plan): boolean => {
     if (!mayRun() || !isBad(smaller)) return false

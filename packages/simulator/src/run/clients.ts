@@ -1,5 +1,5 @@
-// Simulated clients. Most send a request, wait for the answer, pause, and send the next one. Each put writes a text that no other put writes
-// (check/tags.ts), so that the checkers can follow it. Others watch an object.
+// Simulated clients. Most send a request, wait for the answer, pause, and send the next one. Each put writes a text that no other put
+// writes (check/tags.ts), so that the checkers can follow it. Others watch an object.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -14,7 +14,7 @@ import {
 import type { WatchCursor } from '@halley/node'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan/plan.ts'
 import { EPOCH_MS } from '../world/clock.ts'
-import { COLLECTING, OPENS, sourceOf } from '../world/programs.ts'
+import { COLLECTING, PASSWORD, sourceOf } from '../world/programs.ts'
 import { sign } from '../world/users.ts'
 import type { World } from '../world/world.ts'
 import { callWithRetries } from './retries.ts'
@@ -59,8 +59,8 @@ export class Client {
     const signed = this.#sign(step, request, id)
     if (step.retries !== undefined)
       return callWithRetries(this.#world, { client, id, step, request, signed, done })
-    const said = { caller: { id: step.node, ...signed } }
-    if (!this.#world.ask(step.node, client, request, { answered: done, broken: done }, said)) done()
+    const requestOptions = { caller: { id: step.node, ...signed } }
+    if (!this.#world.ask(step.node, client, request, { answered: done, broken: done }, requestOptions)) done()
   }
 
   #sign({ proof, node, ttlMs }: ClientStep, request: ClientRequest, id: string): { proof?: string } {
@@ -83,7 +83,7 @@ export class Client {
     const context = known === undefined ? {} : { context: known }
     if (op === 'put') return { ...this.#put(step), ...context }
     // A client that knows the object also knows the password of `veto`.
-    return { op, key, ...context, ...(knowing ? { payload: encodeValue(OPENS) } : {}) }
+    return { op, key, ...context, ...(knowing ? { payload: encodeValue(PASSWORD) } : {}) }
   }
 
   #put({ key, node, tag = '', padding, code = false, absent = false, ttlMs }: ClientStep): PutRequest {

@@ -14,7 +14,7 @@ import type { Violation } from '../check/story.ts'
 import { drawOrderedPlan } from '../ordered/draw.ts'
 import { runOrdered } from '../ordered/run.ts'
 import type { OrderedWay } from '../ordered/ways.ts'
-import { drawPlan, type Wishes } from '../plan/draw/plan.ts'
+import { type DrawOptions, drawPlan } from '../plan/draw/plan.ts'
 import { FOUNDING_MS, ORDERED_SEED, type Plan } from '../plan/plan.ts'
 import type { ClockOptions } from '../world/clock.ts'
 import type { Build, Host } from '../world/host.ts'
@@ -41,11 +41,11 @@ const HANDOFF_MS = 90_000
 const REST_MS = 10_000
 
 /** Runs the plan that `seed` draws. Tests pass a faulty node as `build`, to see whether the checkers notice. */
-export function runSeed(seed: string, wishes: Wishes = {}, build?: Build): RunResult {
+export function runSeed(seed: string, wishes: DrawOptions = {}, build?: Build): RunResult {
   return runPlan(planOf(seed, wishes), build)
 }
 
-export function planOf(seed: string, wishes: Wishes): Plan {
+export function planOf(seed: string, wishes: DrawOptions): Plan {
   return seed.startsWith(ORDERED_SEED) ? drawOrderedPlan(seed, wishes.fair === true) : drawPlan(seed, wishes)
 }
 

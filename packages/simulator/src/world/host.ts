@@ -134,7 +134,7 @@ export class Host {
       verifier: VERIFIER
     })
     trace.add(id, { type: 'started', actor, clock: clock.options })
-    this.tellBeginnings()
+    this.feedBeginnings()
     if (options.placement === 'ring') this.#enterRing()
     for (const [home, keys] of this.disk.hints())
       for (const key of keys) this.take({ type: 'storage.hinted', home, key })
@@ -143,7 +143,7 @@ export class Host {
     this.#readIndex(this.life)
   }
 
-  tellBeginnings(): void {
+  feedBeginnings(): void {
     this.take({ type: 'order.beginnings', ...this.#init.beginnings() })
   }
 

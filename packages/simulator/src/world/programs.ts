@@ -13,7 +13,7 @@ export type Outcome = Extract<Input, { type: 'sandbox.finished' }>['outcome']
 export type Properties = Readonly<Record<string, Value>>
 
 export type CallResult = Resumption['results'][number]
-export type Asked = Extract<Outcome, { chain: string }>['calls'][number]
+export type HandlerCall = Extract<Outcome, { chain: string }>['calls'][number]
 
 interface Event {
   readonly key: string
@@ -44,7 +44,7 @@ interface Result {
   readonly timers?: Timers
   readonly fails?: string
   /** A call to the network. The handler waits for the answer, so the rest of the result is ignored. */
-  readonly asks?: Omit<Asked, 'id'>
+  readonly asks?: Omit<HandlerCall, 'id'>
   /** Whether an operator has signed the code. */
   readonly signed?: boolean
 }
@@ -96,7 +96,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   /** Refuses to be changed. */
   stubborn: { onUpdate: () => ({ decision: 'refuse' }) },
   /** Refuses to be deleted, unless the request carries the password. */
-  veto: { onDelete: ({ payload }) => ({ decision: payload === OPENS ? 'accept' : 'refuse' }) },
+  veto: { onDelete: ({ payload }) => ({ decision: payload === PASSWORD ? 'accept' : 'refuse' }) },
   /** A counter that sends a lookup before it counts. */
   slow: {
     onGet: ({ key, results, state }) =>
@@ -125,7 +125,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
   reader: {
     onGet: ({ results: [found, gone], state }) => {
       if (found === undefined) return { asks: { type: 'get', key: 'elsewhere' }, signed: true }
-      const payload = encodeValue(OPENS)
+      const payload = encodeValue(PASSWORD)
       return gone === undefined
         ? { asks: { type: 'delete', key: 'elsewhere', payload }, signed: true }
         : { reply: state }
@@ -191,7 +191,7 @@ export const PROGRAMS: Readonly<Record<string, Handlers>> = {
 export type Program = keyof typeof PROGRAMS & string
 
 /** The password with which `veto` can be deleted. */
-export const OPENS = 'open'
+export const PASSWORD = 'open'
 
 /** Programs that add what is put to what is there. A put never supersedes another one, whatever its context. */
 export const COLLECTING: ReadonlySet<Program> = new Set(['set', 'cart', 'clock', 'spreader', 'ledger'])

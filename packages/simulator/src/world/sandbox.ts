@@ -17,8 +17,8 @@ import type { Agenda } from './agenda.ts'
 import type { Host } from './host.ts'
 import { draw, type Latency } from './latency.ts'
 import {
-  type Asked,
   type CallResult,
+  type HandlerCall,
   type Invocation,
   type Outcome,
   PROGRAMS,
@@ -35,12 +35,12 @@ export type Handle = (
   yielded: (outcome: Outcome) => void
 ) => void
 
-/** Is told which outcomes of handlers a node rejects. */
-export type Rejecting = (node: NodeId, rejected: Effect & { type: 'sandbox.rejected' }) => void
+/** Called with each handler outcome that a node rejects. */
+export type OnRejected = (node: NodeId, rejected: Effect & { type: 'sandbox.rejected' }) => void
 
 export interface SandboxInit {
   readonly handle: Handle
-  readonly rejecting: Rejecting
+  readonly rejecting: OnRejected
   /** How long a handler runs. */
   readonly handling: Latency
   readonly agenda: Agenda
@@ -167,7 +167,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
   }
 }
 
-function waits(asks: Omit<Asked, 'id'>, results: readonly CallResult[], privileged: boolean): Outcome {
+function waits(asks: Omit<HandlerCall, 'id'>, results: readonly CallResult[], privileged: boolean): Outcome {
   const chain = Buffer.from(encodeValue(results)).toString('base64')
   const calls = [{ id: results.length + 1, ...asks }]
   return { ok: true, chain, calls, privileged, usage: NO_USAGE }

@@ -25,7 +25,7 @@ export interface Load {
   readonly turns: number
 }
 
-export type Happening =
+export type EventBody =
   // the life of a node
   | { readonly type: 'started'; readonly actor: Actor; readonly clock: ClockOptions }
   | { readonly type: 'crashed'; readonly lostStores: number }
@@ -122,7 +122,7 @@ export const MALFORMED = 'malformed: '
 export type Phase = 'safety' | 'healed' | 'reading' | 'last look' | 'end'
 
 /** One line of the trace. `node` is empty if the event concerns the whole world. */
-export type TraceEvent = { readonly at: Millis; readonly node: NodeId } & Happening
+export type TraceEvent = { readonly at: Millis; readonly node: NodeId } & EventBody
 
 export class Trace {
   readonly events: TraceEvent[] = []
@@ -134,7 +134,7 @@ export class Trace {
   }
 
   /** Adds an event. The trace keeps the object that it is given, so every event needs its own. */
-  add(node: NodeId, happening: Happening): void {
+  add(node: NodeId, happening: EventBody): void {
     const event: TraceEvent = Object.assign(happening, { at: this.#now(), node })
     if (this.#listener === undefined) this.events.push(event)
     else this.#listener(event)

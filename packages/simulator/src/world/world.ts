@@ -41,7 +41,7 @@ import { Neighbours } from './network/neighbours.ts'
 import { Overlay, type OverlayOptions } from './network/overlay.ts'
 import { Presence, type PresenceOptions } from './network/presence.ts'
 import { oldHedgeOf } from './old-hedge.ts'
-import { type Handle, handleAtOnce, type Rejecting, Sandbox } from './sandbox.ts'
+import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
 import { MALFORMED, Trace } from './trace.ts'
 
 export interface WorldOptions {
@@ -62,11 +62,11 @@ export const SIMULATED_DEFAULTS: NodeOptions = { ...NODE_DEFAULTS, coordinatesEv
 /** The callbacks that run handlers, and that learn which outcomes a node rejects. */
 export interface Handlers {
   readonly handle?: Handle | undefined
-  readonly rejecting?: Rejecting | undefined
+  readonly rejecting?: OnRejected | undefined
 }
 
 /** What a client may add to its request: who it is, if not the node itself, and how long it waits for a later reply. */
-export type Said = Partial<Pick<Input & { type: 'client.request' }, 'caller' | 'waitMs'>>
+export type RequestOptions = Partial<Pick<Input & { type: 'client.request' }, 'caller' | 'waitMs'>>
 
 /** A client that waits for the answer to one request. */
 export interface Caller {
@@ -83,7 +83,7 @@ export interface Watcher {
 }
 
 /** An operator's question about ordered objects, without its id. */
-export type Question =
+export type OperatorQuery =
   | { readonly type: 'order.survey' | 'order.recover' }
   | Omit<Input & { type: 'order.list' }, 'id'>
 
@@ -175,7 +175,7 @@ export class World {
     })
     this.hosts.set(id, host)
     // The first node is not alone any more.
-    if (this.hosts.size === 2) this.hosts.values().next().value?.tellBeginnings()
+    if (this.hosts.size === 2) this.hosts.values().next().value?.feedBeginnings()
     if (behindNat) this.links.nat.hide(id)
     for (const contact of contacts) this.overlay.meet(id, contact)
     this.start(id)
@@ -227,7 +227,7 @@ export class World {
     request: GetRequest,
     seen: WatchCursor | undefined,
     watcher: Watcher,
-    caller: Said['caller'] = { id: node }
+    caller: RequestOptions['caller'] = { id: node }
   ): number | undefined {
     const host = this.hosts.get(node)
     if (host?.isUp !== true) return undefined
@@ -242,20 +242,26 @@ export class World {
   }
 
   /** A client sends a request to a node. Returns false if the node is down. */
-  ask(node: NodeId, client: string, request: ClientRequest, caller: Caller, said: Said = {}): boolean {
+  ask(
+    node: NodeId,
+    client: string,
+    request: ClientRequest,
+    caller: Caller,
+    requestOptions: RequestOptions = {}
+  ): boolean {
     const host = this.hosts.get(node)
     if (host?.isUp !== true) return false
     const id = this.#calls.open(node, caller)
-    const { attempt, proof } = said.caller ?? {}
+    const { attempt, proof } = requestOptions.caller ?? {}
     const extras = { ...(attempt && { id: attempt.id }), ...(proof && { proof }) }
     this.trace.add(node, { type: 'asked', call: id, client, request, ...extras })
     // To a coordinator, the client's node is the caller.
-    host.take({ type: 'client.request', id, request, caller: { id: node }, ...said })
+    host.take({ type: 'client.request', id, request, caller: { id: node }, ...requestOptions })
     return true
   }
 
   /** An operator asks a node about ordered objects. */
-  question(node: NodeId, question: Question, operator: Operator): void {
+  question(node: NodeId, question: OperatorQuery, operator: Operator): void {
     const host = this.host(node)
     if (host.isUp) host.take({ ...question, id: this.#operators.open(node, operator) })
     else operator.broken()

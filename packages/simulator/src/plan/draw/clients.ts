@@ -5,7 +5,7 @@ import { COLLECTING, PROGRAM_NAMES } from '../../world/programs.ts'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan.ts'
 import { drawQuorum } from './world.ts'
 
-export interface ClientsWishes {
+export interface ClientsOptions {
   readonly nodes: readonly NodeId[]
   readonly keys: readonly KeyPlan[]
   /** Multiplies the pauses of the clients. */
@@ -26,7 +26,7 @@ export function drawKeys(prng: Prng, nodes: number): KeyPlan[] {
   })
 }
 
-export function drawClients(prng: Prng, { nodes, keys, slowness }: ClientsWishes): ClientPlan[] {
+export function drawClients(prng: Prng, { nodes, keys, slowness }: ClientsOptions): ClientPlan[] {
   const count = 2 + prng.below(6)
   const requests = Math.floor((100 + prng.below(150)) / count)
   const habits: Habits = {

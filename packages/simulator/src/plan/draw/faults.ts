@@ -2,7 +2,7 @@
 import type { Millis, NodeId, Prng } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type KeyPlan } from '../plan.ts'
 
-export interface FaultsWishes {
+export interface FaultsOptions {
   readonly nodes: readonly NodeId[]
   readonly keys: readonly KeyPlan[]
   /** Nothing goes wrong. Nodes may still join. */
@@ -17,7 +17,7 @@ export interface FaultsWishes {
   readonly spanMs: Millis
 }
 
-export function drawFaults(prng: Prng, wishes: FaultsWishes): FaultStep[] {
+export function drawFaults(prng: Prng, wishes: FaultsOptions): FaultStep[] {
   const { nodes, joins, deaths, calm, spanMs } = wishes
   const founders = nodes.slice(0, nodes.length - joins)
   const steps: FaultStep[] = nodes.slice(founders.length).map((node) => {
@@ -39,10 +39,10 @@ type Strike = (atMs: Millis) => FaultStep[]
 
 class Trouble {
   readonly #prng: Prng
-  readonly #wishes: FaultsWishes
+  readonly #wishes: FaultsOptions
   readonly #mixture: readonly Strike[]
 
-  constructor(prng: Prng, wishes: FaultsWishes) {
+  constructor(prng: Prng, wishes: FaultsOptions) {
     this.#prng = prng
     this.#wishes = wishes
     const common = [
@@ -184,7 +184,7 @@ class Trouble {
 /** In some runs, operators restart nodes on backups. */
 export function drawRestores(
   prng: Prng,
-  { nodes, longestMs, spanMs }: Pick<FaultsWishes, 'nodes' | 'longestMs' | 'spanMs'>
+  { nodes, longestMs, spanMs }: Pick<FaultsOptions, 'nodes' | 'longestMs' | 'spanMs'>
 ): FaultStep[] {
   if (!prng.chance(0.1)) return []
   return Array.from(
@@ -202,7 +202,7 @@ export function drawRestores(
 //
 // The ring may begin as two islands that do not know each other. One node may leave. Dead nodes are removed.
 
-export interface RingWishes {
+export interface RingOptions {
   readonly nodes: readonly NodeId[]
   /** The nodes that start with the world. */
   readonly founders: readonly NodeId[]
@@ -214,7 +214,7 @@ export interface RingWishes {
   readonly spanMs: Millis
 }
 
-export function drawRingSteps(prng: Prng, wishes: RingWishes): FaultStep[] {
+export function drawRingSteps(prng: Prng, wishes: RingOptions): FaultStep[] {
   if (wishes.calm) return []
   const islands = drawIslands(prng, wishes)
   // On an island, fewer than N nodes may stay.
@@ -226,7 +226,7 @@ export function drawRingSteps(prng: Prng, wishes: RingWishes): FaultStep[] {
 const JOINED_MS = 5_000
 
 /** Some of the first nodes start without a connection to the others. */
-function drawIslands(prng: Prng, { founders }: RingWishes): (FaultStep & { do: 'partition' })[] {
+function drawIslands(prng: Prng, { founders }: RingOptions): (FaultStep & { do: 'partition' })[] {
   const from = founders.filter(() => prng.chance(0.5))
   const forMs = FOUNDING_MS + prng.below(15_000)
   return prng.chance(0.4) && from.length > 0 ? [{ atMs: -FOUNDING_MS, do: 'partition', from, forMs }] : []
@@ -234,7 +234,7 @@ function drawIslands(prng: Prng, { founders }: RingWishes): (FaultStep & { do: '
 
 function drawDepartures(
   prng: Prng,
-  { nodes, faults, leaves, spanMs }: RingWishes,
+  { nodes, faults, leaves, spanMs }: RingOptions,
   earliestMs: Millis
 ): FaultStep[] {
   const steps: FaultStep[] = faults.flatMap((step): FaultStep[] => {

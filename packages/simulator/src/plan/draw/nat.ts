@@ -6,7 +6,7 @@ import { isCalm, type Plan } from '../plan.ts'
 
 /** The share of plans with nodes behind NAT. */
 const WITH_NAT = 0.2
-const MOST = 0.8
+const MAX_SHARE = 0.8
 
 /** Returns the plan as it is, or with nodes behind NAT. */
 export function withNat(prng: Prng, plan: Plan): Plan {
@@ -22,7 +22,7 @@ export function withNat(prng: Prng, plan: Plan): Plan {
   if (staying.length === 0) return plan
   const relay = prng.pick(staying)
   const others = nodes.filter((node) => node !== relay)
-  const count = prng.below(1 + Math.floor(MOST * nodes.length))
+  const count = prng.below(1 + Math.floor(MAX_SHARE * nodes.length))
   if (count === 0) return plan
   while (others.length > count) others.splice(prng.below(others.length), 1)
   const relays = { connects: isCalm(plan) ? 1 : 0.5 + prng.next() / 2, punches: prng.next() }

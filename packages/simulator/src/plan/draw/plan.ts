@@ -14,7 +14,7 @@ import { withUsers } from './users.ts'
 import { drawWorld } from './world.ts'
 
 /** What the caller decides. The seed draws the rest. */
-export interface Wishes {
+export interface DrawOptions {
   /** Nothing goes wrong. */
   readonly fair?: boolean
 }
@@ -30,7 +30,7 @@ const VARIATIONS = {
   'older peers': withOlderPeers
 }
 
-export function drawPlan(seed: string, { fair = false }: Wishes = {}): Plan {
+export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan {
   const prng = createPrng(`${seed}/plan`)
   const count = 3 + prng.below(7)
   const nodes = Array.from({ length: count }, (_, at) => `n${at}`)

@@ -7,7 +7,7 @@ import type { Millis, NodeId, Prng } from '@halley/model'
 import { NODE_DEFAULTS } from '@halley/node'
 import type { ClientPlan, ClientStep, FaultStep, KeyPlan, Plan } from '../plan.ts'
 
-export interface SleepWishes {
+export interface SleepOptions {
   /** The largest number of nodes that may sleep. */
   readonly max: number
   /** The time in which faults begin. */
@@ -18,7 +18,7 @@ export interface SleepWishes {
 const SLEEPING = 0.3
 
 /** Returns the plan as it is, or with nodes that sleep. */
-export function withSleep(prng: Prng, plan: Plan, { max, spanMs }: SleepWishes): Plan {
+export function withSleep(prng: Prng, plan: Plan, { max, spanMs }: SleepOptions): Plan {
   if (max <= 0 || !prng.chance(SLEEPING)) return plan
   const { world, nodes, founders, faults } = plan
   // Longer than any other fault, so that no other node is away past the grace time.

@@ -6,14 +6,14 @@ import type { Latency } from '../../world/latency.ts'
 import type { LinksOptions } from '../../world/network/links.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../../world/world.ts'
 
-export interface WorldWishes {
+export interface DrawWorldOptions {
   readonly nodes: number
   /** Nothing goes wrong: no message is lost, and no disk fails. */
   readonly calm: boolean
   readonly forgetAfterMs: Millis
 }
 
-export function drawWorld(prng: Prng, { nodes, calm, forgetAfterMs }: WorldWishes): WorldOptions {
+export function drawWorld(prng: Prng, { nodes, calm, forgetAfterMs }: DrawWorldOptions): WorldOptions {
   const links: LinksOptions = {
     latency: drawLatency(prng, 0.05, 1 + prng.below(60), calm ? 0 : 0.02, 1_500),
     farthest: 1 + prng.below(5),

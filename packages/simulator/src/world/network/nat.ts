@@ -14,7 +14,7 @@ export interface RelayOptions {
 }
 
 /** What relayed links depend on. */
-export interface Surroundings extends RelayOptions {
+export interface NatInit extends RelayOptions {
   readonly prng: Prng
   readonly now: () => Millis
   readonly nodes: () => Iterable<NodeId>
@@ -29,13 +29,13 @@ interface RelayedLink {
   readonly directFrom: Millis
 }
 
-/** The most relays of a node, as in packages/network/src/reach/reachability.ts. */
+/** The maximum number of relays of a node, as in packages/network/src/reach/reachability.ts. */
 const RELAYS = 3
 /** How long it takes until a direct link replaces a relayed one. */
 const PUNCHING_MS: Millis = 3_000
 
 export class Nat {
-  readonly #surroundings: Surroundings | undefined
+  readonly #surroundings: NatInit | undefined
   readonly #behind = new Set<NodeId>()
   /** For each node behind NAT, the nodes that it has dialled. */
   readonly #connected = new Map<NodeId, Set<NodeId>>()
@@ -43,7 +43,7 @@ export class Nat {
   readonly #relayed = new Map<string, RelayedLink>()
 
   /** @param surroundings absent if no node relays */
-  constructor(surroundings?: Surroundings) {
+  constructor(surroundings?: NatInit) {
     this.#surroundings = surroundings
   }
 
