@@ -1,4 +1,4 @@
-// What has to hold after all faults have healed. Each stage gets some time, and ends as soon as it holds:
+// Checks that the Raft groups recover after all faults have healed. Each stage gets some time, and ends as soon as it holds:
 //
 //   all groups serve ──► each key takes a write and a read ──► members, leaders and disks are as the placement says
 //      ▲      │ a majority's disks were destroyed

@@ -1,5 +1,5 @@
-// Faults that wait for a leader to be at its most vulnerable: just elected, changing the members, or sending a snapshot. Faults at random
-// times would hit these few milliseconds too rarely.
+// Targeted faults, which wait for a leader to be at its most vulnerable: just elected, changing the members, or sending a snapshot. Faults
+// at random times would hit these few milliseconds too rarely.
 import { createPrng, type NodeId, type Prng } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'

@@ -1,4 +1,4 @@
-// The clients of ordered worlds, and the history that they write down: for each call, when it began and ended, and what its client knows.
+// The clients of ordered worlds, and the history that they record: for each call, when it began and ended, and what its client knows.
 // A client retries with the same id through the next node, as packages/client does.
 import {
   bareKey,

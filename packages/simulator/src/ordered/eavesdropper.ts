@@ -1,5 +1,5 @@
-// Reads the notes that nodes send each other, and checks Raft's own guarantees (dissertation, figure 3.2) from these alone. A broken one
-// shows here long before a client could see it. It also tells aims.ts what the leaders are doing.
+// Reads the Raft messages ("notes") that nodes send each other, and checks Raft's own guarantees (dissertation, figure 3.2) from these
+// alone. A broken one shows here long before a client could see it. It also tells aims.ts what the leaders are doing.
 import type { Millis, NodeId } from '@halley/model'
 import { decodePacket, type Note, nodeOf } from '@halley/order'
 import type { Violation } from '../check/story.ts'

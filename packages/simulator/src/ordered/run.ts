@@ -1,4 +1,4 @@
-// Runs the plan of an ordered world: clients work while faults strike, the faults heal, and the groups have to get well (aftermath.ts).
+// Runs the plan of an ordered world: clients work while faults strike, the faults heal, and the groups have to recover (aftermath.ts).
 // Then the history is checked.
 import { type ClientResponse, isOrdered, type Millis } from '@halley/model'
 import { groupOf } from '@halley/node'

@@ -1,4 +1,5 @@
-// What has to occur in a search of ordered worlds. The checks would say nothing about a mechanism that no world has used.
+// Coverage marks: the events that must occur at least once in a search of ordered worlds. The checks would say nothing about a mechanism
+// that no world has used.
 export const ORDERED_WAYS = [
   'snapshot',
   'joint change',

@@ -1,4 +1,5 @@
-// A plan as text. People can read and change it, and a failure can be kept in a file and run again. Reading the text gives the same plan.
+// Writes and parses a plan as text. People can read and change it, and a failure can be kept in a file and run again. Reading the text
+// gives the same plan.
 //
 //   seed 3782
 //   nodes n0 n1 n2 n3, the last 1 joining
