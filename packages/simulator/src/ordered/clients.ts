@@ -1,4 +1,4 @@
-// The clients of ordered worlds, and the history that they write down: for each call, when it began and ended, and what its client knows.
+// The clients of ordered worlds, and the history that they record: for each call, when it began and ended, and what its client knows.
 // A client retries with the same id through the next node, as packages/client does.
 import {
   bareKey,
@@ -134,8 +134,8 @@ export class OrderedClient {
       ...(proof === undefined ? {} : { proof }),
       ...(waitMs === undefined ? {} : { capability: capabilityOf(node, sha256(id + attempt).slice(0, 32)) })
     }
-    const said = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
-    if (!world.ask(node, name, request, { answered, broken: over }, said)) over(undefined, false)
+    const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
+    if (!world.ask(node, name, request, { answered, broken: over }, requestOptions)) over(undefined, false)
     else world.agenda.after(isLost ? lostMs : PATIENCE_MS, over)
   }
 
