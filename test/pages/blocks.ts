@@ -42,11 +42,3 @@ export function commandsOf({ blocks }: Page, section: string): string[] {
   assert.ok(commands.length > 0, `no commands under ${section}`)
   return commands
 }
-
-/** Removes the figures that differ between machines: times, steps and bytes. */
-export function comparable(text: string): string {
-  return text
-    .replace(/ +$/gm, '')
-    .replace(/(time +)[\d.,]+ of/g, '$1… of')
-    .replace(/[\d,]+ of ([\d,]+ (?:steps|bytes|of code))/g, '… of $1')
-}

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
-import { type Ended, Programs } from '../support/program.ts'
+import { type Ended, type Program, Programs } from '../support/program.ts'
 import { ROOT } from './blocks.ts'
 
 export interface Checkout {
@@ -12,6 +12,8 @@ export interface Checkout {
   run(command: string): Promise<Ended>
   /** Runs a command until the test is over. Resolves with the first match of `sign` in its output. */
   runOn(command: string, sign: RegExp): Promise<RegExpExecArray>
+  /** Starts a command, which the test may stop before it is over. */
+  start(command: string): Program
 }
 
 /** Real folders with links inside, so that a test can add files to them. */
@@ -59,6 +61,7 @@ export async function openCheckout(t: TestContext, env: Readonly<Record<string, 
   })
   return {
     folder,
+    start,
     run: (command) => start(command).result(),
     runOn: (command, sign) => start(command).matches(sign)
   }

@@ -1,119 +1,144 @@
-// Follows docs/guide.md word for word: runs its commands in order, changes the file as it says, and compares the output with what it shows.
+// Follows docs/guide.md word for word: runs its commands in order, changes the files as it says, and opens the page in Chromium.
 //
-// The node uses a free port. HALLEY_HTTP and HALLEY_NODE tell it to the commands, so that these stay as they are.
+// The servers use free ports. HALLEY_HTTP and HALLEY_NODE tell them to the commands, so that these stay as they are.
 import assert from 'node:assert/strict'
-import { readFile, writeFile } from 'node:fs/promises'
+import { once } from 'node:events'
+import { appendFile, readFile, writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { test } from 'node:test'
-import { commandsOf, comparable, pageOf } from './blocks.ts'
+import { type TestContext, test } from 'node:test'
+import type { Page } from 'playwright-core'
+import { NO_BROWSER, startBrowser } from '../../packages/client/test/browser.ts'
+import { LIMIT_MS } from '../support/wait.ts'
+import { commandsOf, pageOf } from './blocks.ts'
 import { NO_SHELL, openCheckout } from './checkout.ts'
 
 const guide = pageOf('docs/guide.md')
-const SECTIONS = ['Make it', 'Try a handler', 'Test it in a network', 'Deploy it', 'Change it']
+const SECTIONS = ['Run it', 'The class', 'Test it', 'Go to production']
 
 /** three-nodes.test.ts follows this section. */
 const LAST_SECTION = 'Three nodes'
-
-/** Finds text in the sentences of the guide. */
-function said(pattern: RegExp): string[] {
-  const found = pattern.exec(guide.text.replace(/\s+/g, ' '))
-  assert.ok(found !== null, `the guide does not say ${pattern}`)
-  return found.slice(1)
-}
 
 test('the tests follow every command of the guide', () => {
   const [install, checkout, ...others] = guide.blocks.filter(({ language }) => language === '')
   // The installation of the package is not tested here.
   assert.match(install!.text, /^npm install git\+file:/)
   assert.equal(checkout?.text, 'npm ci\n')
-  const commands = others.filter(({ text }) => /^(?:np|node )/.test(text)).map(({ section }) => section)
-  assert.deepEqual([...new Set(commands)], [...SECTIONS, LAST_SECTION])
+  assert.deepEqual([...new Set(others.map(({ section }) => section))], [...SECTIONS, LAST_SECTION])
 })
 
 test('the guide works word for word', { skip: NO_SHELL }, async (t) => {
-  const node: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
-  const checkout = await openCheckout(t, node)
-  const object = join(checkout.folder, 'tally/tally.aso.ts')
-  /** Runs a command in the folder that the guide has made. */
-  const run = (command: string) => checkout.run(`cd tally && ${command}`)
-  const outputs = new Map<string, string>()
-  const follow = async (section: string): Promise<void> => {
-    for (const command of commandsOf(guide, section)) {
-      if (command.startsWith('npx halley start')) {
-        const [, url] = await checkout.runOn(`cd tally && exec ${command}`, /HTTP +(http:\S+)/)
-        node.HALLEY_NODE = url!
-        continue
-      }
-      const { code, out, err } = await (section === 'Make it' ? checkout.run(command) : run(command))
-      assert.equal(code, 0, `${command}\n${out}\n${err}`)
-      outputs.set(command, out)
-    }
+  const env: Record<string, string> = { HALLEY_HTTP: '127.0.0.1:0', NO_COLOR: '1' }
+  const checkout = await openCheckout(t, env)
+  const fileOf = (name: string) => join(checkout.folder, 'notes', name)
+  const run = async (command: string, folder = 'notes'): Promise<string> => {
+    const { code, out, err } = await checkout.run(`cd ${folder} && ${command}`)
+    assert.equal(code, 0, `${command}\n${out}\n${err}`)
+    return out
   }
-  const saidOf = (start: string): string =>
-    [...outputs].findLast(([command]) => command.startsWith(start))?.[1] ?? assert.fail(`no ${start}`)
+  const change = async (name: string, from: string, to: string) =>
+    writeFile(fileOf(name), (await readFile(fileOf(name), 'utf8')).replace(from, to))
 
-  await t.test('make it', () => follow('Make it'))
+  const [init, develop] = commandsOf(guide, 'Run it')
+  await run(init!, '.')
+  const dev = checkout.start(`cd notes && exec ${develop} --port 0 --node-port 0`)
+  const [, url, node] = await dev.matches(/page +(\S+)\n +node +(\S+)\n/)
+  env.HALLEY_NODE = node!
 
-  await t.test('try a handler', async () => {
-    await follow('Try a handler')
-    const [shown] = guide.blocks.filter(({ text }) => text.startsWith('update of'))
-    const update = `npx halley try tally.aso.ts --event update --incoming`
-    assert.equal(comparable(outputs.get(`${update} '{"add": 2}'`)!), comparable(shown!.text))
-    assert.match(outputs.get(`${update} '"nonsense"'`)!, /decision +refuse/)
-    assert.match(saidOf('npx halley try'), /state +\{"counts":\{"b":5,"a":2\}\}/)
+  const browser = NO_BROWSER ? undefined : await startBrowser(t)
+  const open = async (address: string): Promise<Page> => {
+    const page = await browser!.newPage()
+    page.setDefaultTimeout(LIMIT_MS)
+    await page.goto(address)
+    return page
+  }
+  let pages: Page[] = []
 
-    const [session] = guide.blocks.filter(({ text }) => text.startsWith('n0> '))
-    const lines = session!.text.trim().split('\n')
-    const isTyped = (line: string) => line.startsWith('n0> ')
-    const script = lines.filter(isTyped).map((line) => `'${line.slice(4)}'`)
-    const { out } = await run(`printf '%s\\n' ${script.join(' ')} | npx halley dev tally.aso.ts`)
-    assert.deepEqual(
-      out.trim().split('\n'),
-      lines.filter((line) => !isTyped(line))
-    )
-
-    const [line, message] = said(/put `([^`]+)` before the first line of `onGet`, and you read `([^`]+)`/)
-    const before = await readFile(object, 'utf8')
-    await writeFile(object, before.replace(/onGet\(\) \{\n/, `$&    ${line}\n`))
-    const { code, err } = await run('npx halley try tally.aso.ts')
-    await writeFile(object, before)
-    assert.equal(code, 1)
-    assert.ok(err.includes(message!), err)
+  await t.test('two browsers see each other', { skip: NO_BROWSER }, async () => {
+    const [one, other] = [await open(url!), await open(`${url}/?user=ben`)]
+    pages = [one, other]
+    await post(one, '<b>first</b>')
+    await other.getByText('<b>first</b>').waitFor()
+    await post(other, 'second')
+    await one.getByText('second').waitFor()
+    await other.getByRole('listitem').filter({ hasText: 'second' }).getByRole('button').click()
+    await one.getByText('second').waitFor({ state: 'detached' })
+    await post(one, ' ')
+    await one.getByText('a note has 1 to 200 characters').waitFor()
   })
 
-  await t.test('test it in a network', async () => {
-    await follow('Test it in a network')
-    assert.match(saidOf('npm test'), /pass 3/)
+  await t.test('a saved class is deployed, and keeps its state', async () => {
+    const [added] = guide.blocks.filter(({ section }) => section === 'The class')
+    await change('board.ts', '  list() {', `${added!.text}\n  list() {`)
+    await dev.says('version 2')
+    const [like, postAsAnn] = commandsOf(guide, 'The class')
+    assert.equal(await run(like!), '1\n')
+    await run(postAsAnn!)
+    await dev.matches(/board\/lobby .*posted Hello from the terminal/)
+    for (const page of pages) {
+      await page.getByText('Hello from the terminal').waitFor()
+      assert.equal(await page.getByRole('listitem').count(), 2)
+    }
   })
 
-  await t.test('deploy it', async () => {
-    const [, file] = /^export HALLEY_TOKEN=@\$PWD\/(\S+)$/m.exec(guide.text)!
-    node.HALLEY_TOKEN = `@${join(checkout.folder, 'tally', file!)}`
-    await follow('Deploy it')
-    const [total] = said(/`get` answers a total of (\d+)/)
-    assert.match(saidOf('npx halley get'), new RegExp(`"total": ?${total}\\b`))
-    assert.match(saidOf('npx halley inspect'), /sha256 [0-9a-f]{64}/)
-    // The state of the object is not shown. The pattern has no digits, because ids, hashes and times may contain any.
-    assert.doesNotMatch(saidOf('npx halley inspect'), /counts/)
+  await t.test('a saved page is reloaded', { skip: NO_BROWSER }, async () => {
+    await appendFile(fileOf('page.ts'), '\n)')
+    await pages[0]!.getByText(/^page\.ts:\d+:1: Unexpected/).waitFor()
+    await change('page.ts', '\n)', '')
+    await change('public/index.html', '<h1>Board', '<h1>Our notes')
+    for (const page of pages) {
+      await page.getByText('Our notes').waitFor()
+      await page.getByText('Hello from the terminal').waitFor()
+      await page.close()
+    }
   })
 
-  await t.test('change it', async () => {
-    const [change] = guide.blocks.filter(
-      ({ section, language }) => section === 'Change it' && language === 'ts'
-    )
-    const before = await readFile(object, 'utf8')
-    const changed = before.replace(/ {2}onGet\(\) \{\n.*?\n {2}\},\n/s, change!.text)
-    assert.notEqual(changed, before)
-    await writeFile(object, changed)
-    await follow('Change it')
-    assert.match(saidOf('npx halley get'), /"sum": ?42\b/)
-    assert.match(saidOf('npx halley logs'), /asked by/)
-    const { code, out } = await run('npm test')
-    assert.equal(code, 1, 'its test wants a total')
-    assert.match(out, /total/)
-    const [, hash] = /sha256 ([0-9a-f]{64})/.exec((await checkout.run('npx halley inspect tally')).out)!
-    assert.equal((await checkout.run(`npx halley get tally --pin ${hash}`)).code, 0)
-    const pinned = await checkout.run(`npx halley get tally --pin ${'0'.repeat(64)}`)
-    assert.match(pinned.err, /PIN_MISMATCH/)
+  await t.test('test it', async () => {
+    const [tried, tested, types] = commandsOf(guide, 'Test it')
+    assert.match(await run(tried!), /"text":"hello","author":"ann"/)
+    assert.match(await run(tested!), /pass 2/)
+    await run(types!)
+  })
+
+  await t.test('go to production', async () => {
+    assert.equal(await dev.stop(), 0)
+    const site = await serveFolder(t, fileOf('public'))
+    const [, tokens] = /^export HALLEY_TOKEN=@\$PWD\/(\S+)$/m.exec(guide.text)!
+    env.HALLEY_TOKEN = `@${fileOf(tokens!)}`
+    let output = ''
+    for (const command of commandsOf(guide, 'Go to production')) {
+      if (command.includes('--percent')) await change('board.ts', 'slice(-50)', 'slice(-60)')
+      if (command.startsWith('npx halley start')) {
+        const start = `cd notes && exec ${command.replace('https://app.example', site)}`
+        env.HALLEY_NODE = (await checkout.runOn(start, /HTTP +(http:\S+)\n/))[1]!
+      } else output += await run(command)
+    }
+    assert.match(output, /version +2 for 10 % .*runs the code of version 1 again/s)
+    if (NO_BROWSER) return
+    const [, token] = /^call:board (\S+)$/m.exec(await readFile(fileOf(tokens!), 'utf8'))!
+    await writeFile(fileOf('public/halley.json'), JSON.stringify({ nodes: [env.HALLEY_NODE], token }))
+    const page = await open(`${site}/index.html`)
+    await post(page, 'in production')
+    await page.getByRole('listitem').getByText('in production').waitFor()
   })
 })
+
+async function post(page: Page, text: string): Promise<void> {
+  await page.getByLabel('Note').fill(text)
+  await page.getByRole('button', { name: 'Post' }).click()
+}
+
+/** Stands for the site to which the page is uploaded. */
+async function serveFolder(t: TestContext, folder: string): Promise<string> {
+  const server = createServer(({ url = '' }, response) => {
+    const headers = { 'content-type': url.endsWith('.js') ? 'text/javascript' : 'text/html' }
+    readFile(join(folder, url)).then(
+      (content) => response.writeHead(200, headers).end(content),
+      () => response.writeHead(404).end()
+    )
+  })
+  t.after(() => server.close().closeAllConnections())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return `http://localhost:${(server.address() as AddressInfo).port}`
+}

@@ -5,6 +5,7 @@ import {
   decodeContext,
   ModelError,
   orderedKey,
+  parseClassName,
   parseDuration,
   parseJson,
   parseKey,
@@ -17,6 +18,10 @@ import { type Command, InvalidArgumentError } from 'commander'
 
 export function keyArgument(text: string): string {
   return checked(() => parseKey(text))
+}
+
+export function classArgument(text: string): string {
+  return checked(() => parseClassName(trimPasted(text)))
 }
 
 /** Collects the keys of a variadic argument. */

@@ -181,7 +181,8 @@ async function exchange(target: Target, apiRequest: ApiRequest): Promise<Incomin
   })
 }
 
-const RUNS_HANDLERS = /^\/v1\/(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?(?:\?|$)/
+const RUNS_HANDLERS =
+  /^\/v1\/(?:(?:objects|ordered)\/[^/?]+(?:\/code|\/watch)?|classes(?:\/[^/?]+){3})(?:\?|$)/
 
 /** A file is read for each request, so that a watch resumes with a renewed token. */
 async function tokenIn(argument: string): Promise<string> {
@@ -248,6 +249,13 @@ async function bodyOf(
   const body = parsed(text)
   if (body !== undefined && status < 400) return body
   const { code, message, ...details } = (body?.error ?? {}) as Record<string, unknown>
+  // The error of a method keeps its own message, and its code says nothing about the node.
+  if (typeof details.method === 'string') throw new CliError(String(code), String(message), details)
+  if (code === 'ROUTE_UNKNOWN' && apiRequest.path.startsWith('/v1/classes'))
+    throw new CliError(
+      'CLASSES_ABSENT',
+      `the node at ${node} has no classes: update it, or ask its address for operators`
+    )
   if (lacksOrdered(apiRequest, code, message))
     throw new CliError(
       'ORDERED_ABSENT',

@@ -75,6 +75,22 @@ export const CLI_ERRORS = {
     advice: 'Start the nodes that are down, and export again.',
     retry: true
   },
+  CLASSES_ABSENT: {
+    means: 'the node runs a version without classes',
+    advice: 'Update that node, or ask another one.',
+    retry: false
+  },
+  UPGRADE_FAILED: {
+    means: '`halley class status` has found instances whose upgrade failed; details: outdated',
+    advice: 'They keep working with their version. Deploy a correction, or roll back.',
+    retry: false
+  },
+  INSTANCES_INCOMPLETE: {
+    means:
+      '`halley class status` or `instances` may have missed instances, because nodes did not answer; details: silent',
+    advice: 'Start the nodes that are down, and ask again.',
+    retry: true
+  },
   KEY_ABSENT: {
     means: 'a key that `halley import` or `halley restore` was to bring back is not there; details: key',
     advice: 'Check how it is written, or look into an older backup.',

@@ -2,6 +2,7 @@
 //
 // The advice is for mistakes that people make with their first objects. Somebody who knows JavaScript from browsers or Node expects things
 // that handlers lack, such as `console`. The advice names what handlers have instead.
+import { isFromMethod } from './classes.ts'
 import { printable } from './print.ts'
 
 export function explain(error: unknown, asJson: boolean): string {
@@ -30,7 +31,16 @@ function sentence(error: unknown): string {
   if (process.env.HALLEY_DEBUG !== undefined && error instanceof Error) return String(error.stack)
   const { code, message, advice } = describe(error)
   // The message may come from the code of an object, so it may contain anything.
-  return printable(`halley: ${message}${advice === undefined ? '' : `; ${advice}`} (${code})`)
+  return printable(
+    `halley: ${message}${placeOfThrow(error)}${advice === undefined ? '' : `; ${advice}`} (${code})`
+  )
+}
+
+/** The message of a method's error is the author's, and so lacks the position. */
+function placeOfThrow(error: unknown): string {
+  if (!isFromMethod(error)) return ''
+  const { file, line, column } = (error as { details: Record<string, unknown> }).details
+  return file === undefined || line === undefined ? '' : `, at ${file}:${line}:${column}`
 }
 
 interface Advice {

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import type { KeysPage } from 'halley'
 import { type ApiRequest, ask, isMisaddressed, objectPath, type Reply } from './ask.ts'
+import { isFromMethod } from './classes.ts'
 import { CliError } from './errors.ts'
 import type { ObjectOptions } from './options.ts'
 import { Retries } from './retries.ts'
@@ -28,7 +29,8 @@ export async function askObject(options: ObjectOptions, key: string, apiRequest:
   }
 }
 
-async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest): Promise<Reply> {
+/** Retries with one id, so the request takes effect at most once. @throws CliError as `ask` */
+export async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest): Promise<Reply> {
   const id = randomUUID()
   const startMs = steadyMs()
   let mayHaveRun = false
@@ -42,12 +44,13 @@ async function askUntilAnswered(options: ObjectOptions, apiRequest: ApiRequest):
     }
   }
   const isWorthRetrying = ({ code, details }: CliError): boolean =>
-    // With `outcome`, a TIMEOUT is what every retry would get.
-    code === 'NO_MAJORITY' ? mayHaveRun : details.outcome === undefined
+    // With `outcome`, a TIMEOUT is what every retry would get. A write without a quorum has run, and may yet spread.
+    code === 'NO_MAJORITY' ? mayHaveRun : details.outcome === undefined && code !== 'WRITE_QUORUM_UNMET'
   try {
     return await new Retries(options, { err: () => {} }, RETRY_PERIOD_MS).run(attempt, isWorthRetrying)
   } catch (error) {
-    if (!mayHaveRun || !(error instanceof CliError) || !INCONCLUSIVE.test(error.code)) throw error
+    if (!mayHaveRun || !(error instanceof CliError) || isFromMethod(error)) throw error
+    if (!INCONCLUSIVE.test(error.code)) throw error
     const message = isOutcomeUnknown(error)
       ? error.message
       : `an earlier attempt may have taken effect; the last one failed: ${error.message}`

@@ -108,6 +108,13 @@ export function integerOption(
   )
 }
 
+/** Ends the command if one of these flags was given. @param names as commander stores them: `dryRun` */
+export function refuseFlags(command: Command, names: readonly string[], why: string): void {
+  const isGiven = (name: string) => names.includes(name) && command.getOptionValueSource(name) === 'cli'
+  const flag = command.options.find((option) => isGiven(option.attributeName()))
+  if (flag !== undefined) command.error(`error: option '${flag.long}' ${why}`)
+}
+
 /** Adds examples to the help of a command. */
 export function example(command: Command, ...lines: string[]): Command {
   const title = lines.length === 1 ? 'Example' : 'Examples'

@@ -3,10 +3,14 @@
 //   0   the command succeeded, or showed its help
 //   1   it failed; one line on stderr says why
 //   2   it was called wrongly; one line on stderr says what is wrong
+//   3   a class refused a call: the method threw, is unknown, or has other parameters; one line on stderr has the error
 import { trimPasted } from '@halley/model'
 import { Command, CommanderError, type Option } from 'commander'
 import manifest from '../package.json' with { type: 'json' }
+import { isFromMethod } from './classes.ts'
 import { addBackup } from './commands/backup.ts'
+import { addCall } from './commands/call.ts'
+import { addClass } from './commands/class.ts'
 import { addCompact } from './commands/compact.ts'
 import { addDelete } from './commands/delete.ts'
 import { addDemo } from './commands/demo.ts'
@@ -66,7 +70,7 @@ export async function run(typed: readonly string[], terminal: Terminal): Promise
     // Commander has already printed the error or the help.
     if (error instanceof CommanderError) return HELP.has(error.code) ? 0 : 2
     terminal.err(explain(error, args.includes('--json')))
-    return 1
+    return isFromMethod(error) ? 3 : 1
   }
 }
 
@@ -95,6 +99,8 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addSet(program, terminal)
   addPut(program, terminal)
   addDeploy(program, terminal)
+  addCall(program, terminal)
+  addClass(program, terminal)
   addGet(program, terminal)
   addWatch(program, terminal)
   addDelete(program, terminal)

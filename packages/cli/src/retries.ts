@@ -1,8 +1,9 @@
 // Retries for long commands, so that they survive a busy node, a restart, and a proxy that has lost its node for a moment. Other commands
-// retry only requests for ordered objects (objects.ts).
+// retry only calls, and requests for ordered objects (objects.ts).
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { type ApiRequest, ask, isMisaddressed, type Reply, type Target } from './ask.ts'
+import { isFromMethod } from './classes.ts'
 import { CliError } from './errors.ts'
 import { printableLine } from './print.ts'
 import type { Terminal } from './terminal.ts'
@@ -23,7 +24,8 @@ const UNSURE = new Set([
 
 /** Whether an idempotent request that failed like this may succeed later. */
 export function isTransient(error: unknown): error is CliError {
-  return error instanceof CliError && (REFUSED.has(error.code) || UNSURE.has(error.code))
+  if (!(error instanceof CliError) || isFromMethod(error)) return false
+  return REFUSED.has(error.code) || UNSURE.has(error.code)
 }
 
 /** A request is retried for this long after its first failure. */

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path'
 import test, { type TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { temporaryFolder } from '../../../test/support/folder.ts'
+import { LAUNCHER } from '../../../test/support/program.ts'
 import { captured } from './captured.ts'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
@@ -59,6 +60,13 @@ test('the name of the project replaces that of the template everywhere', async (
     /halley deploy word-count word-count\.aso\.ts/
   )
   assert.doesNotMatch(await readFile(join(folder, 'word-count.test.ts'), 'utf8'), /'tally'|tally\.aso/)
+})
+
+test('without a name, init makes an application', async (t) => {
+  const cwd = await folderWithPackages(t)
+  const made = spawnSync(process.execPath, [LAUNCHER, 'init', '--json'], { cwd, encoding: 'utf8' })
+  assert.ok(JSON.parse(made.stdout).files.includes('board.ts'))
+  assert.ok((await readdir(join(cwd, 'halley-app/public'))).includes('index.html'))
 })
 
 test('init never changes existing files', async (t) => {

@@ -35,6 +35,14 @@ const WRONG: readonly (readonly [args: string[], says: RegExp])[] = [
   [['start', '--workers', '0'], /from 1 to 64/],
   [['start', '--handler-percent', '0'], /from 1 to 6400/],
   [['start', '--object-cpu', '1s'], /from 1 to 3840000/],
+  [['deploy', 'tally'], /missing required argument 'file'/],
+  [['deploy', GREETING], /for a single object write: halley deploy KEY/],
+  [['deploy', 'a', GREETING, '--percent', '5'], /'--percent' is for a class/],
+  [['deploy', 'a.ts', '--percent', '0'], /from 1 to 100/],
+  [['call', 'a/b', 'c', 'd'], /the name of a class/],
+  [['call', 'a', 'b', 'c', '1', '{x'], /argument 2 of the method/],
+  [['dev', GREETING, '--port', '0'], /exports no class/],
+  [['dev', import.meta.dirname], /has "export default class"/],
   [['try'], /missing required argument 'file'/],
   [['try', GREETING, '--event', 'frob'], /get, put/],
   [['try', GREETING, '--state', '5'], /JSON object/],
@@ -75,6 +83,8 @@ const COMMANDS = [
   'put',
   'get',
   'delete',
+  'call',
+  ...['list', 'status', 'instances', 'rollback', 'remove'].map((name) => `class ${name}`),
   'inspect',
   'try',
   'lookup',
@@ -90,7 +100,7 @@ const COMMANDS = [
 
 test('every command has help with an example, and --json', async () => {
   for (const command of COMMANDS) {
-    const { code, out } = await captured(command, '--help')
+    const { code, out } = await captured(...command.split(' '), '--help')
     assert.equal(code, 0, command)
     assert.match(out, new RegExp(`Examples?:\n {2}\\$ halley ${command}`))
     assert.match(out, /--json/)

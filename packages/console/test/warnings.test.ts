@@ -96,7 +96,7 @@ test('a warning names its place, and handlers that only loading shows are checke
 
 test('no example is warned of', async () => {
   const root = fileURLToPath(new URL('../../../', import.meta.url))
-  const files = globSync(['examples/*/*.aso.[jt]s', 'packages/cli/template/*.aso.ts'], { cwd: root })
+  const files = globSync(['examples/*/*.aso.[jt]s', 'packages/cli/template/object/*.aso.ts'], { cwd: root })
   assert.ok(files.length > 20)
   const found = await Promise.all(
     files.map(async (file) => messages(await readObject(root + file)).map((text) => `${file}: ${text}`))

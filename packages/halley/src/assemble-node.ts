@@ -105,7 +105,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const requests = new OperatorRequests()
   const address = addressOf(options.listen?.[0])
   const operators = new Operators(options.operatorKeys ?? [], options.revokedKeys ?? [])
-  const logs = new Logs(wallMs)
+  const logs = new Logs(wallMs, options.onObjectLog)
   const getCache = new GetCache(() => counters.add('rememberedInvocations'))
   const parts = {
     node,

@@ -7,6 +7,7 @@
 //
 // Memory is bounded, however much an object logs. If an object has too many lines, its oldest ones are dropped. If all objects together
 // have too many, the object that logged least recently loses its lines.
+import { bareKey } from '@halley/model'
 import type { Effect } from '@halley/node'
 import type { Invocation } from '@halley/objects'
 import type { Outcome } from '@halley/sandbox'
@@ -26,6 +27,8 @@ const LINE_OVERHEAD = 512
 
 type Rejected = Extract<Effect, { type: 'sandbox.rejected' }>
 
+type Listener = (key: string, line: Omit<LogLine, 'seq'>) => void
+
 interface ObjectLog {
   readonly lines: LogLine[]
   characters: number
@@ -35,14 +38,16 @@ interface ObjectLog {
 
 export class Logs {
   readonly #now: () => number
+  readonly #onLine: Listener | undefined
   /** The object that logged least recently comes first. */
   readonly #byKey = new Map<string, ObjectLog>()
   #characters = 0
   #last = 0
 
   /** @param now milliseconds since the epoch */
-  constructor(now: () => number) {
+  constructor(now: () => number, onLine?: Listener) {
     this.#now = now
+    this.#onLine = onLine
   }
 
   /** Adds the lines of a handler that has ended, or the reason of its failure. */
@@ -72,10 +77,13 @@ export class Logs {
     const kept = this.#byKey.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
     this.#byKey.delete(key)
     this.#byKey.set(key, kept)
-    kept.lines.push({ seq: this.#last, at, ...entry })
+    const line = { seq: this.#last, at, ...entry }
+    kept.lines.push(line)
     this.#count(kept, sizeOf(entry))
     while (kept.lines.length > LINES || kept.characters > CHARACTERS) this.#dropOldestLine(kept)
     this.#makeRoom()
+    // A listener that throws must not interrupt the event.
+    if (this.#onLine !== undefined) queueMicrotask(() => this.#onLine?.(bareKey(key), line))
   }
 
   #makeRoom(): void {

@@ -17,6 +17,7 @@ import { MAX_GROUPS, NODE_DEFAULTS, type NodeOptions, type Placement } from '@ha
 import type { DeclaredOptions } from './declared-options.ts'
 import { HalleyError } from './errors.ts'
 import type { LogEvent } from './health/event-monitor.ts'
+import type { LogLine } from './requests.ts'
 
 export interface CreateNodeOptions extends DeclaredOptions {
   /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */
@@ -30,6 +31,8 @@ export interface CreateNodeOptions extends DeclaredOptions {
   readonly limits?: Partial<ObjectLimits>
   /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */
   readonly log?: (event: LogEvent) => void
+  /** Called with each line that a handler or a method logs at this node, and with each of their failures. Default: none. */
+  readonly onObjectLog?: (key: string, line: Omit<LogLine, 'seq'>) => void
   /** Advanced options: docs/options.md lists them. */
   readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed'>>
 }

@@ -1,18 +1,24 @@
-// halley dev FILE: runs an object in a simulated network, gives it the new code each time the file is saved, and offers a prompt to use it.
+// halley dev: serves an application, which is classes and a page (app/serve.ts).
 //
-// Answers go to the standard output, and everything else to standard error. So scripts can use the prompt, too.
+// halley dev FILE, for a single object: runs it in a simulated network, gives it the new code each time the file is saved, and offers a
+// prompt to use it. Answers go to the standard output, and everything else to standard error. So scripts can use the prompt, too.
 
-import { basename } from 'node:path'
+import { existsSync, statSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
 import { clearLine, createInterface, cursorTo, type Interface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { LIMIT_OPTIONS } from '@halley/model'
 import type { Command } from 'commander'
+import { classFilesIn, exportsClass, type Project } from '../app/classes.ts'
+import type { AppOptions } from '../app/serve.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
+import { readText } from '../files.ts'
 import { readLimits, withFlags } from '../flags.ts'
 import { isNotText, linesOf } from '../lines.ts'
-import { example, withOrdered, withUser } from '../options.ts'
+import { example, integerOption, refuseFlags, withOrdered, withUser } from '../options.ts'
 import { plural } from '../print.ts'
+import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { check, showWarning } from '../trial/warnings.ts'
@@ -22,27 +28,86 @@ const TICK_MS = 100
 
 const EXIT = /^\s*\.?(?:exit|quit|bye)\b/i
 
-interface DevCommand {
+interface DevCommand extends Omit<AppOptions, 'limits'> {
   readonly signed?: boolean
   readonly ordered?: boolean
-  readonly user?: string
-  readonly claims?: object
 }
 
 export function addDev(program: Command, terminal: Terminal): void {
   const command = program
     .command('dev')
     .description(
-      'Run an object in a simulated network, with a prompt to use it. Each save of the file gives the object its new code.'
+      'Serve an application on this machine: its classes at a local node, and its page. A single object runs in a simulated network, with a prompt. Each save takes effect at once, and keeps the state.'
     )
-    .argument('<file>', 'JavaScript or TypeScript module whose default export is the object')
+    .argument(
+      '[file]',
+      'folder of an application, whose files with "export default class" are deployed; or the module of a class or a single object (default: this folder)'
+    )
+    .argument('[more...]', 'modules of further classes')
+    .addOption(
+      integerOption(
+        '--port <port>',
+        'port of the page; 0 takes a free one',
+        [0, 65_535],
+        '7080, if it is free'
+      )
+    )
+    .addOption(
+      integerOption('--node-port <port>', 'HTTP port of the node', [0, 65_535], '7070, if it is free')
+    )
+    .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
-    .action((file: string, options: DevCommand) => develop(file, options, terminal))
+    .action(async (file = '.', more: string[], options: DevCommand) => {
+      const project = await projectOf(command, file, more)
+      if (project !== undefined) {
+        refuseFlags(command, ['signed', 'ordered'], 'is for a single object, not for classes')
+        return serve(project, options, terminal)
+      }
+      refuseFlags(
+        command,
+        ['port', 'nodePort', 'data'],
+        `is for an application, and ${file} exports no class`
+      )
+      return develop(file, options, terminal)
+    })
   example(
     withFlags(withOrdered(withUser(command), 'run it as an ordered object'), LIMIT_OPTIONS),
+    'halley dev',
+    'halley dev src/seats.ts src/chat.ts --user ann',
     'halley dev counter.aso.ts',
     "echo 'get' | halley dev counter.aso.ts"
   )
+}
+
+/** Undefined for the file of a single object. */
+async function projectOf(
+  command: Command,
+  first: string,
+  more: readonly string[]
+): Promise<Project | undefined> {
+  if (existsSync(first) && statSync(first).isDirectory()) {
+    if (more.length > 0) command.error('error: name either a folder or the files of classes')
+    if ((await classFilesIn(first)).length > 0) return { folder: first, files: [] }
+    command.error(
+      `error: no file in ${first === '.' ? 'this folder' : first} has "export default class"; name the files, or create an application with "halley init"`
+    )
+  }
+  const files = [first, ...more]
+  const texts = await Promise.all(files.map(readText))
+  if (more.length === 0 && !texts.every(exportsClass)) return undefined
+  const hasPage = ['index.html', 'public'].some((name) => existsSync(join(dirname(first), name)))
+  return { folder: hasPage ? dirname(first) : '.', files }
+}
+
+async function serve(project: Project, options: DevCommand, terminal: Terminal): Promise<void> {
+  const stop = stopRequest()
+  try {
+    // The node and the bundler are loaded only here, so that the other commands start faster.
+    const { serveApp } = await import('../app/serve.ts')
+    await serveApp(project, { ...options, limits: readLimits(options) }, stop.requested, terminal)
+  } finally {
+    stop.dispose()
+  }
 }
 
 async function develop(file: string, options: DevCommand, terminal: Terminal): Promise<void> {

@@ -1,5 +1,5 @@
-// halley init NAME: creates a starter project with an object, its types, and a test in a simulated network. The files are copies of
-// `packages/cli/template` under the new name.
+// halley init: creates an application, with a class, a page and a test. halley init NAME: creates a project with a single object and its
+// test. The files are copies of those in `packages/cli/template`, under the new name.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -11,30 +11,41 @@ import { type Command, InvalidArgumentError } from 'commander'
 import manifest from '../../package.json' with { type: 'json' }
 import { CliError } from '../errors.ts'
 import { example, withJson } from '../options.ts'
-import { columns } from '../print.ts'
+import { columns, quoted } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 const NAME = /^[a-z][a-z0-9-]{0,40}$/
+
+/** The name in the template of an application. */
+const APP = 'halley-app'
+
+type Kind = 'app' | 'object'
 
 export function addInit(program: Command, terminal: Terminal): void {
   const command = program
     .command('init')
     .description(
-      'Create a project with an object, its types, and a test that runs it in a simulated network.'
+      'Create an application: a class, a page and a test. With a name but without --app, create a single object and its test.'
     )
-    .argument('<name>', 'folder to create; its last part is also the name of the object', folderArgument)
-    .action(async (path: string, { json = false }: { json?: boolean }) => {
-      const made = await scaffold(path)
+    .argument(
+      '[name]',
+      `folder to create; its last part is also the name of a single object (default: ${APP})`,
+      folderArgument
+    )
+    .option('--app', 'create an application in the named folder')
+    .action(async (path: string | undefined, { json = false, app }: { json?: boolean; app?: boolean }) => {
+      const kind = app || path === undefined ? 'app' : 'object'
+      const made = await scaffold(path ?? APP, kind)
       const print = json ? () => {} : terminal.out
       print(show(made))
       if (!(await isInstalled(made.folder))) {
         print('installing its packages …')
         await install(made.folder)
       }
-      terminal.out(json ? JSON.stringify(made) : nextSteps(made))
+      terminal.out(json ? JSON.stringify(made) : nextSteps(made, kind))
     })
   withJson(command)
-  example(command, 'halley init counter', 'halley init examples/counter')
+  example(command, 'halley init', 'halley init shop --app', 'halley init counter')
 }
 
 function folderArgument(path: string): string {
@@ -46,12 +57,14 @@ function folderArgument(path: string): string {
 
 function show({ folder, files }: Scaffold): string {
   const name = basename(folder)
-  return `made ${shortPath(folder)}\n${columns(files.map((file) => [file, ABOUT[file.replace(name, '')] ?? '']))}`
+  return `made ${shortPath(folder)}\n${columns(files.map((file) => [file, ABOUT[file] ?? ABOUT[file.replace(name, '')] ?? '']))}`
 }
 
-function nextSteps({ folder }: Scaffold): string {
-  const name = basename(folder)
-  return `try it:\n  cd ${shortPath(folder)}\n  npx halley try ${name}.aso.ts --watch\n  npm test`
+function nextSteps({ folder }: Scaffold, kind: Kind): string {
+  const start = `try it:\n  cd ${quoted(shortPath(folder))}\n  npx halley`
+  if (kind === 'app') return `${start} dev\n  npm test`
+  const other = 'For an application with a class and a page, add --app.'
+  return `${start} try ${basename(folder)}.aso.ts --watch\n  npm test\n${other}`
 }
 
 /** The path relative to the working directory, if it is below that. */
@@ -61,6 +74,11 @@ function shortPath(path: string): string {
 }
 
 const ABOUT: Readonly<Record<string, string>> = {
+  'board.ts': 'the class',
+  'board.test.ts': 'its test',
+  'page.ts': 'the script of the page',
+  'public/index.html': 'the page',
+  'public/halley.json': 'the nodes and the token of the page in production',
   '.aso.ts': 'the object',
   '.test.ts': 'its test',
   'README.md': 'the commands for them',
@@ -71,7 +89,7 @@ const ABOUT: Readonly<Record<string, string>> = {
 
 interface Scaffold {
   readonly folder: string
-  /** Names of the files in the folder. */
+  /** Paths of the files, from the folder. */
   readonly files: readonly string[]
 }
 
@@ -84,24 +102,31 @@ const PACKAGE = TEMPLATE.replace(/([\\/]dist)?[\\/]packages[\\/]cli[\\/]template
  * Makes the project. Existing files are never changed.
  * @throws CliError NAME_TAKEN, FILE_UNREADABLE
  */
-async function scaffold(path: string): Promise<Scaffold> {
+async function scaffold(path: string, kind: Kind): Promise<Scaffold> {
   const folder = resolve(path)
   await makeFolder(path, folder)
   const name = basename(folder)
   const type = name.replace(/(?:^|-)(.)/g, (_, first: string) => first.toUpperCase())
   const halley = JSON.stringify(await dependency(folder))
   const files: string[] = []
-  for (const file of (await readdir(TEMPLATE)).sort()) {
+  const template = join(TEMPLATE, kind)
+  const entries = await readdir(template, { recursive: true, withFileTypes: true })
+  const sources = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name))
+  for (const source of sources.sort()) {
+    const file = relative(template, source).split(sep).join('/')
     // The template has no dot in the name, because npm leaves .gitignore out of packages.
     files.push(file.replace('tally', name).replace('gitignore', '.gitignore'))
     // The name of the template's object is replaced in keys, file names and commands, and that of its type in the code.
-    const content = (await readFile(join(TEMPLATE, file), 'utf8'))
+    const content = (await readFile(source, 'utf8'))
+      .replace(APP, name)
       .replaceAll(/['"]tally['"]|tally\.|put tally|get tally|deploy tally|# tally/g, (use) =>
         use.replace('tally', name)
       )
       .replaceAll('Tally', type)
       .replace('"halley-dht": "*"', () => `"halley-dht": ${halley}`)
-    await writeFile(join(folder, files.at(-1) as string), content, { flag: 'wx' })
+    const target = join(folder, files.at(-1) as string)
+    await mkdir(dirname(target), { recursive: true })
+    await writeFile(target, content, { flag: 'wx' })
   }
   return { folder, files }
 }

@@ -35,7 +35,9 @@ export function addLogs(program: Command, terminal: Terminal): void {
       )
       const print = (lines: readonly (readonly NodeLine[])[]) => {
         for (const line of inOrderOfTime(lines))
-          terminal.out(json ? JSON.stringify(line) : showLogged(line, logs.length > 1))
+          terminal.out(
+            json ? JSON.stringify(line) : showLogged(line, logs.length > 1 ? line.node.slice(-8) : undefined)
+          )
       }
       const kept = await Promise.all(logs.map((log) => log.read()))
       print(kept)
@@ -104,9 +106,9 @@ function inOrderOfTime(lines: readonly (readonly NodeLine[])[]): NodeLine[] {
   return lines.flat().sort((a, b) => a.at - b.at || a.seq - b.seq)
 }
 
-/** @param withNode whether the line names the node */
-export function showLogged({ at, node, event, text, failed }: NodeLine, withNode: boolean): string {
-  const where = withNode ? ` ${node.slice(-8)}` : ''
+/** @param source the node or the object that the line is from, if that is not obvious */
+export function showLogged({ at, event, text, failed }: Omit<LogLine, 'seq'>, source?: string): string {
+  const where = source === undefined ? '' : ` ${source}`
   const what = failed === true ? 'failed: ' : ''
   return `${new Date(at).toISOString()}${where} ${event.padEnd(6)} ${what}${printableLine(text)}`
 }

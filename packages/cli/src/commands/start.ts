@@ -72,7 +72,7 @@ export function addStart(program: Command, terminal: Terminal): void {
     .addOption(
       new Option(
         '--tokens <file>',
-        'file of the tokens that HTTP clients need: each line has a right (monitor, read, write or operate) and a token (default: none, and clients need no token)'
+        'file of the tokens that HTTP clients need: each line has a right (monitor, read, write, operate, or call:CLASS for web pages) and a token (default: none, and clients need no token)'
       ).env('HALLEY_TOKENS')
     )
     .option(

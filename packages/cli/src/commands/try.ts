@@ -1,18 +1,22 @@
-// halley try FILE: runs a handler of an object in this process, without a network. With --watch it runs again each time the file is saved.
+// halley try FILE: runs a method of a class or a handler of an object in this process, without a network. With --watch it runs again each
+// time the file is saved.
 import { basename } from 'node:path'
 import { EVENTS, runEvent, sharesOf, type Trial, trialJson, warningsAbout } from '@halley/console'
-import { LIMIT_OPTIONS, sandboxLimits, type Value } from '@halley/model'
+import { classNameOf, LIMIT_OPTIONS, sandboxLimits, toJson, type Value } from '@halley/model'
 import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { jsonArgument, type OptionValue } from '../arguments.ts'
+import { methodArguments, methodRows, showKind } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
 import { readCode } from '../files.ts'
 import { readLimits, withFlags } from '../flags.ts'
-import { example, withJson, withOrdered, withUser } from '../options.ts'
+import { example, refuseFlags, withJson, withOrdered, withUser } from '../options.ts'
+import { aligned, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
+import { newInstance } from '../trial/instance.ts'
 import { savedCode } from '../trial/saved-code.ts'
-import { failure, show } from '../trial/show.ts'
+import { failure, methodFailure, show } from '../trial/show.ts'
 
 interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
   readonly payload?: OptionValue
@@ -20,13 +24,22 @@ interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
   readonly previous?: OptionValue
   readonly watch?: boolean
   readonly json?: boolean
+  /** The method and its arguments. */
+  readonly call?: readonly [string, ...Value[]]
+  /** Whether no method, event or payload was named. */
+  readonly isBare: boolean
 }
 
 export function addTry(program: Command, terminal: Terminal): void {
   const command = program
     .command('try')
-    .description('Run a handler of an object without a network, and show its result.')
-    .argument('<file>', 'JavaScript or TypeScript module whose default export is the object')
+    .description('Run a method of a class or a handler of an object without a network, and show its result.')
+    .argument('<file>', 'JavaScript or TypeScript module whose default export is the class or the object')
+    .argument(
+      '[method]',
+      'for a class: the method to call on a new instance; without one, the methods are listed'
+    )
+    .argument('[arguments...]', 'of the method: each JSON, or else text')
     .addOption(new Option('--event <name>', 'event whose handler is run').choices(EVENTS).default('get'))
     .option('--state <json>', 'properties that replace those of the module’s state', objectArgument)
     .option(
@@ -48,10 +61,14 @@ export function addTry(program: Command, terminal: Terminal): void {
     )
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .option('--watch', 'run the handler again each time the file is saved, until interrupted')
-    .action(async (file: string, options: TryCommand) => {
+    .action(async (file: string, method: string | undefined, typed: string[], options: TryCommand) => {
       if (options.event === 'merge' && options.siblings === undefined)
         command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
-      await tryFile(file, options, terminal)
+      if (method !== undefined) refuseFlags(command, ['event', 'payload'], 'cannot be used with a method')
+      const isBare =
+        (method ?? options.payload) === undefined && command.getOptionValueSource('event') === 'default'
+      const call = method === undefined ? {} : { call: [method, ...methodArguments(command, typed)] as const }
+      await tryFile(file, { ...options, ...call, isBare }, terminal)
     })
   withJson(
     withFlags(
@@ -61,6 +78,8 @@ export function addTry(program: Command, terminal: Terminal): void {
   )
   example(
     command,
+    'halley try seats.ts book 12 --user ann',
+    `halley try seats.ts free --state '{"taken": {"12": "ann"}}'`,
     'halley try examples/greeting/greeting.aso.js',
     `halley try counter.aso.ts --event merge --siblings '[{"n": 1}, {"n": 2}]'`,
     'halley try counter.aso.ts --watch'
@@ -115,20 +134,34 @@ async function report(
   options: TryCommand,
   defaults: Limits
 ): Promise<string> {
-  const { payload, incoming, previous, ...rest } = options
-  const trial: Trial = {
+  const { call, isBare, payload = call && { value: call }, incoming, previous, ...rest } = options
+  let trial: Trial = {
     ...rest,
     ...(payload === undefined ? {} : { payload: payload.value }),
     ...(incoming === undefined ? {} : { incoming: incoming.value }),
     ...(previous === undefined ? {} : { previous: previous.value })
   }
   const limits = readLimits(options)
+  if (classNameOf(code) !== undefined) {
+    const { state, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
+    if (isBare && options.json) return JSON.stringify({ ordered, methods, state: toJson(state) })
+    const shownState = printableLine(JSON.stringify(toJson(state)))
+    if (isBare)
+      return `a new instance of ${file}\n${aligned([['kind', showKind({ ordered })], ['state', shownState], ...methodRows(methods)])}`
+    trial = { ...trial, state, ordered }
+  } else if (call !== undefined) {
+    throw new CliError(
+      'METHOD_UNKNOWN',
+      `${file} exports no class, so it has no methods; --event names a handler`,
+      { file }
+    )
+  }
   const { outcome, calls } = await runEvent(sandbox, code, basename(file), trial, limits)
-  if (!outcome.ok) throw failure(file, outcome)
+  if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
   const warnings = await warningsAbout(code, outcome)
   const shares = sharesOf(outcome, code, limits)
   const all = { ...defaults, ...sandboxLimits(limits), sourceBytes: limits.codeBytes }
   return options.json === true
     ? JSON.stringify({ ...trialJson(outcome, calls, all), shares, warnings })
-    : show(file, options.event, { outcome, calls, shares, warnings, wallClockMs: all.wallClockMs })
+    : show(file, options.event, { outcome, calls, shares, warnings, wallClockMs: all.wallClockMs }, call?.[0])
 }

@@ -35,7 +35,10 @@ export function addWatch(program: Command, terminal: Terminal): void {
     .argument('<key>', 'name of the object', keyArgument)
     .option('--payload <json>', 'argument for onGet, which reads it as caller.payload', jsonArgument)
     .option('--pin <hash>', 'watch only an object with this code hash, as inspect shows it', pinArgument)
-    .action((key: string, options: WatchCommand) => watch(key, options, terminal))
+    .action((key: string, options: WatchCommand) => {
+      const query = options.payload === undefined ? '' : `?${payloadQuery(options.payload.value)}`
+      return watch(objectPath(key, `/watch${query}`, options.ordered), options, terminal)
+    })
   example(
     withNodes(withSignIn(withOrdered(command)), DEFAULT_NODE),
     'halley watch greeting',
@@ -43,16 +46,12 @@ export function addWatch(program: Command, terminal: Terminal): void {
   )
 }
 
-async function watch(
-  key: string,
-  { node: named, payload, pin, ordered, json = false, ...credentials }: WatchCommand,
+/** Prints the events of a stream: the states of an object, or the results of a method. */
+export async function watch(
+  path: string,
+  { node: named, pin, json = false, ...credentials }: WatchCommand,
   terminal: Terminal
 ): Promise<void> {
-  const path = objectPath(
-    key,
-    `/watch${payload === undefined ? '' : `?${payloadQuery(payload.value)}`}`,
-    ordered
-  )
   const nodes = nodesOf(named)
   let lastEvent: string | undefined
   let hasAnswered = false
@@ -132,7 +131,7 @@ function show(change: Change, json: boolean): string {
 
 function textOf({ found, value, siblings, error }: Change): string {
   if (error !== undefined) return `failed: ${error.message} (${error.code})`
-  if (found !== true) return 'there is no object'
+  if (found === false) return 'there is no object'
   if (siblings === undefined) return JSON.stringify(value)
   return `${siblings.length} concurrent versions: ${siblings.map(({ value }) => JSON.stringify(value)).join(', ')}`
 }

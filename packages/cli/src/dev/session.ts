@@ -147,7 +147,7 @@ export class Session {
       if (line.seq <= (this.#printed.get(line.node) ?? 0)) continue
       this.#printed.set(line.node, line.seq)
       // The failed command reports its own error, so do not print that twice.
-      if (!(hasFailed && line.failed)) this.#options.notify(showLogged(line, true))
+      if (!(hasFailed && line.failed)) this.#options.notify(showLogged(line, line.node))
     }
     if (!this.#isWatching) return
     const states = this.#show(this.#versions().filter(({ version }) => !this.#shown.has(version)))
@@ -173,7 +173,7 @@ export class Session {
         return this.#watch()
       case 'log':
         return this.#lines()
-          .map((one) => showLogged(one, true))
+          .map((one) => showLogged(one, one.node))
           .join('\n')
       case 'replicas':
         return this.#replicas()

@@ -30,7 +30,6 @@ export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerato
       if (shown !== last) yield version
       last = shown
       await saves.next()
-      await setTimeout(SETTLED_MS)
     }
   } finally {
     saves.end()
@@ -38,7 +37,7 @@ export async function* savedCode(file: string, end?: AbortSignal): AsyncGenerato
 }
 
 // Folders are watched, not files, because editors replace a file by a new one.
-class Saves {
+export class Saves {
   /** Whether every file in the watched folders counts. An import that has failed may name a file that is yet to be created. */
   ofAnyFile = false
   readonly #files = new Set<string>()
@@ -63,6 +62,7 @@ class Saves {
   /** Resolves when a file is saved, or at the end. Resolves at once if one was saved since the last call. */
   async next(): Promise<void> {
     await this.#saved.promise
+    await setTimeout(SETTLED_MS)
     this.#saved = Promise.withResolvers()
   }
 

@@ -20,19 +20,20 @@ export interface TrialResult {
 export function show(
   file: string,
   event: string,
-  { outcome, calls, shares, warnings, wallClockMs }: TrialResult
+  { outcome, calls, shares, warnings, wallClockMs }: TrialResult,
+  method?: string
 ): string {
   const { decision, state, stateChanged, local, reply, actions, handlers, usage } = outcome
   const handler = event === 'select' ? 'selectReplicas' : `on${event[0]?.toUpperCase()}${event.slice(1)}`
   const ran = handlers.includes(handler) ? '' : ` (the object has no ${handler}, so the default applies)`
   const changed = event !== 'put' && event !== 'upgrade' && stateChanged ? ' (changed)' : ''
   return [
-    `${event} of ${file}${ran}`,
+    `${method ?? event} of ${file}${ran}`,
     aligned([
-      ['decision', `${decision}: ${MEANINGS[decision]}`],
+      ['decision', method === undefined ? `${decision}: ${MEANINGS[decision]}` : undefined],
       ['reply', reply === undefined ? undefined : text(reply)],
       ['state', `${text(state)}${changed}`],
-      ['local', text(local)],
+      ['local', method !== undefined && text(local) === '{}' ? undefined : text(local)],
       ...calls.map((answered) => ['called', called(answered)] as const),
       ...actions.map((action) => ['action', asked(action)] as const),
       ...warnings.map((warning) => ['note', showWarning(file, warning)] as const),
@@ -50,6 +51,20 @@ export function failure(main: string, { error, usage }: Failed): CliError {
   const file = fileOf(main, details.file)
   const place = line === undefined ? file : `${file}:${line}${column === undefined ? '' : `:${column}`}`
   return new CliError(code, `${place}: ${withoutOrigin(message, details)}`, { ...details, file, usage })
+}
+
+/** The error as the caller of the method would get it from a node. */
+export function methodFailure(file: string, failed: Failed, method: string): CliError {
+  if (failed.error.code !== 'HANDLER_THREW') return failure(file, failed)
+  const {
+    code: _,
+    handler: __,
+    message,
+    thrown = 'METHOD_THREW',
+    thrownMessage = message,
+    ...details
+  } = failed.error
+  return new CliError(thrown, thrownMessage, { ...details, method, usage: failed.usage })
 }
 
 /** The same error with its position in the file, if it comes from the code of the object. */

@@ -1,0 +1,88 @@
+// `halley dev` for an application: a real node with its classes, and a server for its page, both on loopback.
+//
+//   browser ──► page server: the files, and halley.json, which names the node
+//           └─► node ◄── a deploy at each save of a class
+import { type Gateway, startGateway } from '@halley/gateway'
+import type { ObjectLimits } from '@halley/model'
+import { createNode, type HalleyNode } from 'halley'
+import { showLogged } from '../commands/logs.ts'
+import { explain } from '../explain.ts'
+import { aligned, printableLine } from '../print.ts'
+import type { Terminal } from '../terminal.ts'
+import { keepDeployed, type Project } from './classes.ts'
+import { PageServer } from './page-server.ts'
+import { SignIn } from './sign-in.ts'
+
+export interface AppOptions {
+  /** Undefined for the usual port, or a free one if that is taken. */
+  readonly port?: number
+  readonly nodePort?: number
+  readonly data?: string
+  readonly user?: string
+  readonly claims?: object
+  readonly limits: ObjectLimits
+}
+
+const HOST = '127.0.0.1'
+const PAGE_PORT = 7080
+/** The default of `--node`, so that the other commands find the node. */
+const NODE_PORT = 7070
+
+/** Serves until `stopped` resolves. */
+export async function serveApp(
+  project: Project,
+  options: AppOptions,
+  stopped: Promise<void>,
+  terminal: Terminal
+): Promise<void> {
+  const { data, limits } = options
+  const onError = (error: unknown): void => terminal.err(explain(error, false))
+  const signIn = new SignIn(options)
+  const pages = new PageServer(project.folder, signIn, onError)
+  const closers: (() => Promise<void>)[] = [() => pages.close()]
+  try {
+    const port = await onPort(options.port, PAGE_PORT, (wanted) => pages.listen(HOST, wanted))
+    const node = await createNode({
+      ...{ n: 1, r: 1, w: 1, workers: 1, limits },
+      ...(data === undefined ? {} : { data }),
+      ...signIn.nodeOptions(`http://${HOST}:${port}`),
+      onObjectLog: (key, line) => terminal.out(showLogged(line, printableLine(key)))
+    })
+    closers.unshift(() => node.stop())
+    const gateway = await openGateway(node, options.nodePort, port)
+    closers.unshift(() => gateway.stop())
+    const classes = await keepDeployed(project, node.classes, { onDeployed: terminal.out, onError })
+    closers.unshift(classes.stop)
+    pages.open(gateway.url)
+    terminal.out(
+      aligned([
+        ['page', pages.hasIndex ? `http://localhost:${port}` : 'none: there is no public/index.html yet'],
+        ['node', gateway.url],
+        ['console', `${gateway.url}/console`]
+      ])
+    )
+    terminal.out(`Each save takes effect at once. Ctrl-C stops${data ? '' : ', and forgets the state'}.`)
+    await stopped
+  } finally {
+    for (const close of closers) await close()
+  }
+}
+
+function openGateway(node: HalleyNode, wanted: number | undefined, pagePort: number): Promise<Gateway> {
+  const origins = ['localhost', HOST].map((host) => new URL(`http://${host}:${pagePort}`).origin)
+  return onPort(wanted, NODE_PORT, (port) => startGateway(node, { host: HOST, port, origins }))
+}
+
+/** Listens on the port that the user has chosen. Without one, a free port replaces the usual one if that is taken. */
+async function onPort<T>(
+  chosen: number | undefined,
+  usual: number,
+  listen: (port: number) => Promise<T>
+): Promise<T> {
+  try {
+    return await listen(chosen ?? usual)
+  } catch (error) {
+    if (chosen !== undefined || (error as { code?: string }).code !== 'PORT_IN_USE') throw error
+    return listen(0)
+  }
+}

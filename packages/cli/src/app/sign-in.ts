@@ -1,0 +1,51 @@
+// The identity provider of `halley dev`, with which a page acts as any user. Its key exists only in this process.
+import { generateKeyPairSync } from 'node:crypto'
+import { isPlainObject, ModelError, parseJson, toJson, type Value } from '@halley/model'
+import type { CreateNodeOptions } from 'halley'
+import { SignJWT } from 'jose'
+
+/** Where the page server offers the public key to the node. */
+export const KEYS_PATH = '/.halley/keys.json'
+
+/** Methods see the user `ann` as `dev#ann`. */
+const ISSUER = 'dev'
+
+interface Acting {
+  readonly user?: string
+  readonly claims?: object
+}
+
+export class SignIn {
+  readonly #keys = generateKeyPairSync('ed25519')
+  readonly #usual: Acting
+
+  /** @param usual the user of pages whose address names none */
+  constructor(usual: Acting) {
+    this.#usual = usual
+  }
+
+  get keySet(): object {
+    return { keys: [this.#keys.publicKey.export({ format: 'jwk' })] }
+  }
+
+  nodeOptions(pageServer: string): CreateNodeOptions {
+    return { jwtKeys: pageServer + KEYS_PATH, jwtIssuer: ISSUER, jwtAudience: [ISSUER] }
+  }
+
+  /**
+   * @param query of the page's address, such as `?user=ann&claims={"role":"admin"}`
+   * @throws ModelError VALUE_INVALID
+   */
+  async jwtFor(query: URLSearchParams): Promise<string | undefined> {
+    const user = query.get('user') ?? this.#usual.user
+    if (!user) return undefined
+    const claims = query.has('user')
+      ? parseJson(query.get('claims') ?? '{}', '?claims')
+      : (this.#usual.claims ?? {})
+    if (!isPlainObject(claims)) throw new ModelError('VALUE_INVALID', '?claims is not a JSON object')
+    return new SignJWT({ ...(toJson(claims as Value) as object), sub: user, iss: ISSUER, aud: ISSUER })
+      .setProtectedHeader({ alg: 'EdDSA' })
+      .setExpirationTime('7d')
+      .sign(this.#keys.privateKey)
+  }
+}

@@ -1,0 +1,60 @@
+// What the commands for classes share: names, paths, the arguments of methods, and how a class is shown.
+import { basename } from 'node:path'
+import { isClassName, ModelError, type Value } from '@halley/model'
+import type { Command } from 'commander'
+import type { ClassView, MethodView } from 'halley'
+import { typedValue } from './dev/typed-value.ts'
+import { aligned, printableLine } from './print.ts'
+
+/** The name of the class in a file: `seats` for `src/seats.ts`. Undefined if a class cannot have that name. */
+export function nameOfFile(file: string): string | undefined {
+  const name = basename(file).replace(/(?:\.aso)?\.\w+$/i, '')
+  return isClassName(name) ? name : undefined
+}
+
+/** @param parts what follows the class, such as an id and a method */
+export function classPath(name: string, ...parts: string[]): string {
+  return `/v1/classes/${[name, ...parts].map(encodeURIComponent).join('/')}`
+}
+
+/** Reads the arguments of a method as `set` reads a value. Ends the command if one is invalid. */
+export function methodArguments(command: Command, typed: readonly string[]): Value[] {
+  return typed.map((text, at) => {
+    try {
+      return text === '' ? '' : (typedValue(text) as Value)
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      return command.error(`error: argument ${at + 1} of the method: ${error.message}`)
+    }
+  })
+}
+
+/** Whether a method has thrown the error. Its code is then the author's, even if Halley has the same one. */
+export function isFromMethod(error: unknown): boolean {
+  return typeof (error as { details?: { method?: unknown } } | undefined)?.details?.method === 'string'
+}
+
+export function latestVersion({ versions }: ClassView): number {
+  return versions.at(-1)?.version ?? 0
+}
+
+/** `3`, or during a rollout `3 for 10 % of the instances, 2 for the others`. */
+export function showVersion(view: ClassView): string {
+  const { percent, stable } = view
+  const share = percent === 100 ? '' : ` for ${percent} % of the instances, ${stable} for the others`
+  return `${latestVersion(view)}${share}`
+}
+
+export function showKind({ ordered }: Pick<ClassView, 'ordered'>): string {
+  return ordered ? 'ordered' : 'always-writable'
+}
+
+/** A row for each method, to be aligned. */
+export function methodRows(methods: readonly MethodView[]): (readonly [string, string])[] {
+  const shown = methods.map(({ name, parameters }) => printableLine(`${name}(${parameters.join(', ')})`))
+  return (shown.length === 0 ? ['none'] : shown).map((text, at) => [at === 0 ? 'methods' : '', text])
+}
+
+export function showClass(view: ClassView): string {
+  return aligned([['version', showVersion(view)], ['kind', showKind(view)], ...methodRows(view.methods)])
+}

@@ -1,0 +1,196 @@
+// halley class …: lists classes and their instances, follows a rollout, takes one back, and removes a class.
+import { setTimeout } from 'node:timers/promises'
+import type { Command } from 'commander'
+import type { ClassStatus, ClassView, InstancesPage } from 'halley'
+import { classArgument } from '../arguments.ts'
+import { ask, type Target } from '../ask.ts'
+import { classPath, latestVersion, showClass, showKind, showVersion } from '../classes.ts'
+import { CliError } from '../errors.ts'
+import { example, integerOption, type NodeOptions, withNode } from '../options.ts'
+import { columns, grouped, plural, printableLine } from '../print.ts'
+import { Retries } from '../retries.ts'
+import { outputDrained, type Terminal } from '../terminal.ts'
+import { shortId } from './groups.ts'
+
+/** How often --wait asks whether the sweep has finished, in milliseconds. */
+const POLL_MS = 500
+
+/** A node counts instances by reading all of them, and is silent meanwhile. */
+const COUNTING_MS = 600_000
+
+export function addClass(program: Command, terminal: Terminal): void {
+  const parent = program
+    .command('class')
+    .description('Manage classes: their versions, rollouts and instances. "halley deploy FILE" deploys one.')
+  for (const add of [addList, addStatus, addInstances, addRollback, addRemove])
+    withNode(add(parent, terminal))
+  example(parent, 'halley class list', 'halley class status seats')
+}
+
+function addList(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('list')
+    .description('List the classes of the cluster.')
+    .action(async (options: NodeOptions) => {
+      const classes = await listClasses(new Retries(options, terminal))
+      if (options.json) return terminal.out(JSON.stringify({ classes }))
+      if (classes.length === 0) return terminal.out('there are no classes; "halley deploy FILE" deploys one')
+      const rows = classes.map((view) => [view.name, showKind(view), view.state, showVersion(view)])
+      terminal.out(columns([['class', 'kind', 'state', 'version'], ...rows]))
+    })
+  return example(command, 'halley class list')
+}
+
+function addStatus(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('status')
+    .description(
+      'Count the instances of a class by version, and name those whose upgrade failed. The exit code is 1 if there are any, or if nodes did not answer.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .option('--wait', 'first wait until the idle instances have been upgraded')
+    .action(async (name: string, options: NodeOptions & { wait?: boolean }) => {
+      const retries = new Retries(options, terminal)
+      const isUpgrading = (view: ClassView) => view.name === name && view.state === 'upgrading'
+      while (options.wait && (await listClasses(retries)).some(isUpgrading)) await setTimeout(POLL_MS)
+      const status = await statusOf(options, name)
+      terminal.out(options.json ? JSON.stringify(status) : showStatus(status))
+      const { failures, outdated, silent } = status
+      if (failures.length > 0) {
+        const message = `${plural(outdated, 'instance keeps', 'instances keep')} an earlier version; deploy a correction, or roll back`
+        throw new CliError('UPGRADE_FAILED', message, { outdated })
+      }
+      checkComplete(silent)
+    })
+  return example(
+    command,
+    'halley class status seats',
+    'halley deploy seats.ts && halley class status seats --wait'
+  )
+}
+
+function addInstances(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('instances')
+    .description(
+      'List the instances of a class in the whole cluster, with their versions. With --json, each is a line of JSON.'
+    )
+    .argument('<class>', 'name of the class', classArgument)
+    .option('--outdated', 'only those that do not have the version that they should have')
+    .action(async (name: string, options: NodeOptions & { outdated?: boolean }) => {
+      const retries = new Retries(options, terminal)
+      const query = new URLSearchParams(options.outdated ? { outdated: 'true' } : {})
+      const silent = new Set<string>()
+      for (;;) {
+        const path = `${classPath(name, 'instances')}?${query}`
+        const { body } = await retries.ask({ method: 'GET', path, silenceMs: COUNTING_MS })
+        const page = body as unknown as InstancesPage
+        for (const node of page.silent) silent.add(node)
+        for (const one of page.instances)
+          terminal.out(
+            options.json ? JSON.stringify(one) : `${printableLine(one.id)}\tversion ${one.version}`
+          )
+        if (page.next === undefined || !(await outputDrained())) return checkComplete([...silent])
+        query.set('next', page.next)
+      }
+    })
+  return example(command, 'halley class instances seats', 'halley class instances seats --outdated --json')
+}
+
+function addRollback(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('rollback')
+    .description('Deploy earlier code again, as a new version for all instances. They keep their state.')
+    .argument('<class>', 'name of the class', classArgument)
+    .addOption(
+      integerOption(
+        '--to <version>',
+        'version whose code is deployed',
+        [1, 1e9],
+        'the one before the rollout'
+      )
+    )
+    .action(async (name: string, options: NodeOptions & { to?: number }) => {
+      const path = classPath(name, 'rollback')
+      // This is not retried, because a second rollback would take back the first.
+      const { body } = await ask(options, { method: 'POST', path, body: { version: options.to } })
+      if (options.json) return terminal.out(JSON.stringify(body))
+      const view = body as unknown as ClassView
+      const hash = view.versions.at(-1)?.hash
+      const first = view.versions.find((one) => one.hash === hash)?.version
+      terminal.out(`${name} runs the code of version ${options.to ?? first} again\n${showClass(view)}`)
+    })
+  return example(command, 'halley class rollback seats', 'halley class rollback seats --to 3')
+}
+
+function addRemove(parent: Command, terminal: Terminal): Command {
+  const command = parent
+    .command('remove')
+    .description('Delete a class with all its instances and their state. This cannot be undone.')
+    .argument('<class>', 'name of the class', classArgument)
+    .option('--dry-run', 'change nothing, and show what would be deleted')
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (name: string, options: NodeOptions & { dryRun?: boolean; yes?: boolean }) => {
+      const { json, dryRun, yes } = options
+      const status = await statusOf(options, name)
+      const { instances, silent } = status
+      const summary = (changed: boolean) => JSON.stringify({ name, instances, silent, changed })
+      if (!json) terminal.out(showRemoval(status))
+      if (dryRun) return json ? terminal.out(summary(false)) : undefined
+      if (!yes) {
+        if (terminal.confirm === undefined || json)
+          command.error('error: nothing was changed; add --yes to proceed')
+        if (!(await terminal.confirm?.('Continue?'))) throw new CliError('INTERRUPTED', 'nothing was changed')
+      }
+      await ask(options, { method: 'DELETE', path: classPath(name) })
+      terminal.out(json ? summary(true) : `${name} takes no more calls; its instances are being deleted`)
+    })
+  return example(command, 'halley class remove seats --dry-run', 'halley class remove seats')
+}
+
+async function listClasses(retries: Retries): Promise<ClassView[]> {
+  return (await retries.ask({ method: 'GET', path: '/v1/classes' })).body.classes as ClassView[]
+}
+
+async function statusOf(target: Target, name: string): Promise<ClassStatus> {
+  const { body } = await ask(target, { method: 'GET', path: classPath(name), silenceMs: COUNTING_MS })
+  return body as unknown as ClassStatus
+}
+
+/** @throws CliError INSTANCES_INCOMPLETE */
+function checkComplete(silent: readonly string[]): void {
+  if (silent.length === 0) return
+  const message = `instances may be missing, because ${plural(silent.length, 'node')} did not answer: ${silent.map(shortId).join(', ')}`
+  throw new CliError('INSTANCES_INCOMPLETE', message, { silent })
+}
+
+function showStatus(status: ClassStatus): string {
+  const { name, instances, outdated, state, versions, failures } = status
+  const progress = {
+    current: outdated === 0 ? '' : `, ${grouped(outdated)} outdated`,
+    upgrading: `, ${grouped(outdated)} yet to upgrade`,
+    removing: ', being removed'
+  }[state]
+  const rows = versions.map(({ version, instances, deployedAt, hash }) => [
+    `${version}${version === latestVersion(status) ? ' (latest)' : ''}`,
+    grouped(instances),
+    new Date(deployedAt).toISOString(),
+    hash.slice(0, 12)
+  ])
+  const failed = failures.map(({ id, code, message }) => [id, `${message} (${code})`].map(printableLine))
+  return [
+    `${name} has ${plural(instances, 'instance')}${progress}`,
+    showClass(status),
+    '',
+    columns([['version', 'instances', 'deployed', 'code'], ...rows]),
+    ...(failed.length === 0 ? [] : ['', 'These failed to upgrade, and keep working:', columns(failed)]),
+    ...(failed.length > 0 && failed.length < outdated
+      ? [`"halley class instances ${name} --outdated" lists all.`]
+      : [])
+  ].join('\n')
+}
+
+function showRemoval({ name, instances, versions, silent }: ClassStatus): string {
+  const count = `${silent.length === 0 ? '' : 'at least '}${plural(instances, 'instance')}`
+  return `This deletes the class ${name}: ${plural(versions.length, 'version')} of its code, and ${count} with all state and timers. It cannot be undone.`
+}

@@ -1,0 +1,35 @@
+// Prepares `halley try` for a class. An instance has no state until it is created, and its class decides whether it is ordered.
+import { runEvent, type Trial } from '@halley/console'
+import type { ObjectLimits, Value } from '@halley/model'
+import type { Finished, Sandbox } from '@halley/sandbox'
+import type { ClassView } from 'halley'
+import { CliError } from '../errors.ts'
+import { failure } from './show.ts'
+
+interface Instance extends Pick<ClassView, 'ordered' | 'methods'> {
+  /** The state after the constructor and onPut, with the trial's properties over it. */
+  readonly state: Value
+}
+
+/** @throws CliError with the sandbox's code, or REFUSED */
+export async function newInstance(
+  sandbox: Sandbox,
+  code: string,
+  file: string,
+  { state, payload: _, ...trial }: Trial,
+  limits: ObjectLimits
+): Promise<Instance> {
+  const run = async (step: Trial): Promise<Finished> => {
+    const { outcome } = await runEvent(sandbox, code, file, { ...trial, ...step }, limits)
+    if (!outcome.ok) throw failure(file, outcome)
+    return outcome
+  }
+  const { reply } = await run({ event: 'get', payload: [] })
+  const { ordered, methods } = reply as unknown as Instance
+  // These events make the state themselves.
+  if (trial.event === 'put' || trial.event === 'upgrade') return { ordered, methods, state: state ?? {} }
+  const created = await run({ event: 'put', ordered })
+  if (created.decision === 'refuse')
+    throw new CliError('REFUSED', `${file}: onPut refused to create the instance for this caller`, { file })
+  return { ordered, methods, state: { ...(created.state as object), ...(state as object) } }
+}

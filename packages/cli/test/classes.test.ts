@@ -1,0 +1,133 @@
+// The commands for classes: against a real node, and `try` without one.
+import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { startGateway } from '@halley/gateway'
+import { createNode } from 'halley'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { run } from '../src/program.ts'
+import { captured, GREETING, running } from './captured.ts'
+import { badGateway, startProxy } from './proxy.ts'
+
+const counter = (more = '') => `import { comet } from 'halley-dht/object'
+export default class Counter {
+  count = 0
+  add(amount: number) { return this.count += amount }
+  read() { return this.count }
+  echo(...values: unknown[]) { return [comet.caller.user ?? null, ...values] }
+  fail(code: string) { throw Object.assign(new Error('not today'), { code }) }
+  ${more}
+}`
+
+async function classFile(t: TestContext, code: string): Promise<string> {
+  const file = join(temporaryFolder(t), 'counter.ts')
+  await writeFile(file, code)
+  return file
+}
+
+test('a class is deployed, called, upgraded, rolled back and removed', async (t) => {
+  const node = await createNode({ n: 1, r: 1, w: 1 })
+  const gateway = await startGateway(node, { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop().then(() => node.stop()))
+  const halley = (...args: string[]) => captured(...args, '--node', gateway.url)
+  const json = async (...args: string[]) => JSON.parse((await halley(...args, '--json')).out)
+  const file = await classFile(t, counter())
+
+  await t.test('deploy names the class after its file, and shows its methods', async () => {
+    assert.match((await halley('class', 'list')).out, /there are no classes/)
+    const { out } = await halley('deploy', file)
+    assert.match(out, /class counter .*version +1\n +kind +ordered\n +methods +add\(amount: number\)/s)
+    await writeFile(file, counter('static ordered = false'))
+    assert.equal((await json('deploy', file, '--name', 'loose')).ordered, false)
+    assert.match((await halley('class', 'list')).out, /loose +always-writable +current +1/)
+    assert.equal((await halley('deploy', file, '--dry-run')).code, 2)
+  })
+
+  await t.test('call reads arguments as set does, and acts as a user', async () => {
+    const args = ['12', '-1', '"12"', 'two words', '', '{a: [1]}', 'null']
+    const { value } = await json('call', 'counter', '../a b', 'echo', ...args, '--user', 'ann')
+    assert.deepEqual(value, ['ann', 12, -1, '12', 'two words', '', { a: [1] }, null])
+  })
+
+  await t.test('a refusal by the class has the exit code 3, and is not retried', async (t) => {
+    const proxy = await startProxy(t, gateway.url)
+    const thrown = await captured('call', 'counter', 'a', 'fail', 'TIMEOUT', '--node', proxy.url)
+    assert.match(thrown.err, /^halley: not today, at counter\.ts:7:\d+ \(TIMEOUT\)$/)
+    assert.deepEqual([thrown.code, proxy.seen.length], [3, 1])
+    for (const [args, exit, code] of [
+      [['counter', 'a', 'nope'], 3, 'METHOD_UNKNOWN'],
+      [['counter', 'a', 'add', 'one'], 3, 'ARGUMENTS_INVALID'],
+      [['counter', 'a', 'add', '1', '--watch'], 1, 'METHOD_WRITES'],
+      [['Counter', 'a', 'read'], 1, 'CLASS_UNKNOWN']
+    ] as const) {
+      const refused = await halley('call', ...args, '--json')
+      assert.deepEqual([refused.code, JSON.parse(refused.err).error.code], [exit, code])
+    }
+  })
+
+  await t.test('a call whose answer is lost takes effect once', async (t) => {
+    const proxy = await startProxy(t, gateway.url)
+    for (const name of ['counter', 'loose']) {
+      proxy.handle = (path, response) => {
+        proxy.handle = (_path, _response, pass) => pass()
+        const headers = { 'idempotency-key': String(response.req.headers['idempotency-key']) }
+        void fetch(gateway.url + path, { method: 'POST', headers, body: '[5]' }).then(() =>
+          badGateway(response)
+        )
+      }
+      assert.equal((await captured('call', name, 'a', 'add', '5', '--node', proxy.url)).out, '5')
+      assert.equal(await node.object(name, 'a').read!(), 5)
+    }
+    assert.equal(proxy.seen.length, 4)
+  })
+
+  await t.test('call --watch prints each result', async (t) => {
+    const watcher = running(t, ['call', 'counter', 'b', 'read', '--watch', '--node', gateway.url])
+    await watcher.matches(/ 0\n/)
+    await halley('call', 'counter', 'b', 'add', '7')
+    await watcher.matches(/ 7\n/)
+  })
+
+  await t.test('status names a failed upgrade, and a rollback ends it', async () => {
+    await writeFile(file, counter("onUpgrade() { if (this.count === 7) throw new Error('not seven') }"))
+    await halley('deploy', file)
+    const { code, out, err } = await halley('class', 'status', 'counter', '--wait')
+    assert.match(out, /\n +1 +1 .*\n +2 \(latest\) +1 .*\n +b +[^\n]*not seven/s)
+    assert.deepEqual([code, err.endsWith('(UPGRADE_FAILED)')], [1, true])
+    assert.deepEqual(await json('class', 'instances', 'counter', '--outdated'), { id: 'b', version: 1 })
+    assert.match((await halley('class', 'rollback', 'counter')).out, /version 1 again\n +version +3/)
+    assert.equal((await halley('class', 'status', 'counter', '--wait')).code, 0)
+    const { out: listed } = await halley('class', 'instances', 'counter')
+    assert.deepEqual(listed.split('\n').sort(), ['a\tversion 3', 'b\tversion 3'])
+  })
+
+  await t.test('remove says what it deletes, and needs a confirmation', async () => {
+    const remove = ['class', 'remove', 'counter', '--node', gateway.url]
+    const unconfirmed = await captured(...remove)
+    assert.deepEqual([unconfirmed.code, /2 instances/.test(unconfirmed.out)], [2, true])
+    assert.equal(await run(remove, { out() {}, err() {}, colour: false, confirm: async () => false }), 1)
+    assert.equal((await captured(...remove, '--dry-run', '--yes')).code, 0)
+    assert.equal((await halley('call', 'counter', 'a', 'read')).out, '5')
+    assert.equal(JSON.parse((await captured(...remove, '--yes', '--json')).out).changed, true)
+    assert.match((await halley('call', 'counter', 'a', 'read')).err, /CLASS_UNKNOWN/)
+  })
+})
+
+test('try calls the methods of a new instance', async (t) => {
+  const file = await classFile(t, counter('onPut() { this.count = 1 }\n  onTimer() { this.count++ }'))
+  const json = async (...args: string[]) => JSON.parse((await captured('try', file, ...args, '--json')).out)
+  assert.match((await captured('try', file)).out, /state +\{"count":1\}\n +methods +add\(amount: number\)/)
+  assert.match(
+    (await captured('try', file, 'add', '2')).out,
+    /^add of .*\n +reply +3\n +state +\{"count":3\}/
+  )
+  assert.equal((await json('read', '--state', '{"count": 9}')).reply, 9)
+  assert.deepEqual((await json('echo', 'hi', '--user', 'ann')).reply, ['ann', 'hi'])
+  assert.deepEqual((await json('--event', 'timer')).state, { count: 2 })
+  const thrown = await captured('try', file, 'fail', 'TAKEN')
+  assert.match(thrown.err, /^halley: not today, at counter\.ts:7:\d+ \(TAKEN\)$/)
+  assert.equal(thrown.code, 3)
+  assert.match((await captured('try', file, 'nope')).err, /it has add, read, echo, fail \(METHOD_UNKNOWN\)/)
+  assert.match((await captured('try', GREETING, 'add')).err, /exports no class/)
+})

@@ -1,0 +1,63 @@
+// `halley dev` for an application, without a browser. test/pages/guide.test.ts opens its page.
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { writeFile } from 'node:fs/promises'
+import { get } from 'node:http'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { temporaryFolder } from '../../../test/support/folder.ts'
+import { captured, running } from './captured.ts'
+
+const COUNTER = `import { comet } from 'halley-dht/object'
+export default class { count = 0; add() { return ++this.count } who() { return [comet.caller.user, comet.caller.claims.role] } }`
+
+test('dev serves an application', async (t) => {
+  const folder = temporaryFolder(t)
+  const save = (name: string, text: string) => writeFile(join(folder, name), text)
+  await save('counter.ts', 'export default class {')
+  await save('index.html', '<h1>Counter</h1>')
+  for (const name of ['tokens', '.hidden.json']) await save(name, 'private')
+  const dev = running(t, ['dev', folder, '--port', '0', '--node-port', '0'])
+  const [, port, node] = await dev.matches(/page +http:\/\/localhost:(\d+)\n +node +(\S+)\n/)
+  const call = async (...args: string[]) => (await captured('call', ...args, '--node', node!)).out
+
+  await t.test('a mistake is shown, and the last good version keeps running', async () => {
+    await dev.complains('counter.ts:1:')
+    await save('counter.ts', COUNTER)
+    await dev.says('version 1')
+    assert.equal(await call('counter', 'a', 'add'), '1')
+    await save('counter.ts', `import { readFileSync } from 'node:fs'\n${COUNTER}\nreadFileSync('x')`)
+    await dev.complains("objects cannot use Node's modules")
+    assert.equal(await call('counter', 'a', 'add'), '2')
+  })
+
+  await t.test('a new file with a class is deployed', async () => {
+    await save('other.ts', 'class Other { one() { return 1 } }\nexport default Other')
+    await dev.says('as other')
+    assert.equal(await call('other', 'a', 'one'), '1')
+  })
+
+  await t.test('the address of a page names its user', async () => {
+    const page = `http://127.0.0.1:${port}`
+    const headers = { referer: `${page}/?user=ann&claims={"role":"admin"}` }
+    const { jwt } = (await (await fetch(`${page}/halley.json`, { headers })).json()) as { jwt: string }
+    assert.deepEqual(JSON.parse(await call('counter', 'a', 'who', '--jwt', jwt)), ['dev#ann', 'admin'])
+  })
+
+  await t.test('only web files are served, and only to its own pages', async () => {
+    const statusOf = async (path: string, headers = {}): Promise<number> => {
+      const [response] = await once(get({ host: '127.0.0.1', port, path, headers, agent: false }), 'response')
+      return response.resume().statusCode
+    }
+    assert.equal(await statusOf('/'), 200)
+    for (const path of ['/tokens', '/.hidden.json', '/x/%2e%2e/index.html', '/%', '/missing.js'])
+      assert.equal(await statusOf(path), 404, path)
+    for (const headers of [{ host: 'app.example' }, { origin: 'null' }, { 'sec-fetch-site': 'cross-site' }])
+      assert.equal(await statusOf('/halley.json', headers), 403)
+  })
+
+  await t.test('a chosen port that is taken is refused', async () => {
+    const { code, err } = await captured('dev', folder, '--port', port!)
+    assert.deepEqual([code, err.endsWith('--port (PORT_IN_USE)')], [1, true])
+  })
+})
