@@ -24,6 +24,8 @@ export class Faults {
   readonly #world: World
   /** When each sleeping node wakes. */
   readonly #asleep = new Map<NodeId, Millis>()
+  /** Nodes that stay cut off, even if a shorter cut of their links ends. */
+  readonly #unplugged = new Set<NodeId>()
   #over = false
 
   constructor(plan: Plan, world: World) {
@@ -175,7 +177,11 @@ export class Faults {
   #sleep({ node, forMs, off, unplugged }: FaultStep & { do: 'sleep' }): void {
     const host = this.#at(node)
     if (host === undefined) return
-    if (unplugged) return this.#partition([node], forMs)
+    if (unplugged) {
+      this.#unplugged.add(node)
+      this.#later(forMs, () => this.#unplugged.delete(node))
+      return this.#partition([node], forMs)
+    }
     this.#asleep.set(node, this.#world.agenda.now + forMs)
     if (off) {
       this.#crash(node)
@@ -215,7 +221,8 @@ export class Faults {
       .filter(([a, b]) => a !== b && hosts.has(a) && hosts.has(b))
     for (const [a, b] of pairs) this.#world.cut(a, b)
     this.#later(forMs, () => {
-      for (const [a, b] of pairs) this.#world.heal(a, b)
+      for (const [a, b] of pairs)
+        if (!this.#unplugged.has(a) && !this.#unplugged.has(b)) this.#world.heal(a, b)
     })
   }
 
