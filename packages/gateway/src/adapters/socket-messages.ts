@@ -60,7 +60,9 @@ export function readHeaders(
   for (const name in given) {
     const [lower, value] = [name.toLowerCase(), given[name]]
     if (!names.has(lower) || typeof value !== 'string') {
-      const message = `unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`
+      const message = names.has(lower)
+        ? `the header ${lower} is not text`
+        : `unknown header ${JSON.stringify(name.slice(0, 100))}; allowed: ${[...names].join(', ')}`
       throw new ModelError('REQUEST_INVALID', message)
     }
     headers[lower] = value

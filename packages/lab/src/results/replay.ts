@@ -1,6 +1,6 @@
-// Animated diagrams of single lookups for the report: the key space as a ring, and the requests that cross it.
+// Animated diagrams of single lookups for the report: the key space as a circle, and the requests that cross it.
 //
-// The key is at the top. A ring drawn to scale would show nothing, because a lookup quickly halves its distance ten times. So the scale is
+// The key is at the top. A circle drawn to scale would show nothing, because a lookup quickly halves its distance ten times. So the scale is
 // logarithmic. Distance is the protocol's own: XOR, or clockwise for Chord and the ring.
 import { element, escaped, pointAt, svgText } from '@halley/drawing'
 import type { Settings } from '../experiment/settings.ts'
@@ -51,19 +51,19 @@ export class LookupSampler {
   }
 
   scene(): Scene {
-    const heard = this.#rows
+    const traced = this.#rows
       .filter(({ lookup, from }) => this.#steps.has(lookup) && this.#ids[from] !== undefined)
       .sort((one, other) => one.ms - other.ms)
-    const fine = heard.filter(({ ok }) => ok)
+    const succeeded = traced.filter(({ ok }) => ok)
     const chosen = [
-      ['an ordinary one', fine[Math.floor(fine.length / 2)]],
-      ['a slow one', fine.at(-1)],
-      ['one that failed', heard.find(({ ok }) => !ok)]
+      ['an ordinary one', succeeded[Math.floor(succeeded.length / 2)]],
+      ['a slow one', succeeded.at(-1)],
+      ['one that failed', traced.find(({ ok }) => !ok)]
     ] as const
     const ids = Object.values(this.#ids)
-    const each = Math.ceil(ids.length / MAX_NODES)
+    const stride = Math.ceil(ids.length / MAX_NODES)
     return {
-      nodes: ids.filter((_, at) => at % each === 0),
+      nodes: ids.filter((_, at) => at % stride === 0),
       lookups: chosen.flatMap(([title, row]) => {
         if (row === undefined) return []
         const { key, at, ms, ok, from, lookup } = row
@@ -88,7 +88,7 @@ export function drawLookup(
   const { key, at, ms, steps, ok, title } = traced
   const place = placer(key, settings)
   const last = Math.max(ms, ...steps.map((step) => step.at - at))
-  const isPassedOn = settings.overlay.routing === 'recursive'
+  const isRecursive = settings.overlay.routing === 'recursive'
   let from = place(traced.from)
   const requests = steps.map((step) => {
     const to = place(step.id)
@@ -97,7 +97,7 @@ export function drawLookup(
     const colour = { ...(step.ms === undefined ? SILENT : ANSWERED), fill: 'none' }
     const line = element('path', { ...colour, pathLength: 1, d: `M${from.join(' ')}L${to.join(' ')}` })
     const end = element('circle', { ...colour, r: 3, cx: to[0], cy: to[1] })
-    if (isPassedOn && step.ms !== undefined) from = to
+    if (isRecursive && step.ms !== undefined) from = to
     const times = { 'data-from': Math.round(began), 'data-to': Math.round(ended) }
     return element('g', { ...times, 'stroke-width': 1.5 }, [line, end])
   })
@@ -137,10 +137,12 @@ function timeoutOf({ overlay }: Settings): number {
 function placer(key: string, { nodes, overlay }: Settings): (id: string) => readonly [x: number, y: number] {
   const isCircle = overlay.protocol === 'chord' || overlay.protocol === 'ring'
   const target = position(key)
+  // A lookup halves its distance about log2(nodes) times. The scale has room for two more, for nodes that are unusually near.
   const halvings = Math.log2(nodes) + 2
   return (id) => {
     const own = position(id)
     const distance = isCircle ? (target - own + SPACE) % SPACE : (own ^ target) >>> 0
+    // 0 at the key, and 1 at the largest distance. `turn` is the angle, as a share of the full circle.
     const depth = distance === 0 ? 0 : Math.max(0, 1 + Math.log2(distance / SPACE) / halvings)
     const turn = isCircle ? -depth : own > target ? depth / 2 : -depth / 2
     return pointAt(turn, RADIUS, CENTRE)
@@ -154,7 +156,7 @@ function position(id: string): number {
   return Number.parseInt(id.slice(0, 8).padEnd(8, '0'), 16)
 }
 
-/** The animation script. Without it, the diagrams show completed lookups. */
+/** The animation script. A line grows during the first half of its request, and waits for the answer in the second. Without the script, the diagrams show completed lookups. */
 export const PLAYER = `
 for (const figure of document.querySelectorAll('.replay')) {
   const [button, time, shown, controls] = ['button', 'input', 'output', 'div'].map((name) => figure.querySelector(name))

@@ -26,7 +26,7 @@ import {
 /** The handlers of an object, as its author wrote them. */
 export interface Code {
   readonly source: string
-  /** The SHA-256 of the source's UTF-8 bytes, in hex. Clients can use it as a pin. */
+  /** The SHA-256 of the source's UTF-8 bytes, in hex. With it, a client can require exactly this code (`pin`). */
   readonly hash: string
   /** The names of the handlers that the source defines. With them, no sandbox is needed to find out that an event has no handler. */
   readonly handlers: readonly string[]
@@ -58,12 +58,13 @@ export interface Content {
   readonly expiresAt?: number
 }
 
-/** A version with the dot of the event that wrote it. */
+/** A version with the dot, or id, of the write that made it. */
 export interface Sibling extends Content {
   readonly dot: Dot
 }
 
 export interface ObjectRecord {
+  /** All writes that this record knows. Clients get it in encoded form, as the context of their next put. */
   readonly context: VersionVector
   /** The times of the entries in `context`. They only decide which entries may be pruned. */
   readonly times?: EntryTimes
@@ -71,14 +72,14 @@ export interface ObjectRecord {
   readonly siblings: readonly Sibling[]
 }
 
-/** Whether only later versions can read the record (FORMS.largeValues): it has a value or code above the default limits of handlers. */
+/** Whether only newer releases of Halley can read the record (FORMS.largeValues): it has a value or code above the default limits of handlers. */
 export function hasLargeValue({ siblings }: { readonly siblings: readonly Content[] }): boolean {
   for (const { state, code } of siblings)
     if (state.length > VALUE_BYTES || isLargeObject(code?.source, state)) return true
   return false
 }
 
-/** The events that a record knows, without the contents of its versions. */
+/** The writes that a record knows, without the contents of its versions. */
 export interface CausalHistory {
   readonly context: VersionVector
   readonly siblings: readonly { readonly dot: Dot }[]
@@ -95,7 +96,7 @@ export interface Edit {
   readonly content?: Content
 }
 
-/** Merges two records: the result knows every event that either of them knows. */
+/** Merges two records: the result knows every write that either of them knows. */
 export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   if (a === b || outdates(a, b)) return a
   if (outdates(b, a)) return b
@@ -108,11 +109,11 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   }
   const siblings = [...kept.values()].sort(bySiblingDot)
   const times = joinTimes(a.times, b.times)
-  return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, TO_FIT)
+  return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, SIZE_PRUNING)
 }
 
 /** Keeps a merged vector small enough to be stored and sent. */
-const TO_FIT = { keep: VECTOR_LATEST, graceMs: 0 }
+const SIZE_PRUNING = { keep: VECTOR_LATEST, graceMs: 0 }
 
 function outdates(a: ObjectRecord, b: ObjectRecord): boolean {
   return includes(a, b) && isLater(a.times, b.times)

@@ -3,22 +3,24 @@
 // Any node accepts a request from its client; that node is the request's origin. The key's homes are the first N nodes of its preference
 // list, and its coordinator is the first node of that list that is up. `plan` takes the first way in this table whose condition holds.
 // Round trips are those of a get with R = 2. A write adds one for its copies, and one if it needs permission (permission.ts).
+// An "ordinary get" asks a quorum for the object's answer, and not for its source or for a single copy. A watcher is a client that follows
+// an object's changes.
 //
 //   way          condition                                what happens                        trips  on failure
 //   ───────────  ───────────────────────────────────────  ──────────────────────────────────  ─────  ──────────────────────────────────
 //   direct       The origin is not the coordinator, and   The origin reads a quorum and       1      If the handler has side effects or
-//                R + W > N. A get of the answer; or, at   answers. Only a home runs onGet            the quorum is unmet, the request
-//                a home, a put of a plain value.          (any node does for a watcher).             takes one of the ways below.
+//                R + W > N. An ordinary get; or, at       answers. If there is an onGet, only a      the quorum is unmet, the request
+//                a home, a put of a plain value.          home does (any node, for a watcher).       takes one of the ways below.
 //
 //   local        The origin is the coordinator.           It reads a quorum and runs the      1      The next coordinator is asked.
 //                                                         handlers.
 //
-//   checked      A get of the answer, the origin is not   The coordinator runs onGet on its   1      If the second home knows more or is
+//   checked      An ordinary get, the origin is not       The coordinator runs onGet on its   1      If the second home knows more or is
 //                a home, and R = 2. One get in 16 is      own copy. Meanwhile the origin             late, the get is forwarded. If onGet
 //                forwarded instead, for read repair.      reads a second home and compares.          has side effects, the coordinator
 //                                                                                                    treats the get as forwarded.
 //
-//   with-copy    A get of the answer, the origin is a     As `forwarded`, but the origin      1      The next coordinator is asked.
+//   with-copy    An ordinary get, the origin is a         As `forwarded`, but the origin      1      The next coordinator is asked.
 //                home, and R > 1.                         sends its versions along, and
 //                                                         they count towards the quorum.
 //
@@ -33,7 +35,8 @@
 //   old-hedge    A node of version 0.1 asks a second      That node answers only if no        2      The old node keeps waiting for the
 //                coordinator because the first is late.   handler has to run.                        first coordinator.
 //
-// `direct` and `checked` are optimistic. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts).
+// `direct` and `checked` are optimistic. Both need R + W > N, and neither takes a retry, a request with conditions, or one that waits for a
+// later reply. When a key's handlers turn out to rule one out, the origin remembers it (key-hints.ts).
 //
 // The other files of this folder, in the order in which a request passes them:
 //

@@ -23,20 +23,22 @@ export interface SharedParts {
   readonly wall: () => Millis
   readonly send: Send
   readonly run: (event: OrderedEvent) => void
-  /** A seat of this node has a leader now. */
+  /** Called when this node learns who leads one of its groups. */
   readonly led: (group: number, era: number, term: number, leader: NodeId) => void
 }
 
 export interface GroupInit extends SharedParts {
+  /** The id and the number of all groups, fixed when the cluster created them. */
   readonly founding: Founding
   readonly group: number
+  /** Rises with each forced recovery of the group. */
   readonly era: number
   readonly seat: Seat
   readonly log: Log
   readonly journal: Journal
-  /** The values that the node's other groups have under a key of the state. */
+  /** Reads a key of the replicated state in the node's other groups. Storage limits count all groups together. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
-  /** `flush` has to be called. */
+  /** Requests a call of `flush`. */
   readonly touched: () => void
 }
 
@@ -84,22 +86,25 @@ export class Group {
     return { seat, term, last: log.last, members, leader: leaderSeat && nodeOf(leaderSeat), leading }
   }
 
-  /** The value under a key of the state. At a follower it may be a moment old. */
+  /** The value under a key of the replicated state. At a follower it may be a moment old. */
   read(key: string): Uint8Array | undefined {
     return (this.service ?? this.raft.log).read(key)
   }
 
+  /** Called at `deadline`: starts an election, or runs the timers of objects. */
   tick(): void {
     this.raft.tick()
     this.service?.tick()
   }
 
+  /** Called for each heartbeat. A group rests, and beats rarely, if neither part has anything to do. */
   beat(): void {
     this.raft.beat(this.service?.mayRest === true && this.steward?.mayRest === true)
     this.service?.beat()
     this.steward?.beat()
   }
 
+  /** Sends what the inputs so far have led to. */
   flush(): void {
     this.steward?.poke()
     this.raft.leader?.flush()
@@ -118,18 +123,19 @@ export class Group {
   #lead(leader: Leader) {
     const { founding } = this.#init
     const steward = new Steward({ ...this.#init, leader, send: (to, note) => this.#send(to, note) })
-    const damaged = (): boolean => steward.retire()
+    const tryRetire = (): boolean => steward.retire()
     const service = new Service({
       ...this.#init,
       leader,
       actor: founding.id,
       groups: founding.groups,
-      damaged
+      damaged: tryRetire
     })
+    // Damaged values are not copied to a follower. It gets SUSPECT instead if another member may have the value, and LOST if none can.
     leader.inspect = (seat, pairs) => {
       if (!pairs.some(([, value]) => isLocalDamage(value))) return pairs
-      const marker = damaged() ? SUSPECT : LOST
-      // A newcomer waits for a leader with an undamaged state. A voter cannot: this leader may need its vote to leave.
+      const marker = tryRetire() ? SUSPECT : LOST
+      // A newcomer waits for a leader with an undamaged state. A voter cannot wait: this leader may need that vote to remove itself.
       if (marker === SUSPECT && !isVoter(leader.members, seat)) return undefined
       return pairs.map(([key, value]): Pair => [key, isLocalDamage(value) ? marker : value])
     }

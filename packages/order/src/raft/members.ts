@@ -1,4 +1,4 @@
-// The members of a Raft group, and what counts as their majority (dissertation, section 4.3).
+// The members of a Raft group, and what counts as their majority (Ongaro's Raft dissertation, section 4.3).
 //
 // A member is a seat, not a node: the node's id, and a random number that is stored with the group's log. Raft assumes that a member
 // remembers its votes and entries. A node that has lost its disk has lost that number too, so it cannot act as the member it was. It joins

@@ -51,7 +51,7 @@ export class Hints {
     this.#options = options
   }
 
-  /** A copy is kept for `home`. Returns whether none of this key was kept for it before. */
+  /** A copy is kept for `home`. Returns true if the hint is new. */
   add(home: NodeId, key: Key, now: Millis): boolean {
     const keys = this.#waiting.get(home) ?? new Map<Key, Millis>()
     const isNew = !keys.has(key)

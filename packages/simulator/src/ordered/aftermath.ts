@@ -114,9 +114,10 @@ export class Aftermath {
 
   /** One damaged value is made good by another member. */
   get #mayLoseValues(): boolean {
-    const { founders, world } = this.#plan
+    const { founders, world, faults } = this.#plan
+    const leaving = faults.filter((step) => step.do === 'leave').length
     return (
-      Math.min(founders, world.node.quorum.n) < 2 ||
+      Math.min(founders - leaving, world.node.quorum.n) < 2 ||
       this.#faults.harms.length > 1 ||
       this.#faults.recoveries.length > 0
     )

@@ -1,8 +1,7 @@
-// A frame of the log: the changes of one commit as bytes, with a checksum. The layout, as offset and length in bytes:
+// A frame of the write-ahead log: the changes of one commit as bytes, with a checksum.
 //
-//   0,4 CRC-32 of everything after it   4,4 length of the content   8,8 salt of the log   16,6 sequence number   22 content
-//
-//   content, for each change: 0,1 space   1,2 length of the key   3,4 length of the value + 1, or 0 to remove the key   7 key, value
+//   frame    CRC-32 of all that follows (4 bytes) · length of the content (4) · salt of the log (8) · sequence number (6) · content
+//   content  for each change: the table, or `space` (1) · length of the key (2) · length of the value + 1, or 0 for a removal (4) · key · value
 //
 // All numbers are little endian. The salt is a random number that belongs to the log and is never revealed. So nobody can store a
 // value that looks like a frame.
@@ -12,7 +11,7 @@ import { type Change, SPACES } from '../port.ts'
 
 export const SALT_BYTES = 8
 
-const CHECKED_AT = 4
+const LENGTH_AT = 4
 const SALT_AT = 8
 const SEQUENCE_AT = 16
 const SEQUENCE_BYTES = 6
@@ -21,7 +20,7 @@ const CHANGE_HEAD_BYTES = 7
 
 export interface Frame {
   readonly sequence: number
-  /** Excludes the padding of its last block. */
+  /** Header and content, without the padding that fills up a block of the file. */
   readonly length: number
   readonly content: Uint8Array
 }
@@ -35,7 +34,7 @@ export function frameLength(changes: readonly Change[]): number {
 
 /** The length of a frame, read from its header. `beginning` must have at least `frameLength([])` bytes. */
 export function announcedLength(beginning: Buffer): number {
-  return HEAD_BYTES + beginning.readUInt32LE(CHECKED_AT)
+  return HEAD_BYTES + beginning.readUInt32LE(LENGTH_AT)
 }
 
 /** Writes a frame at the beginning of `into`. @param length from `frameLength` */
@@ -46,7 +45,7 @@ export function writeFrame(
   sequence: number,
   changes: readonly Change[]
 ): void {
-  into.writeUInt32LE(length - HEAD_BYTES, CHECKED_AT)
+  into.writeUInt32LE(length - HEAD_BYTES, LENGTH_AT)
   into.set(salt, SALT_AT)
   into.writeUIntLE(sequence, SEQUENCE_AT, SEQUENCE_BYTES)
   let at = HEAD_BYTES
@@ -60,7 +59,7 @@ export function writeFrame(
     into.set(value, at)
     at += value.length
   }
-  into.writeUInt32LE(crc32(into.subarray(CHECKED_AT, length)))
+  into.writeUInt32LE(crc32(into.subarray(LENGTH_AT, length)))
 }
 
 /** The frame that begins at `at`, or undefined if there is no complete frame of this log. Its content shares memory with `bytes`. */
@@ -69,7 +68,7 @@ export function readFrame(bytes: Buffer, at: number, salt: Uint8Array): Frame | 
   const length = announcedLength(bytes.subarray(at))
   if (at + length > bytes.length) return undefined
   if (Buffer.compare(bytes.subarray(at + SALT_AT, at + SALT_AT + SALT_BYTES), salt) !== 0) return undefined
-  if (bytes.readUInt32LE(at) !== crc32(bytes.subarray(at + CHECKED_AT, at + length))) return undefined
+  if (bytes.readUInt32LE(at) !== crc32(bytes.subarray(at + LENGTH_AT, at + length))) return undefined
   const sequence = bytes.readUIntLE(at + SEQUENCE_AT, SEQUENCE_BYTES)
   return { sequence, length, content: bytes.subarray(at + HEAD_BYTES, at + length) }
 }
@@ -83,13 +82,14 @@ export function readChanges(content: Uint8Array): Change[] | undefined {
     if (at + CHANGE_HEAD_BYTES > content.length) return undefined
     const space = SPACES[view.getUint8(at)]
     const keyLength = view.getUint16(at + 1, true)
-    const mark = view.getUint32(at + 3, true)
+    const storedLength = view.getUint32(at + 3, true)
     const valueAt = at + CHANGE_HEAD_BYTES + keyLength
-    const end = valueAt + Math.max(0, mark - 1)
-    const isOurs = keyLength > 0 && keyLength <= KEY_MAX_BYTES && mark <= VALUE_MAX_BYTES + SEAL_BYTES + 1
-    if (space === undefined || !isOurs || end > content.length) return undefined
+    const end = valueAt + Math.max(0, storedLength - 1)
+    const isWithinLimits =
+      keyLength > 0 && keyLength <= KEY_MAX_BYTES && storedLength <= VALUE_MAX_BYTES + SEAL_BYTES + 1
+    if (space === undefined || !isWithinLimits || end > content.length) return undefined
     const key = content.subarray(at + CHANGE_HEAD_BYTES, valueAt)
-    changes.push({ space, key, value: mark === 0 ? null : content.subarray(valueAt, end) })
+    changes.push({ space, key, value: storedLength === 0 ? null : content.subarray(valueAt, end) })
     at = end
   }
   return changes
