@@ -1,10 +1,13 @@
 // Runs each curl line of docs/http-api.md in order, against a member of a ring.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { startGateway } from '@halley/gateway'
 import { createNode } from 'halley'
+import { classCode } from '../support/class-code.ts'
 import { temporaryFolder } from '../support/folder.ts'
 import { pageOf } from './blocks.ts'
 import { NO_SHELL } from './checkout.ts'
@@ -23,6 +26,10 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
 
   // One of the commands writes a file.
   const cwd = temporaryFolder(t)
+  const seats = (free: number) =>
+    classCode(`export default class { book(seat: number) {} free() { return ${free} } }`)
+  await node.classes.deploy('seats', { code: await seats(1) })
+  await writeFile(join(cwd, 'seats.compiled.js'), await seats(2))
 
   const { text, blocks } = pageOf('docs/http-api.md')
   const routes = text.match(/^## [A-Z]+ \//gm) ?? []
@@ -31,7 +38,7 @@ test('each curl line of the HTTP API is answered as the page says', { skip: NO_S
   for (const { section, text: command } of commands) {
     const here = command.trim().replaceAll('http://127.0.0.1:7070', gateway.url)
     // A watch never ends, so curl gives it up, with the exit code 28.
-    const seconds = section.endsWith('/watch') ? 3 : 20
+    const seconds = command.includes(' -N ') || section.endsWith('/watch') ? 3 : 20
     const words = `${here} --silent --max-time ${seconds} --write-out '\n%{http_code}' || test $? = 28`
     const { stdout } = await run('sh', ['-c', words], { cwd })
     const [, status] = /\n(\d+)$/.exec(stdout) ?? []

@@ -133,6 +133,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     survey: (type) => requests.survey(type, feed),
     page: (group, listing) => requests.list(group, listing, feed),
     logs,
+    importCatalog: (value) => classes.catalog.import(value),
     groups: () => node.groups
   })
   // A peer may announce classes, and so start a sweep, before the start is complete.

@@ -9,10 +9,12 @@ import {
   ModelError,
   orderedKey,
   parseKey,
-  RESERVED_PREFIX
+  RESERVED_PREFIX,
+  type Value
 } from '@halley/model'
 import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
 import type { OrderedObjects, Recovery } from './api.ts'
+import { CATALOG_KEY } from './classes/catalog.ts'
 import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
@@ -20,7 +22,7 @@ import { type ExportPage, exported } from './exports.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
-import type { Logged } from './requests.ts'
+import type { Logged, WriteResult } from './requests.ts'
 
 export interface OrderedParts {
   /** Makes a client that marks its keys with this function. */
@@ -28,6 +30,7 @@ export interface OrderedParts {
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
   readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
   readonly logs: Logs
+  readonly importCatalog: (value: Value) => Promise<WriteResult>
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
 }
@@ -44,6 +47,7 @@ export function orderedObjects({
   survey,
   page: ask,
   logs,
+  importCatalog,
   groups: known
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<ClassParts, 'scanOrdered' | 'hasGroups'> {
   const client = clientWith(unreserved)
@@ -147,7 +151,10 @@ export function orderedObjects({
     delete: client.delete.bind(client),
     inspect: client.inspect.bind(client),
     source: client.source.bind(client),
-    import: (key, versions, options) => clientWith(orderedKey).restore(key, versions, options),
+    import: (key, versions, options) =>
+      key === CATALOG_KEY
+        ? importCatalog(versions.at(-1)?.value ?? null)
+        : clientWith(orderedKey).restore(key, versions, options),
     logs: (key, after): Logged => logs.read(orderedKey(checked(() => parseKey(key))), after),
     lookup: async (key) => {
       const { coordinator, replicas } = await client.inspect(key)

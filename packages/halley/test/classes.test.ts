@@ -70,7 +70,7 @@ test('a node that never ran a class runs it after a restart, without any majorit
   assert.equal(await counter(nodes.at('c')).read(), 1)
 })
 
-test('a catalog that is not one ends no node, and a deploy replaces it', async () => {
+test('a malformed catalog ends no node, and a deploy still works', async () => {
   await using nodes = new Nodes({ n: 1, r: 1, w: 1 })
   await nodes.start('a')
   const { classes, ordered } = nodes.at('a')

@@ -126,10 +126,11 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
       page: async (group, listing) =>
         ((await report(wait, { type: 'order.list', group, listing })) as Report<'page'>).page,
       logs,
+      importCatalog: (value) => time.during(classes.catalog.import(value)),
       groups: () => simulation.groups(id)
     })
   const inBackground = (mark: (key: Key) => Key): Client => clientOf(mark, undefined, 'waitInBackground')
-  const classes = testClasses(simulation, time, {
+  const classes: NodeClasses = testClasses(simulation, time, {
     ...init,
     ...orderedWith('waitInBackground'),
     self: id,

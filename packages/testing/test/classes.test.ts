@@ -118,6 +118,7 @@ for (const { kind, members, placement } of KINDS) {
     await a.classes.rollback('counter')
     await untilSwept(network)
     assert.deepEqual(await countsOf(a), { 1: 0, 2: 0, 3: 60 })
+    await assert.rejects(a.classes.rollback('counter'), { message: /no earlier code/ })
     assert.deepEqual(new Set(await editions()), new Set([1]))
   })
 
@@ -168,6 +169,17 @@ for (const { kind, members, placement } of KINDS) {
     assert.equal((await editions.next()).value?.value, 2)
     await world.space.delete('counter/c')
     assert.equal((await counts.next()).value?.value, 0)
+  })
+
+  it('a watcher of an instance that does not exist notices a deploy, and the removal of its class', async () => {
+    await using world = await start()
+    await using editions = counter(world.c).edition.watch()
+    assert.equal((await editions.next()).value?.value, 1)
+    const next = editions.next()
+    await world.deploy(2)
+    assert.equal((await next).value?.value, 2)
+    await world.a.classes.remove('counter')
+    await assert.rejects(editions.next(), { code: 'CLASS_UNKNOWN' })
   })
 
   it('the requests for objects do not get around the methods', async () => {
@@ -296,4 +308,59 @@ test('versions that no instance has are dropped beyond the last ten', async () =
   }
   assert.deepEqual(Object.keys(await countsOf(node)).map(Number), [2, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14])
   assert.equal(await counter(network.nodes[1]).add(), 14)
+})
+
+test('an upgrade fills in new fields, but not those that a method has cleared', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const { classes } = network.nodes[0]!
+  const deploy = async (more: string) => {
+    const code = await classCode(`export default class {
+      optional?: string = 'a'; union: string | undefined = 'b'; #hidden = 'c'; deleted = 'd'; ${more}
+      clear() { Object.assign(this, { optional: undefined, union: undefined }); this.#hidden = undefined; delete this.deleted }
+      show() { return { ...this } }
+    }`)
+    await classes.deploy('coupon', { code })
+  }
+  await deploy('')
+  await classes.call('coupon', 'used', 'clear')
+  await deploy('added = 1')
+  assert.deepEqual((await classes.call('coupon', 'used', 'show')).value, { added: 1 })
+  assert.equal(Object.keys((await classes.call('coupon', 'new', 'show')).value as object).length, 5)
+})
+
+test('an import keeps later classes and later code, and hides no instance', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  await using other = await createTestNetwork({ nodes: 3, story: false })
+  const [here, there] = [network.nodes[0]!, other.nodes[0]!]
+  const copy = async (from: TestNode) => {
+    const objects = []
+    for (let page = await from.ordered.export(); ; page = await from.ordered.export(page.next)) {
+      objects.push(...page.objects)
+      if (page.next === undefined) return objects
+    }
+  }
+  for (const edition of [11, 12, 13])
+    await there.classes.deploy('counter', { code: await counterCode(edition) })
+  await counter(there, 'foreign').add(7)
+  await here.classes.deploy('counter', { code: await counterCode(1) })
+  await counter(here, 'old').add()
+  const older = await copy(here)
+  await here.classes.deploy('counter', { code: await counterCode(2) })
+  await here.classes.deploy('later', { code: await counterCode(1) })
+  await Promise.all([counter(here, 'old').add(), counter(here, 'new').add()])
+  await untilSwept(network)
+  for (const { key, versions } of [...older, ...(await copy(there))]) await here.ordered.import(key, versions)
+  assert.equal((await here.classes.status('counter')).instances, 3)
+  assert.equal(await here.object<Counter>('later', 'c').add(), 1)
+  const all = (method: 'edition' | 'read') =>
+    Promise.all(['old', 'new', 'foreign'].map((id) => counter(here, id)[method]()))
+  assert.deepEqual(
+    [await all('edition'), await all('read')],
+    [
+      [2, 2, 2],
+      [1, 1, 7]
+    ]
+  )
+  await here.classes.deploy('counter', { code: await counterCode(3) })
+  assert.deepEqual(await all('edition'), [3, 3, 3])
 })

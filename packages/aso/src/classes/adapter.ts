@@ -6,7 +6,7 @@
 // A method that returns `this` does not reveal the fields that were `#private`.
 //
 // `methods` has an entry for each public method: [parameters, fewest arguments, most arguments, check]. `check` returns the index of the
-// first argument with a wrong type, if any.
+// first argument with a wrong type, if any. `clearable` names the fields that an upgrade leaves absent.
 
 export const ADAPTER = `
 const refuse = (code, message) => {
@@ -17,7 +17,7 @@ export const isRecord = (value) => typeof value === 'object' && value !== null &
 
 const shown = (result, state) => (result === state ? Object.fromEntries(Object.entries(state).filter(([field]) => field[0] !== '#')) : result)
 
-export function adapt(Class, name, methods) {
+export function adapt(Class, name, methods, clearable) {
   const own = Class.prototype
   const { ordered = !own.onMerge } = Class
   if (typeof ordered !== 'boolean') throw new TypeError(name + '.ordered must be true or false')
@@ -28,6 +28,7 @@ export function adapt(Class, name, methods) {
     for (const [field, value] of Object.entries(fields))
       if (isRecord(value) && !(value instanceof Uint8Array) && (Object.getPrototypeOf(value) ?? Object.prototype) !== Object.prototype)
         refuse('VALUE_INVALID', 'the field ' + field + ' holds an instance of a class, which cannot be stored')
+    if (previous) for (const field of clearable) delete fields[field]
     Object.assign(state, fields, previous)
   }
 

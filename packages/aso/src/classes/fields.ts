@@ -2,7 +2,7 @@
 //
 // A stored state is not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in their names:
 // `this.#count` turns into `this['#count']`. Other classes keep their private members.
-import type { Class, Node } from '@babel/types'
+import type { Class, ClassPrivateProperty, ClassProperty, Node } from '@babel/types'
 import MagicString from 'magic-string'
 import { childrenOf, keyOf, type Module } from '../bundle/module.ts'
 
@@ -32,6 +32,45 @@ export function checkFields(chain: readonly Declared[]): void {
           `holds an instance of ${module.textOf(value.callee)}, which cannot be stored; use plain objects, arrays, strings and numbers`
         )
     }
+}
+
+/**
+ * The fields that may be absent from a state, because their type or the code says so. An upgrade must not take them for new ones: it would
+ * give a coupon that was used up its initial value again.
+ */
+export function clearableFields(chain: readonly Declared[]): string[] {
+  const names = new Set<string | undefined>()
+  const visit = (node: Node): void => {
+    if ((node.type === 'ClassProperty' || node.type === 'ClassPrivateProperty') && isOptional(node))
+      names.add(keyOf(node))
+    if (node.type === 'UnaryExpression' && node.operator === 'delete') names.add(fieldOf(node.argument))
+    if (node.type === 'AssignmentExpression' && isUndefined(withoutTypes(node.right)))
+      names.add(fieldOf(node.left))
+    for (const child of childrenOf(node)) visit(child)
+  }
+  for (const { node } of chain) visit(node.body)
+  return [...names].filter((name) => name !== undefined)
+}
+
+function isOptional({ optional, typeAnnotation }: ClassProperty | ClassPrivateProperty): boolean {
+  const type = typeAnnotation?.type === 'TSTypeAnnotation' ? typeAnnotation.typeAnnotation : undefined
+  return (
+    optional === true ||
+    (type?.type === 'TSUnionType' && type.types.some((one) => one.type === 'TSUndefinedKeyword'))
+  )
+}
+
+function isUndefined(node: Node): boolean {
+  return node.type === 'Identifier' && node.name === 'undefined'
+}
+
+/** The name in `this.name`. */
+function fieldOf(node: Node): string | undefined {
+  if (node.type !== 'MemberExpression' || node.object.type !== 'ThisExpression') return undefined
+  const { property, computed } = node
+  if (property.type === 'PrivateName') return `#${property.id.name}`
+  if (property.type === 'StringLiteral') return property.value
+  return property.type === 'Identifier' && !computed ? property.name : undefined
 }
 
 function withoutTypes(node: Node): Node {

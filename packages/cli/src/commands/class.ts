@@ -112,7 +112,7 @@ function addRollback(parent: Command, terminal: Terminal): Command {
     )
     .action(async (name: string, options: NodeOptions & { to?: number }) => {
       const path = classPath(name, 'rollback')
-      // This is not retried, because a second rollback would take back the first.
+      // This is not retried, because a second rollback would go back further.
       const { body } = await ask(options, { method: 'POST', path, body: { version: options.to } })
       if (options.json) return terminal.out(JSON.stringify(body))
       const view = body as unknown as ClassView

@@ -13,7 +13,7 @@ export interface Classes {
   /**
    * Deploys earlier code again, as a new version for all instances. The state of an instance stays as it is, unless that code's onUpgrade
    * changes it.
-   * @param version default: the latest one whose code differs from the latest
+   * @param version default: the one before the rollout, unless that was rolled back itself
    */
   rollback(name: string, version?: number): Promise<ClassView>
   /** Refuses all further calls, and deletes the class and its instances in the background, without asking their onDelete. */
@@ -76,6 +76,8 @@ export interface VersionView {
   readonly hash: string
   /** Milliseconds since 1970. */
   readonly deployedAt: number
+  /** A rollback has taken this code back. */
+  readonly isRolledBack?: true
 }
 
 export interface ClassView {

@@ -14,7 +14,7 @@ import {
 import { abortable } from '../abortable.ts'
 import type { Client } from '../client.ts'
 import { checked, HalleyError } from '../errors.ts'
-import type { GetResult } from '../requests.ts'
+import type { Change, GetResult } from '../requests.ts'
 import type { CallResult, Classes } from './api.ts'
 import type { Catalog, Records } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
@@ -61,12 +61,9 @@ export class Calls {
   async *#results(
     ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
   ): ReturnType<Classes['watch']> {
-    const { client, key, payload, terms } = await this.#prepare(name, id, method, args)
     let shown: { readonly value: Value } | undefined
     let hasFailed = false
-    for await (const change of client.watch(key, { ...options, payload }, { ...terms, mode: 'call' })) {
-      // The class may have been removed since.
-      usable(name, this.#catalog.records.get(name), this.#catalog.records)
+    for await (const change of this.#changes(name, id, method, args, options)) {
       const { value = null, revision } = change
       if (change.error !== undefined) {
         const error = ownError(change.error, method)
@@ -78,6 +75,29 @@ export class Calls {
         hasFailed = false
         yield { value, ...(revision === undefined ? {} : { revision }) }
       }
+    }
+  }
+
+  /** Begins again with each version of the class. An instance that does not exist yet has no change by which it would notice one. */
+  async *#changes(
+    ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
+  ): AsyncGenerator<Change> {
+    for (;;) {
+      const { client, key, payload, terms } = await this.#prepare(name, id, method, args)
+      const outdated = new AbortController()
+      const check = (): void => {
+        const record = this.#catalog.records.get(name)
+        if (!takesCalls(record) || targetOf(record, key).version !== terms.version) outdated.abort()
+      }
+      const unfollow = this.#catalog.follow(check)
+      const signal = AbortSignal.any([outdated.signal, ...(options?.signal ? [options.signal] : [])])
+      try {
+        check()
+        yield* client.watch(key, { ...options, payload, signal }, { ...terms, mode: 'call' })
+      } finally {
+        unfollow()
+      }
+      if (!outdated.signal.aborted || options?.signal?.aborted) return
     }
   }
 
@@ -107,9 +127,15 @@ export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Cli
   return ordered ? clients.ordered : clients.plain
 }
 
+function takesCalls(
+  record: ClassRecord | undefined
+): record is ClassRecord & { state: 'current' | 'upgrading' } {
+  return record?.state === 'current' || record?.state === 'upgrading'
+}
+
 /** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */
 export function usable(name: string, record: ClassRecord | undefined, all: Records): ClassRecord {
-  if (record?.state === 'current' || record?.state === 'upgrading') return record
+  if (takesCalls(record)) return record
   if (record !== undefined) throw new HalleyError('CLASS_UNKNOWN', `the class ${name} was removed`)
   const similar = [...all].find(
     ([other, { state }]) => state !== 'removed' && other.toLowerCase() === name.toLowerCase()

@@ -5,12 +5,13 @@
 // calls wait for that. In case an announcement is lost, a call also refreshes a copy that has not been checked for a while.
 import { CodedError, isClassName, RESERVED_PREFIX, toJson, type Value } from '@halley/model'
 import { HalleyError } from '../errors.ts'
+import type { WriteResult } from '../requests.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, isClassRecord } from './record.ts'
+import { type ClassRecord, imported, isClassRecord } from './record.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
 
-const KEY = `${RESERVED_PREFIX}classes`
+export const CATALOG_KEY = `${RESERVED_PREFIX}classes`
 const CACHED = 'catalog'
 
 const CHECK_MS = 10_000
@@ -21,6 +22,7 @@ const RETRY_MS = { first: 250, longest: 5_000 }
 export class Catalog {
   readonly #parts: ClassParts
   readonly #changed: (before: Records) => Promise<void>
+  readonly #listeners = new Set<() => void>()
   #records: Records = new Map()
   #revision = 0
   #checkedAt = Number.NEGATIVE_INFINITY
@@ -62,6 +64,12 @@ export class Catalog {
     if (this.#awaited !== undefined) return this.#awaited.then(() => this.#records.get(name))
     if (!this.#isRefreshing && this.#parts.steady() - this.#checkedAt > CHECK_MS) void this.refresh()
     return record
+  }
+
+  /** Calls `listener` with each new revision, until the returned function is called. */
+  follow(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
   }
 
   /** A peer has this revision. */
@@ -121,21 +129,40 @@ export class Catalog {
       const { records, context } = await this.read()
       const record = change(records.get(name))
       if (record === undefined || record === records.get(name)) return record
-      const value = Object.fromEntries([...records, [name, record]]) as unknown as Value
-      try {
-        await this.#parts.clients.ordered.put(KEY, { value, context })
-      } catch (error) {
-        if (error instanceof HalleyError && error.code === 'CONFLICT') continue
-        throw error
+      if (await this.#write(new Map([...records, [name, record]]), context)) return record
+    }
+  }
+
+  /** Adds the classes of an exported catalog. Replacing it would drop later classes, and count versions twice. */
+  async import(value: Value): Promise<WriteResult> {
+    for (;;) {
+      const { records, context } = await this.read()
+      const merged = new Map(records)
+      for (const [name, other] of recordsOf(value as object)) {
+        const record = imported(name, records.get(name), other)
+        if (record !== undefined) merged.set(name, record)
       }
+      const written = await this.#write(merged, context)
+      if (written !== undefined) return written
+    }
+  }
+
+  /** Undefined if another node has changed the catalog since the read with this context. */
+  async #write(records: Records, context: string): Promise<WriteResult | undefined> {
+    try {
+      const value = Object.fromEntries(records) as unknown as Value
+      const written = await this.#parts.clients.ordered.put(CATALOG_KEY, { value, context })
       await this.read()
-      return record
+      return written
+    } catch (error) {
+      if (error instanceof HalleyError && error.code === 'CONFLICT') return undefined
+      throw error
     }
   }
 
   async #read(): Promise<Snapshot> {
     const { clients, steady } = this.#parts
-    const { found, value = {}, revision = 0, context } = await clients.ordered.get(KEY)
+    const { found, value = {}, revision = 0, context } = await clients.ordered.get(CATALOG_KEY)
     this.#checkedAt = steady()
     if (found ? revision !== this.#revision : this.#revision !== 0)
       this.#adopt(found ? revision : 0, value as object)
@@ -148,6 +175,7 @@ export class Catalog {
     this.#revision = revision
     this.#records = recordsOf(records)
     announce(revision)
+    for (const listener of this.#listeners) listener()
     void this.#changed(before).then(async () => {
       if (this.#revision === revision)
         await cache.write(CACHED, JSON.stringify({ revision, records: toJson(records as Value) }))

@@ -22,6 +22,8 @@ import {
   type Description,
   deployed,
   latestOf,
+  rollbackTarget,
+  rolledBack,
   targetOf,
   versionReader,
   viewOf
@@ -83,7 +85,7 @@ export class NodeClasses {
     }
   }
 
-  async #deploy(name: string, code: string, percent = 100): Promise<ClassView> {
+  async #deploy(name: string, code: string, percent = 100, isRollback = false): Promise<ClassView> {
     checked(() => parseClassName(name))
     if (!Number.isInteger(percent) || percent < 1 || percent > 100)
       throw new HalleyError(
@@ -93,7 +95,14 @@ export class NodeClasses {
     const description = await this.#describe(name, code)
     const version = { hash: sha256(code), deployedAt: Math.round(this.#parts.wall()) }
     const change = (before: ClassRecord | undefined): ClassRecord =>
-      deployed(before, description, version, percent)
+      deployed(
+        isRollback && before !== undefined && latestOf(before).hash !== version.hash
+          ? rolledBack(before)
+          : before,
+        description,
+        version,
+        percent
+      )
     // A deploy that is refused must leave no source behind.
     change((await this.catalog.read()).records.get(name))
     return viewOf(name, await this.sources.store(code, () => this.catalog.update(name, change)))
@@ -128,12 +137,10 @@ export class NodeClasses {
 
   async #rollback(name: string, version?: number): Promise<ClassView> {
     const record = await this.#record(name)
-    const { versions, percent, stable } = record
-    const number =
-      version ??
-      (percent < 100 ? stable : versions.findLast(({ hash }) => hash !== latestOf(record).hash)?.version)
+    const { versions } = record
+    const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
-    if (earlier !== undefined) return this.#deploy(name, await this.sources.get(earlier.hash))
+    if (earlier !== undefined) return this.#deploy(name, await this.sources.get(earlier.hash), 100, true)
     const wanted = version === undefined ? 'earlier code' : `version ${version}`
     throw new HalleyError(
       'CLASS_UNKNOWN',

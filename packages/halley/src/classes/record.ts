@@ -97,6 +97,51 @@ export function deployed(
   return { ordered, methods, versions, percent, stable, state: 'upgrading', failures: [] }
 }
 
+/** The version that a rollback goes to by default. Skipping those that were taken back keeps a second rollback from undoing the first. */
+export function rollbackTarget(record: ClassRecord): number | undefined {
+  const { versions, percent, stable } = record
+  if (percent < 100) return stable
+  return versions.findLast(({ hash, isRolledBack }) => hash !== latestOf(record).hash && !isRolledBack)
+    ?.version
+}
+
+/** The record in which the latest code counts as taken back. */
+export function rolledBack(record: ClassRecord): ClassRecord {
+  const { hash } = latestOf(record)
+  return {
+    ...record,
+    versions: record.versions.map((one) => (one.hash === hash ? { ...one, isRolledBack: true } : one))
+  }
+}
+
+/**
+ * The record after an import. A class that exists keeps its code, because instances may have states that only this code knows. It learns the
+ * versions that the imported instances have, and continues above all of them.
+ * @throws HalleyError CONFLICT
+ */
+export function imported(
+  name: string,
+  own: ClassRecord | undefined,
+  other: ClassRecord
+): ClassRecord | undefined {
+  if (other.state === 'removed' || other.state === 'removing') return own
+  if (own === undefined) return other
+  const isGone = own.state === 'removed'
+  if (own.state === 'removing' || (!isGone && own.ordered !== other.ordered)) {
+    const why = own.state === 'removing' ? 'is being removed' : 'is of the other kind here'
+    throw new HalleyError('CONFLICT', `the class ${name} ${why}; import it when it is gone`)
+  }
+  const [kept, past] = isGone ? [other, own] : [own, other]
+  const isKnown = ({ version, hash }: VersionView): boolean =>
+    kept.versions.some((one) => one.version === version && one.hash === hash)
+  const added = isGone ? [] : past.versions.filter((one) => !isKnown(one))
+  const versions = [...added, ...kept.versions].sort((a, b) => a.version - b.version)
+  const last = latestOf(past)
+  if (last.version < latestOf(kept).version || (!isGone && isKnown(last))) return { ...kept, versions }
+  const version = last.version + 1
+  return { ...kept, versions: [...versions, { ...latestOf(kept), version }], percent: 100, stable: version }
+}
+
 /** The record after a complete sweep, which has left instances of these versions. */
 export function swept(
   record: ClassRecord,
