@@ -78,6 +78,8 @@ export class Aftermath {
       else this.#ask([{ op: 'get', key: this.#keys[0]?.key ?? '\u0001k' }])
       return 'the groups were never founded'
     }
+    // The log on an old copy of a disk may name members that have left since.
+    if (harmed.size > 0) for (const { id, left } of this.#world.hosts.values()) if (left) harmed.add(id)
     const lost = groups.filter(({ state }) => state === 'lost')
     if (lost.length > 0 && lost.every((group) => isDestroyed(group, harmed))) this.#recover()
     const group = groups.find(({ state }) => state !== 'serving')
