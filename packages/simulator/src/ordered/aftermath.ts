@@ -106,8 +106,11 @@ export class Aftermath {
       { op: 'put', key, tag: 'last' },
       { op: 'get', key }
     ])
-    const call = this.#ask(steps).find(({ start, end, response }) => {
-      const isDamaged = response?.ok === false && response.failure.code === 'STORAGE_FAILED'
+    const call = this.#ask(steps).find(({ start, end, answers }) => {
+      // The client may have lost the answer to its last attempt.
+      const isDamaged = answers.some(
+        ({ response }) => !response.ok && response.failure.code === 'STORAGE_FAILED'
+      )
       return end - start > REQUEST_MS && !(isDamaged && this.#mayLoseValues)
     })
     const outcome = call?.response?.ok === false ? call.response.failure.message : 'it took too long'
@@ -116,10 +119,9 @@ export class Aftermath {
 
   /** One damaged value is made good by another member. */
   get #mayLoseValues(): boolean {
-    const { founders, world, faults } = this.#plan
-    const leaving = faults.filter((step) => step.do === 'leave').length
+    const { founders, world } = this.#plan
     return (
-      Math.min(founders - leaving, world.node.quorum.n) < 2 ||
+      Math.min(founders, world.node.quorum.n) < 2 ||
       this.#faults.harms.length > 1 ||
       this.#faults.recoveries.length > 0
     )

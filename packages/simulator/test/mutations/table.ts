@@ -311,8 +311,8 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'supersedes only one of the versions that it has merged',
     file: 'objects/src/events/merge.ts',
-    find: 'versions.flatMap((version) => dotsOfEquals(ctx.record.siblings, version))',
-    replace: 'versions.slice(-1).flatMap((version) => dotsOfEquals(ctx.record.siblings, version))'
+    find: 'versions.flatMap((version) => dotsOf(ctx, version))',
+    replace: 'versions.slice(-1).flatMap((version) => dotsOf(ctx, version))'
   }
 ]
 
