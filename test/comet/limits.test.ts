@@ -30,7 +30,6 @@ describe('Comet, Local Restriction, runtime library: mathematics, texts and tabl
       'SharedArrayBuffer',
       'Atomics',
       'performance',
-      'console',
       'navigator',
       'std',
       'os'
