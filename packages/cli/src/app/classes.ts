@@ -1,5 +1,5 @@
 // Finds the classes of an application, and deploys each again when one of its files is saved.
-import { readdir } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Classes } from 'halley'
 import { latestVersion, nameOfFile } from '../classes.ts'
@@ -32,10 +32,20 @@ export async function classFilesIn(folder: string): Promise<string[]> {
   const scripts = (await readdir(folder)).filter((name) => /^[^.].*(?<!\.test|\.d)\.m?[jt]s$/i.test(name))
   const found: string[] = []
   for (const file of scripts.sort().map((name) => join(folder, name))) {
-    // An editor may be replacing the file. The next scan then finds it.
-    if (exportsClass(await readText(file).catch(() => ''))) found.push(file)
+    if (await mayHoldClass(file)) found.push(file)
   }
   return found
+}
+
+/** A file in another encoding, or one that cannot be read, counts too: its deploy then tells the author what is wrong. */
+async function mayHoldClass(file: string): Promise<boolean> {
+  try {
+    return exportsClass(await readText(file).catch(() => readFile(file, 'latin1')))
+  } catch (error) {
+    // An editor may be replacing the file. The next scan then finds it.
+    const { code } = error as NodeJS.ErrnoException
+    return code !== 'ENOENT' && code !== 'EISDIR'
+  }
 }
 
 /** Resolves when each class has been deployed once, or its error has been reported. */
