@@ -15,10 +15,7 @@ import type { EncodedValue } from './values/value.ts'
 /** The id of an RPC, chosen by the caller. */
 export type MessageId = number
 
-/**
- * A ping with this id or a higher one also asks for the time of the wall clock. Nodes of the first release cannot read a pong with a time.
- * The ids of their pings are lower, so they never get one.
- */
+/** A ping with this id or a higher one also asks for the time of the wall clock. */
 export const TIMED_PING = 2 ** 40
 
 /** Whether only later versions can read the message (FORMS.largeValues): it has a value that is larger than handlers may have. */

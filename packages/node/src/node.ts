@@ -20,6 +20,7 @@ import {
   type Deadline,
   earliest,
   type Failure,
+  FORMS,
   isOrdered,
   type Key,
   type Message,
@@ -52,6 +53,7 @@ import { Origin } from './request/origin.ts'
 import { answerPermission, type PermissionLink } from './request/permission.ts'
 import type { Way } from './request/plan.ts'
 import { Proofs, type Verifier } from './request/proofs.ts'
+import { UnmetPeers } from './unmet-peers.ts'
 import { Watchers } from './watchers.ts'
 
 export interface NodeInit {
@@ -104,6 +106,7 @@ export class Node {
   readonly #proofs: Proofs
   readonly #permissionLink: PermissionLink
   readonly #forms: PeerForms
+  readonly #unmet = new UnmetPeers()
   readonly #calls: Calls
   readonly #watchers: Watchers
   readonly #ordered: Ordered
@@ -359,11 +362,13 @@ export class Node {
       case 'peer.connected':
         this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
+        this.#release(input.peer)
         return replication.up(input.peer, now)
       case 'peer.lost':
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
         this.peers.lost(input.peer, now)
         this.membership?.lost(input.peer)
+        this.#unmet.take(input.peer)
         this.#ordered.order.lost(input.peer)
         return replication.lost(input.peer, now)
       case 'peer.transferring':
@@ -425,6 +430,7 @@ export class Node {
 
   #receive(from: NodeId, message: Message, now: Millis): void {
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
+    if (message.type === 'pong') this.#release(from)
     // Only a peer that has answered the probe may change the ring. A new node loses nothing: it is asked for its members once it is
     // connected.
     if (message.type === 'members' && this.peers.versions.of(from) === undefined) return
@@ -543,12 +549,19 @@ export class Node {
   }
 
   #send(to: NodeId, message: Message): void {
-    const adapted = adapt(to, message, this.#forms)
+    const isHeld = message.type === 'ordered' && this.peers.versions.of(to) === undefined
+    const adapted = isHeld ? this.#unmet.hold(to, message) : adapt(to, message, this.#forms)
     const next =
       'code' in adapted
         ? undeliverable(to, message, adapted)
         : ({ type: 'message.send', to, message: adapted } as const)
     if (next.type === 'message.send') this.#effects.push(next)
     else this.#followUps.push(next)
+  }
+
+  /** The peer has connected, or has answered a ping. If its version is still unknown then, waiting longer would not help. */
+  #release(to: NodeId): void {
+    for (const message of this.#unmet.take(to))
+      if (!this.#forms.lacks(to, FORMS.ordered)) this.#effects.push({ type: 'message.send', to, message })
   }
 }

@@ -2,6 +2,7 @@
 //
 //   the peer lacks     feature                            substitute
 //   clockOff           the failure CLOCK_OFF              STORAGE_FAILED, after which it also asks the next coordinator
+//                      the time in a pong                 the pong without it
 //   clusterMismatch    the failure CLUSTER_MISMATCH       the same
 //   proof              a signed request                   the request without its user
 //   watch              a watcher's get                    a get of its copy alone, which cannot change the object
@@ -11,6 +12,7 @@
 //   attempt            a request's id                     the request without it; a retry fails, because the peer would not recognize it
 //                      a checked get with a proof         a forwarded get
 //                      a put that keeps the lifetime      none: CONDITIONS_UNSUPPORTED
+//   ordered            the message `ordered`              none: it gets no seats. While its version is unknown, see unmet-peers.ts
 //   login              a user who has signed in           none: SIGN_IN_UNSUPPORTED
 //   classes            the event of an instance           none: CLASS_UNAVAILABLE
 //
@@ -43,6 +45,10 @@ export interface PeerForms {
 /** The message as the peer can read it, or why the peer must not get it. */
 export function adapt(to: NodeId, message: Message, forms: PeerForms): Message | Failure {
   const { lacks } = forms
+  if (message.type === 'pong' && lacks(to, FORMS.clockOff)) {
+    const { wall: _, ...untimed } = message
+    return untimed
+  }
   const adapted =
     message.type === 'request'
       ? adaptRequest(to, message, forms)
