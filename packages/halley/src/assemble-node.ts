@@ -20,7 +20,7 @@ import {
   loadOrCreateIdentity,
   type Network
 } from '@halley/network'
-import { type Input, Node } from '@halley/node'
+import { type Input, Node, seatsOn } from '@halley/node'
 import type { Sandbox } from '@halley/sandbox'
 import { createMemoryStorage, openLmdbStorage, type Storage } from '@halley/storage'
 import { AddressBook } from './adapters/address-book.ts'
@@ -84,7 +84,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(() => storage.close())
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
   const known = membership.read()
-  checkRingStatus(identity.id, known, chosen, options.rejoin === true, storage.count('record'))
+  const held = storage.count('record') + seatsOn(orderDisk(storage))
+  checkRingStatus(identity.id, known, chosen, options.rejoin === true, held)
   const sandbox = new SandboxOnDemand(() => beginSandbox(options, chosen.limits))
   closers.push(() => sandbox.close())
 

@@ -158,6 +158,23 @@ test('`leave` returns only when the node is replaced, so a member may fail at on
   assert.deepEqual([await nodes.draw(rest, 'before'), await nodes.draw(rest)], [1, 2])
 })
 
+test('a node that stops while it leaves starts again, although it holds nothing but seats', async () => {
+  await using nodes = new Nodes({ placement: 'ring' })
+  await nodes.start('abcd')
+  await nodes.found()
+  const members = await nodes.at('a').ordered.lookup('tickets')
+  const [leaver = '', failing = '', returning = ''] = members.map((id) => nodes.nameOf(id))
+  assert.equal(await nodes.draw(leaver), 1)
+  await nodes.stop([failing, returning])
+  const left = assert.rejects(nodes.at(leaver).leave(), { code: 'STOPPING' })
+  await until(() => nodes.at(leaver).ring()?.leaving === 'moving')
+  await nodes.stop([leaver])
+  await left
+
+  await nodes.start(leaver + returning)
+  assert.equal(await nodes.draw(returning), 2)
+})
+
 test('values of 1 MiB reach newcomers by snapshot, and outlive all the first members', async () => {
   await using nodes = new Nodes({ tuning: { logEntries: 1, replaceAfterMs: 1_000 } })
   const values = [...'xyz'].map((letter) => letter.repeat(2 ** 20))

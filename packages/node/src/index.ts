@@ -13,6 +13,7 @@ export {
   type Page,
   recordOnDisk,
   recordsOnDisks,
+  seatsOn,
   withoutSeats
 } from '@halley/order'
 export type { Collected, Collection, CopyCount, HintsState } from '@halley/replication'

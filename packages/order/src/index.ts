@@ -1,7 +1,7 @@
 // What other packages may use of `@halley/order`. Begin reading at order.ts.
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { MAX_GROUPS } from './disk/layout.ts'
-export { withoutSeats } from './groups/seats.ts'
+export { seatsOn, withoutSeats } from './groups/seats.ts'
 export type { Listed, Listing, MemberState, Note, Page } from './notes.ts'
 export { recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/service.ts'

@@ -32,7 +32,7 @@ import {
 } from '@halley/model'
 import type { Change, Disk } from './disk/journal.ts'
 import { FOUNDING_KEY, type Founding } from './disk/layout.ts'
-import { Seats } from './groups/seats.ts'
+import { Seats, seatsOn } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
 import type { Listing, Note, NoteOf, Page, Query, Result } from './notes.ts'
 import type { OrderedEvent } from './objects/service.ts'
@@ -134,7 +134,7 @@ export class Order {
 
   /** Seats that this node has. It should not leave before they are gone. */
   get seats(): number {
-    return this.#seats?.size ?? 0
+    return this.#seats?.size ?? seatsOn(this.#init.disk)
   }
 
   get leaderless(): number {

@@ -9,7 +9,7 @@ import type { CreateNodeOptions } from '../options.ts'
 import { OWN_VERSION, versionOf } from '../versions.ts'
 
 /**
- * @param records how many records the disk holds
+ * @param held how many copies, and seats in groups of ordered objects, the disk holds
  * @throws HalleyError NODE_LEFT, PLACEMENT_MISMATCH
  */
 export function checkRingStatus(
@@ -17,7 +17,7 @@ export function checkRingStatus(
   known: Membership | undefined,
   { placement, partitions }: NodeOptions,
   rejoin: boolean,
-  records: number
+  held: number
 ): void {
   const ringStatus = ringStatusOf(known, self)
   if (placement === 'xor') {
@@ -33,8 +33,8 @@ export function checkRingStatus(
       `this data folder belongs to a ring of ${known.partitions} partitions, not ${partitions}; their number cannot be changed`
     )
   }
-  // If records remain, the node crashed while it was leaving the ring, and resumes leaving.
-  if (ringStatus !== 'left' || rejoin || records > 0) return
+  // If copies or seats remain, the node crashed while it was leaving the ring, and resumes leaving.
+  if (ringStatus !== 'left' || rejoin || held > 0) return
   throw new HalleyError(
     'NODE_LEFT',
     'this node has left the ring; start it with rejoin (halley start --rejoin) to make it a member again, or start another one on an empty data folder'

@@ -77,7 +77,7 @@ export class Seats {
   /** Seats that other members count on, or are about to. */
   get size(): number {
     if (this.#isFounding && this.#founding === undefined) return this.#init.options.orderedGroups
-    return [...this.#places.values()].filter(({ is }) => is === 'seat').length
+    return [...this.#places.values()].filter(({ is }) => is !== 'remains').length
   }
 
   /** Groups in which this node heard no leader at the last heartbeat. */
@@ -387,6 +387,11 @@ function statusOf(place: Place | undefined): GroupStatus | undefined {
   if (place?.is !== 'remains') return place?.is === 'seat' ? place.group.standing : undefined
   const last = place.log?.last ?? { index: 0, term: 0 }
   return { term: last.term, last, members: place.log?.configuration.members ?? NO_MEMBERS }
+}
+
+/** The number of seats on a disk. Other members may count on them. */
+export function seatsOn(disk: Disk): number {
+  return withoutSeats(disk).length
 }
 
 /**

@@ -29,6 +29,7 @@ import {
   type NodeOptions,
   type RingStart,
   ringStatusOf,
+  seatsOn,
   type WatchCursor
 } from '@halley/node'
 import { Agenda } from './agenda.ts'
@@ -184,9 +185,9 @@ export class World {
   start(id: NodeId): void {
     const host = this.host(id)
     if (host.isUp || host.gone || host.left) return
-    // As on a real machine, a node does not start if it has left the ring and holds no copies.
+    // As on a real machine, a node does not start if it has left the ring and holds no copies and no seats.
     const { membership, keys } = host.disk.state
-    if (ringStatusOf(membership, id) === 'left' && keys === 0) return host.leave()
+    if (ringStatusOf(membership, id) === 'left' && keys + seatsOn(host.disk.order) === 0) return host.leave()
     this.links.nat.ended(id)
     host.start()
     this.overlay.join(id, this.agenda.now, (from, to) => this.#roundTrip(from, to))
