@@ -1,13 +1,21 @@
 // The short form of the mutation check. Every fault in mutations/table.ts can still be planted, and the simulator catches some of them
 // within a few seeds. The full check is `node packages/simulator/test/mutations/main.ts`.
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { WAYS } from '../src/cli/report.ts'
 import { judge, occurrences } from './mutations/judge.ts'
 import { MUTATIONS } from './mutations/table.ts'
 
-/** Faults that are caught within a few seeds, and the seed to begin with. */
-const QUICK: Readonly<Record<string, number>> = {
+/** Faults that are caught quickly: with the seed to begin with, or with a plan in ../seeds if few seeds catch the fault. */
+const QUICK: Readonly<Record<string, number | string>> = {
+  'lets a handler have side effects on the direct way': 1,
+  'does not look for retries among the requests of its own clients': 1,
+  'accepts a checked get although the second home knows more': 8,
+  'sends an empty copy along with a get': 1,
+  'asks another coordinator although one has permission to write': 3,
+  'continues a handler before all its answers have come': 18,
+  'runs handlers for the hedge of an old node': 'hedged-by-an-old-node.txt',
   'counts the write quorum one short': 1,
   'acknowledges a write before it is durable': 1,
   'drops a hint before the home has acknowledged': 3,
@@ -35,19 +43,23 @@ test('each fault finds its text exactly once in the source', () => {
   )
 })
 
-test('each way of a request has a fault', () => {
+test('each way of a request has a fault that this file catches', () => {
   for (const way of WAYS)
     assert.ok(
-      MUTATIONS.some((one) => one.way === way),
+      MUTATIONS.some((one) => one.way === way && one.what in QUICK),
       way
     )
 })
 
-for (const [what, from] of Object.entries(QUICK)) {
+for (const [what, start] of Object.entries(QUICK)) {
   test(`a node that ${what} is caught`, async () => {
     const mutation = MUTATIONS.find((one) => one.what === what)
     assert.ok(mutation !== undefined)
-    const { check } = await judge({ mutation, from, to: from + SEEDS })
-    assert.notEqual(check, undefined, `${SEEDS} seeds passed`)
+    const runs =
+      typeof start === 'number'
+        ? { from: start, to: start + SEEDS }
+        : { plan: readFileSync(new URL(`../seeds/${start}`, import.meta.url), 'utf8') }
+    const { check } = await judge({ mutation, ...runs })
+    assert.notEqual(check, undefined, 'no run failed')
   })
 }

@@ -10,7 +10,7 @@ export function occurrences({ file, find }: Mutation): number {
   return source.split(find).length - 1
 }
 
-/** Returns the first seed that catches the fault. */
+/** Returns the first violation that the fault causes, if any. */
 export function judge(task: Task): Promise<Verdict> {
   const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData: task })
   return new Promise((resolve, reject) => {

@@ -1,24 +1,25 @@
-// A thread that loads one source file with a planted fault, and runs seeds until one fails.
+// A thread that loads one source file with a planted fault, and runs seeds until one fails, or runs a kept plan.
 import { registerHooks } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import type { Mutation } from './table.ts'
 
-/** What the thread has to do: the fault, and the range of seeds. */
-export interface Task {
-  readonly mutation: Mutation
+/** What the thread has to do: the fault, and a range of seeds or the text of a plan. */
+export type Task = { readonly mutation: Mutation } & (SeedRange | { readonly plan: string })
+
+interface SeedRange {
   readonly from: number
   readonly to: number
 }
 
-/** The first seed that failed, and its first violation. Empty if no seed failed. */
+/** The first seed that failed, and its first violation. Empty if no run failed. */
 export interface Verdict {
   readonly seed?: number
   readonly check?: string
   readonly message?: string
 }
 
-const { mutation, from, to } = workerData as Task
-const { file, find, replace } = mutation
+const task = workerData as Task
+const { file, find, replace } = task.mutation
 
 registerHooks({
   load(url, context, nextLoad) {
@@ -29,13 +30,16 @@ registerHooks({
   }
 })
 
-const { runSeed } = await import('../../src/run/run.ts')
+const { runPlan, runSeed } = await import('../../src/run/run.ts')
+const { readPlan } = await import('../../src/plan/plan-text.ts')
 
-parentPort?.postMessage(firstFailure())
+parentPort?.postMessage(
+  'plan' in task ? (runPlan(readPlan(task.plan)).violations[0] ?? {}) : firstFailure(task)
+)
 
-function firstFailure(): Verdict {
+function firstFailure({ from, to }: SeedRange): Verdict {
   for (let seed = from; seed <= to; seed++) {
-    const [violation] = runSeed(`${mutation.file.startsWith('order/') ? 'o' : ''}${seed}`).violations
+    const [violation] = runSeed(`${file.startsWith('order/') ? 'o' : ''}${seed}`).violations
     if (violation !== undefined) return { seed, check: violation.check, message: violation.message }
   }
   return {}
