@@ -1,4 +1,4 @@
-// For the tests of the examples that decide: clients compete for an ordered object while its group breaks.
+// A helper for the tests of the examples with ordered objects: clients compete for one object while a fault hits its Raft group.
 import type { HalleyError } from 'halley-dht'
 import type { TestNetwork, TestNode } from 'halley-dht/testing'
 

@@ -1,4 +1,4 @@
-// The suites of `npm run bench`.
+// The table of the benchmark suites that `npm run bench` can run, and the interface that each file in suites/ implements.
 
 export interface Suite {
   /**

@@ -1,5 +1,5 @@
-// Sends packets to names in a Halley network, and listens for them. Both ends may move, or be behind a router: only their nodes need a
-// connection.
+// The client side of trigger.aso.ts: sends packets to names in a Halley network, and listens for them. Both ends may move, or be behind a
+// router: only their nodes need a connection.
 import { createPrivateKey, type KeyObject, randomBytes, scryptSync, sign } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { HalleyError, HalleyNode } from 'halley-dht'

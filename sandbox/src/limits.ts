@@ -1,4 +1,5 @@
-// Every limit of the sandbox, with its unit, default and derivation.
+// Every limit of the sandbox, with its unit, default and derivation. An invocation is one run of a handler. An image is a snapshot of the
+// interpreter's heap (machine/image.ts), and a chain is a suspended handler.
 //
 // A limit either belongs to an invocation (`Limits`: a caller may set it for the whole sandbox or for one call) or to the sandbox as a
 // whole (`SANDBOX_LIMITS`). Exceeding a limit ends the invocation with a typed error and leaves nothing behind.

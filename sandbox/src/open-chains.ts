@@ -1,4 +1,5 @@
-// Tracks suspended handlers (chains) in the caller's thread: their pending calls and their start times. One that waits too long is dropped.
+// Tracks suspended handlers (chains) in the caller's thread. A handler is suspended while it awaits a host call such as comet.get. This
+// file knows each one's pending calls and start time, and drops one that waits too long.
 import { steadyMs } from '@halley/clock'
 import type { Call } from './contract.ts'
 

@@ -1,4 +1,5 @@
-// Decodes a machine's reply into the outcome that the sandbox's caller gets, and enforces the size limits.
+// Decodes the result of a handler run (machine/outcome.ts) into the outcome that the sandbox's caller gets (contract.ts), and enforces the
+// size limits. The counterpart of request.ts.
 import type { Action, Call, Failed, Finished, Invocation } from './contract.ts'
 import { type Limits, MAXIMAL_LIMITS } from './limits.ts'
 import { MAX_TEXT } from './machine/bootstrap.ts'

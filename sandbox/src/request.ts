@@ -1,4 +1,5 @@
-// Converts an invocation into a machine request: checks and encodes the values, hashes the code, and turns the seed into a number.
+// Converts an invocation (contract.ts) into the encoded request that an interpreter runs (machine/outcome.ts): checks and encodes the
+// values, hashes the code, and turns the seed into a number.
 import { createHash } from 'node:crypto'
 import type { CallResult, Coordinates, Invocation, SandboxEvent } from './contract.ts'
 import { ATTEMPT, type Limits, MAXIMAL_LIMITS } from './limits.ts'

@@ -1,6 +1,6 @@
-// Translates places in a bundle into places in its author's files, by the inline source map in the code's last line.
+// Translates positions in an object's bundled code into positions in its author's files, by the inline source map in the code's last line.
 //
-// The map is as hostile as the code. It is read only when an event fails or logs a stack, and one that is malformed is ignored.
+// The map is untrusted, like the code. It is read only when an event fails or logs a stack, and one that is malformed is ignored.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { MODULE_NAME } from './machine/interpreter.ts'
 import { LruCache } from './pool/lru.ts'

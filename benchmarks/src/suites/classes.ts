@@ -1,4 +1,5 @@
-// Measures classes against their targets. Three programs, `halley start` with default flags, are asked through halley-dht/client.
+// Benchmarks classes: the disk space of an instance, the CPU cost of a call, and the rollout of a new version. Three processes of `halley
+// start` with default flags are called through halley-dht/client.
 import { setTimeout } from 'node:timers/promises'
 import type { ClassStatus, Status } from 'halley'
 import { type Client, createClient } from '../../../packages/client/src/index.ts'

@@ -1,4 +1,5 @@
-// Measures ordered objects against their targets. Three programs, `halley start`, are asked over HTTP. Proxies between them add the delay.
+// Benchmarks ordered objects: latency, throughput, failover time and idle cost. Three processes of `halley start` are called over HTTP, and
+// proxies between them add network delay.
 import { setTimeout } from 'node:timers/promises'
 import { Cluster } from '../../../test/force/cluster.ts'
 import { eventually, until } from '../../../test/support/wait.ts'

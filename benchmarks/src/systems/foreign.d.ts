@@ -1,4 +1,4 @@
-// What the adapters use of packages that come without types.
+// Type declarations for the benchmarked packages that come without any, as far as the adapters use them.
 
 declare module 'hyperdht' {
   export interface KeyPair {

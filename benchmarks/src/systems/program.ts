@@ -1,4 +1,4 @@
-// Measured programs: whether they are installed, and an HTTP client for them.
+// Helpers for the benchmarked systems that run as separate programs: a check whether one is installed, and an HTTP client for them.
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { Agent, request } from 'node:http'

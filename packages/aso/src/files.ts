@@ -1,4 +1,4 @@
-// Reads source files, and tells their language.
+// Reads the source files of objects, and tells JavaScript from TypeScript.
 import { readFile } from 'node:fs/promises'
 import { decodeText } from '@halley/model'
 import { SourceError } from './errors.ts'

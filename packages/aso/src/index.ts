@@ -1,4 +1,5 @@
-// @halley/aso: the types for writing active objects in TypeScript, and the reader of their source files.
+// @halley/aso: the types for writing active objects in TypeScript, and the reader of their source files. ASO stands for "active storage
+// object", the name in the Comet paper.
 export type {
   Comet,
   Coordinates,

@@ -1,5 +1,7 @@
 // Converts IP addresses between text, bytes and the compact form of BitTorrent (BEP 5, 7, 23 and 32). The compact form is the address and
 // the port in network byte order: 6 bytes for IPv4, 18 for IPv6.
+//
+// Throughout this package, a BEP is one of BitTorrent's specifications (a BitTorrent Enhancement Proposal).
 import { isIP, isIPv6 } from 'node:net'
 import type { Holder } from '@halley/network'
 import { BittorrentError } from './errors.ts'

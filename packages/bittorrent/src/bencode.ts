@@ -1,6 +1,6 @@
-// Encodes and decodes bencode (BEP 3), in which each value has exactly one form. `decode` refuses any other form, and limits the nesting,
-// so that hostile bytes cannot exhaust the stack. The exception is the order of keys in dictionaries, because some clients do not sort
-// them: `decode` accepts any order, `isSorted` checks it, and `encode` sorts.
+// Encodes and decodes bencode, BitTorrent's serialization format (BEP 3). Each value has one canonical encoding. `decode` refuses any
+// other, and limits the nesting, so that hostile bytes cannot exhaust the stack. The exception is the order of keys in dictionaries,
+// because some clients do not sort them: `decode` accepts any order, `isSorted` checks it, and `encode` sorts.
 //
 //   decode(Buffer.from('d1:ai-3e1:bl2:hieee'))   Map { 'a' → -3, 'b' → [<68 69>] }
 //
@@ -40,7 +40,7 @@ export function decode(bytes: Uint8Array): Bencoded {
 }
 
 /**
- * Also accepts leading zeros, repeated keys, and trailing bytes. It serves to find the transaction of an invalid query, so that its sender
+ * Also accepts leading zeros, repeated keys, and trailing bytes. Used to find the transaction id of an invalid query, so that its sender
  * gets an error.
  * @throws BittorrentError BENCODE_INVALID, BENCODE_TOO_DEEP
  */

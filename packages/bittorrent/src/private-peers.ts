@@ -1,5 +1,5 @@
-// Decides which peers at private addresses are accepted. Peers on the internet cannot reach them, so it depends on where the gateway
-// listens:
+// Decides whether a BitTorrent peer may announce a private IP address, such as 10.0.0.5. Peers on the internet cannot reach such an
+// address, so it depends on where the gateway listens:
 //
 //   at a private address     all private peers are accepted
 //   at a wildcard address    those in a network of this machine

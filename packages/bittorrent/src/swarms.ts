@@ -1,5 +1,6 @@
 // The interface between the protocols (the Mainline DHT and the trackers) and the store of swarms. The protocols announce peers and ask for
-// peers. swarm/keeper.ts implements it with objects of Halley. A swarm is identified by its info-hash of 20 bytes.
+// peers. swarm/keeper.ts implements it with objects of Halley. A swarm is the set of peers of one torrent, and is identified by the
+// torrent's info-hash of 20 bytes.
 
 export interface PeerAddress {
   /** In canonical form: dotted for IPv4; for IPv6 in lower case and as short as possible. */
@@ -56,7 +57,7 @@ export interface Swarms {
    * @param max about how many are needed; the result may have more
    */
   allPeers?(infoHash: Uint8Array, family: 4 | 6, max: number): Promise<readonly SwarmPeer[]>
-  /** @param ip the address of the client that asks */
+  /** The numbers of seeds, leechers and completed downloads. @param ip the address of the client that asks */
   scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
   /** At most `max` info-hashes of swarms of which this gateway knows peers (BEP 51). */
   sample(max: number): readonly Uint8Array[]

@@ -1,5 +1,5 @@
-// Parses and checks the arguments that people type, before a command does anything. For a wrong one, commander prints which it is, and the
-// exit code is 2.
+// Parsers for command-line arguments, which run before a command does anything. If one refuses an argument, commander (the library that
+// reads the command line) prints which it is, and the exit code is 2.
 import { isIP } from 'node:net'
 import {
   decodeContext,
@@ -41,7 +41,10 @@ export function tokenArgument(text: string): string {
   throw new InvalidArgumentError('It is empty.')
 }
 
-/** Ends the command if the context does not belong to the key. This is not an argument parser, because it needs both arguments. */
+/**
+ * Ends the command if the context (the token that names the versions a get saw) belongs to another key. This is not an argument parser,
+ * because it needs both arguments.
+ */
 export function checkContext(
   command: Command,
   key: string,

@@ -1,4 +1,4 @@
-// Sends one HTTP request to the gateway of a node, and returns the answer or throws its error.
+// The command line's HTTP client: sends one request to a node's gateway, and returns the answer or throws its error.
 //
 // This does not use `fetch`, which normalizes paths: an object named `..` would become a step to the parent path.
 import { randomUUID } from 'node:crypto'

@@ -1,4 +1,5 @@
-// What the commands for classes share: names, paths, the arguments of methods, and how a class is shown.
+// Helpers that the commands for classes (deploy, call, class) share: class names, URL paths, method arguments, and formatting. A class is
+// code that is deployed once and run by many objects, its instances.
 import { basename } from 'node:path'
 import { isClassName, ModelError, type Value } from '@halley/model'
 import type { Command } from 'commander'

@@ -1,7 +1,7 @@
 // Turns the error of a command into the line that is printed: what failed, what to do instead if that is known, and the error code.
 //
-// The advice is for mistakes that people make with their first objects. Somebody who knows JavaScript from browsers or Node expects things
-// that handlers lack, such as `console`. The advice names what handlers have instead.
+// The advice is for mistakes that people make with their first objects. Developers who know JavaScript from browsers or Node expect things
+// that handlers lack. The advice names what handlers have instead.
 import { isFromMethod } from './classes.ts'
 import { printable } from './print.ts'
 

@@ -46,8 +46,8 @@ export async function readToken(file: string): Promise<string> {
  */
 export async function readCode(file: string, onImport: (path: string) => void = () => {}): Promise<string> {
   const text = await readText(file)
-  // The name of a pipe does not tell the language, and its imports start from the working directory. JavaScript passes through unchanged,
-  // and the sandbox reports its faults.
+  // A pipe has no file extension to tell the language, and its imports are resolved from the working directory. JavaScript passes through
+  // unchanged, and the sandbox reports its errors.
   const mayBeTyped = extname(file) === '' && (await isStream(file))
   try {
     return await readObject(mayBeTyped ? 'input.ts' : file, { text, onImport })

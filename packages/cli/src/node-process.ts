@@ -1,5 +1,5 @@
-// Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has checked its arguments. It is a module of
-// its own because it loads the code of the network, which other commands do not need.
+// Runs a node with its gateway, from start to clean stop. `halley start` calls this after it has checked its arguments. It is a separate
+// module because it loads the networking code, which other commands do not need.
 
 import { flushCompileCache } from 'node:module'
 import { setTimeout } from 'node:timers/promises'
@@ -23,7 +23,7 @@ export interface NodeProcess extends CreateNodeOptions {
   readonly data: string
   readonly gateway: GatewayOptions
   readonly json: boolean
-  /** The form of the log. */
+  /** The format of the log. */
   readonly logForm: LogFormat
   /** How long the node keeps serving after a stop request, in milliseconds. */
   readonly drainMs?: number

@@ -1,4 +1,5 @@
-// Sends a command's request for one object, in either key space. One for an ordered object is retried, because its id makes it idempotent.
+// Sends a command's request for one object, which may be always-writable or ordered. A request for an ordered object is retried, because it
+// carries an id that makes it idempotent.
 import { randomUUID } from 'node:crypto'
 import { steadyMs } from '@halley/clock'
 import type { KeysPage } from 'halley'
@@ -11,7 +12,7 @@ import { Retries } from './retries.ts'
 /** Long enough for a node to restart. The node itself has already waited for a leader. */
 const RETRY_PERIOD_MS = 10_000
 
-/** A hint is not worth a longer wait. */
+/** The timeout of the extra request that finds out whether the user meant the other key space. It only adds a hint to an error. */
 const HINT_MS = 1_000
 
 /** @param apiRequest its path is what follows the key: `/inspect`, `?set=true`, or nothing @throws CliError as `ask` */

@@ -1,5 +1,5 @@
-// Retries for long commands, so that they survive a busy node, a restart, and a proxy that has lost its node for a moment. Other commands
-// retry only calls, and requests for ordered objects (objects.ts).
+// Retries for long-running commands such as export and import, so that they survive a busy node, a restart, and a proxy that has lost its
+// node for a moment. Other commands retry only method calls, and requests for ordered objects (objects.ts).
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import { type ApiRequest, ask, isMisaddressed, type Reply, type Target } from './ask.ts'

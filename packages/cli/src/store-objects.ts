@@ -1,4 +1,5 @@
-// Sends the objects of an export or a backup to a node, several at a time. If that fails or is interrupted, the error says where to resume.
+// For `halley import` and `halley restore`: sends the objects of an export or a backup to a node, several at a time. If that fails or is
+// interrupted, the error says where to resume.
 import { type Command, Option } from 'commander'
 import { keyArgument } from './arguments.ts'
 import { CliError } from './errors.ts'

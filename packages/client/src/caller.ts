@@ -1,4 +1,5 @@
-// Sends requests in the name of the client's user, and keeps watches running. Objects and classes share this.
+// Sends the client's requests in the name of its user, signed or with a JWT, and keeps watches running when a node fails. The methods for
+// objects (key-space.ts) and for classes (instances.ts) share this.
 import { steadyMs } from '@halley/clock'
 import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
 import { checked, errorOf, foundOrNot, HalleyError } from './errors.ts'

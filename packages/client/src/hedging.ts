@@ -1,7 +1,8 @@
-// Sends requests for ordered objects and for classes. A request with an id takes effect once, wherever its attempts arrive, so every failure is retried.
+// Sends the client's requests for ordered objects and for classes. A request with an id takes effect once, wherever its attempts arrive, so
+// every failure is retried.
 //
-// A node without a majority looks healthy, and needs most of a request's time to refuse. So the client does not wait for that: it hedges,
-// by sending the request to the next node as well. The node that answers first gets the next requests.
+// A node that cannot reach a Raft majority looks healthy, and needs most of a request's time to refuse. So the client does not wait for
+// that: it hedges, by sending the request to the next node as well. The node that answers first gets the next requests.
 //
 // The coordinator of an always-writable instance refuses a retry that might be a second effect. That refusal has an `outcome`, and is final.
 import { steadyMs } from '@halley/clock'

@@ -1,5 +1,5 @@
-// Calls and watches the methods of instances. To nodes, a call is a get of the key `CLASS/ID` with the payload `[method, ...arguments]`,
-// and that is what a user signs.
+// Implements `client.object(…)`: calls and watches the methods of a class's instance. To nodes, a call is a get of the key `CLASS/ID` with
+// the payload `[method, ...arguments]`, and that is what a user signs.
 import { type Remote, remote, type Watched } from '@halley/aso/remote'
 import { Caller, type CallerInit } from './caller.ts'
 import { CLASSES_PATH } from './connection.ts'

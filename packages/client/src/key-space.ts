@@ -1,4 +1,5 @@
-// The methods for objects, in either key space: they turn a call into a request, and decode its answer.
+// The client's methods for objects: get, put, set, delete, watch and so on. They turn a call into a request, and decode its answer. A
+// client has two instances, one for each key space: always-writable objects, and ordered ones (`client.ordered`).
 import { steadyMs } from '@halley/clock'
 import { Caller, type CallerInit } from './caller.ts'
 import type { HttpRequest, Reply, RequestOptions, Transport } from './connection.ts'

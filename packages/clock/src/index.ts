@@ -1,4 +1,4 @@
-// The two clocks of a machine, and what is done at regular times. All other code takes the time from here; a test of the house checks that.
+// The machine's two clocks, and a shared interval timer. All other code takes the time from here, which test/architecture checks.
 //
 //   wallMs     a point in time, such as a timestamp, the end of a lifetime, or the next timer of an object. This clock jumps when somebody
 //              sets it, and after the machine has slept.
@@ -15,10 +15,10 @@ export function steadyMs(): number {
 }
 
 /**
- * Calls `act` every `ms` milliseconds, but does not keep the process alive for it. All such calls of a process share their moments: to wake a
- * node at rest costs more than what it does then.
+ * Calls `act` every `ms` milliseconds, without keeping the process alive. All such timers of a process are aligned, because waking an idle
+ * node costs more than the work that it then does.
  *
- * @returns a function that ends this
+ * @returns a function that stops the timer
  */
 export function every(ms: number, act: () => void): () => void {
   let timer: NodeJS.Timeout | undefined
@@ -33,7 +33,9 @@ export function every(ms: number, act: () => void): () => void {
   return () => clearTimeout(timer)
 }
 
-/** Milliseconds until the next multiple of `ms`. Timers may fire a little early, so one that is very near has been served already. */
+/**
+ * Milliseconds until the next multiple of `ms`. Timers may fire a little early, so a multiple that is very near counts as already served.
+ */
 export function untilNext(ms: number, now: number): number {
   const left = ms - (now % ms)
   return Math.ceil(left < ms / 2 ? left + ms : left)

@@ -1,4 +1,5 @@
-// The way of a request through the gateway. A route is a function from a Call to an Answer, and knows nothing about the transport.
+// The path of a request through the gateway, and the types along it. A route is a function from a Call (the request) to an Answer (the
+// response), and knows nothing about the transport.
 //
 //   connections/    accept sockets, and enforce the limits on connections and memory
 //   adapters/       turn a request into a Call:    fastify.ts        any HTTP request

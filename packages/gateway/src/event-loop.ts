@@ -1,4 +1,5 @@
-// Two short waits that requests make before they reach the node.
+// Two short waits, measured in iterations (rounds) of the event loop, that requests make before they reach the node: one batches gets, and
+// the other drops writes whose client has disconnected.
 import { setImmediate } from 'node:timers/promises'
 
 let ending: Promise<void> | undefined

@@ -1,4 +1,5 @@
-// All limits of the gateway, each with its derivation.
+// The limits of the HTTP and WebSocket gateway, each with its derivation. A seat is one of the slots for client connections, and a stranger
+// is a connection that has not presented a token yet (connections/).
 import assert from 'node:assert/strict'
 import {
   CODE_BYTES,

@@ -1,5 +1,5 @@
 // Starts the gateway, the HTTP interface of a node. The gateway decides nothing about objects: it checks each request, calls the
-// HalleyNode, and turns the result or the error into an answer. call.ts shows the way of a request.
+// HalleyNode, and turns the result or the error into an answer. call.ts shows the path of a request.
 //
 //   const gateway = await startGateway(node, { host: '127.0.0.1', port: 7070, tokens: '/etc/halley/tokens' })
 //   …

@@ -1,4 +1,5 @@
-// The client part of the library: checks and encodes requests, hands them to the node, and decodes the responses.
+// Implements get, put, delete, watch and the other requests of the library (api.ts): validates and encodes each request, hands it to the
+// local node, and decodes the response into a result or a HalleyError.
 import { randomBytes } from 'node:crypto'
 import {
   type Attempt,
@@ -176,7 +177,7 @@ export class Client {
     return written(request.key, await this.#ask(request, options))
   }
 
-  /** @param instance makes it the event of an instance. It is no option, so that only classes/ can give it */
+  /** @param instance turns the get into a call on an instance of a class. It is not among the options, so that only classes/ can pass it */
   async get(
     key: string,
     { payload, wait, pin, ...asked }: GetOptions = {},
@@ -351,7 +352,7 @@ export class Client {
   }
 }
 
-/** The caller, but for the user of a JWT, whom it takes time to verify. */
+/** The caller, without the user of a JWT, which is verified asynchronously. */
 function callerOf(id: string, { address, proof, jwt, actAs }: WatchOptions): Caller {
   if (Number(proof !== undefined) + Number(jwt !== undefined) + Number(actAs !== undefined) > 1)
     throw new HalleyError(

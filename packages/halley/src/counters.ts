@@ -1,4 +1,5 @@
-// All counters of a node, for metrics and status: those of the cores, and those of the driver and its adapters.
+// All counters of a node, for metrics and status: those of its state machines (the cores), and those of the driver and its adapters, which
+// do the I/O.
 import { Counts } from '@halley/model'
 import { NODE_COUNTS } from '@halley/node'
 import { Timings } from './health/timings.ts'

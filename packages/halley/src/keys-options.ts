@@ -1,4 +1,5 @@
-// The options for listing keys, of always-writable and of ordered objects.
+// The options for listing keys, and their validation. Both key spaces use them: always-writable objects (keys.ts) and ordered ones
+// (ordered.ts).
 import { ModelError, parseKey } from '@halley/model'
 
 export interface KeysOptions {

@@ -1,5 +1,5 @@
-// `node.ordered`: the key space of ordered objects in the library (api.ts). Requests go through the same client as those of always-writable
-// objects. Listings and exports ask the leader of each group.
+// `node.ordered`: the key space of ordered objects in the library (api.ts). These are linearizable, and are divided among Raft groups.
+// Requests go through the same client as those of always-writable objects. Listings and exports ask the leader of each group.
 import { setTimeout as pause } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
 import {

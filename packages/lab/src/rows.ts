@@ -1,4 +1,5 @@
-// The rows that every runner reports, whatever it runs: a model of the overlay, whole simulated nodes, or real processes.
+// The rows that an experiment's run reports: one for each lookup, and one for each node. They are the same for all three runners (the
+// overlay model, whole simulated nodes and real processes), so results/ can process them alike.
 import type { Settings } from './experiment/settings.ts'
 
 /** One lookup, or one request for an object. Times are milliseconds since the start of the run. */
@@ -21,7 +22,7 @@ export interface LookupRow {
   readonly timeouts: number
   /** The latency divided by that of the direct path to the node that answered, if known. */
   readonly stretch?: number
-  /** How many of the `wanted` truly closest living nodes, or of the holders, were found. */
+  /** How many of the `wanted` nodes were found. Those are the live nodes that are really nearest to the key, or the object's holders. */
   readonly found: number
   readonly wanted: number
   /** Nodes that hold the object at the end of a get, if these are not the `wanted`. */
@@ -50,7 +51,7 @@ export interface NodeRow {
   readonly served: number
   readonly sentBytes: number
   readonly receivedBytes: number
-  /** The entries of its routing table by bucket, and how many of them were gone. */
+  /** The entries of its routing table by bucket, and how many of them are stale. */
   readonly entries: readonly number[]
   readonly stale: readonly number[]
   /** How many of the nodes that are truly nearest to it are in its routing table: of k, or of its leaf set. */
@@ -78,7 +79,7 @@ export interface StepRow {
   readonly lookup: number
   readonly to: number
   readonly id: string
-  /** Undefined: no answer until the timeout. */
+  /** The round-trip time, or undefined if the request timed out. */
   readonly ms?: number
   /** The nodes that the answer named, and how many of them were nearer than all known before. */
   readonly named: number

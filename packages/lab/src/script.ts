@@ -1,5 +1,6 @@
-// The schedule of a run: joins, leaves and requests. Whole simulated nodes and real nodes follow the same script, so a file and a seed mean
-// the same for both. The overlay model generates its own events, because it has millions.
+// The schedule of one run of an experiment: when nodes join and leave, and which requests clients send. Whole simulated nodes (nodes/) and
+// real nodes (local/) follow the same script, so a file and a seed mean the same for both. The overlay model generates its own events,
+// because it has millions.
 import { createPrng, type Prng } from '@halley/model'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './overlay/churn.ts'
@@ -46,7 +47,7 @@ export class Script {
   #phase: Phase
   #objectFor: (draw: number) => number = () => 0
   #phaseBeganAt = 0
-  #worked = 0
+  #issued = 0
 
   constructor(settings: Settings, seed: number) {
     const prng = createPrng(`lab ${seed}`)
@@ -161,7 +162,7 @@ export class Script {
     this.#phase = phase
     this.#objectFor = createPopularity(phase.workload.objects, phase.workload.popularity)
     this.#phaseBeganAt = this.#queue.now
-    this.#worked = 0
+    this.#issued = 0
     yield { at: this.#queue.now, type: 'phase', phase }
     if (JSON.stringify(phase.churn) !== JSON.stringify(before.churn)) {
       this.#session = createSessions(phase.churn, this.#settings.nodes)
@@ -172,16 +173,16 @@ export class Script {
     const failing = Math.round(phase.failures * this.#online.length)
     for (let count = 0; count < failing; count++)
       yield this.#leave(this.#random.churn.pick(this.#online), true)
-    this.#planWork(number)
+    this.#scheduleRequest(number)
   }
 
-  #planWork(number: number): void {
+  #scheduleRequest(number: number): void {
     const { lookups, rate, every } = this.#phase.workload
     const { duration } = this.#phase
     const { now } = this.#queue
     if (lookups !== undefined) {
-      if (this.#worked < lookups)
-        this.#queue.add(this.#phaseBeganAt + ((this.#worked + 0.5) * duration) / lookups, WORK, number)
+      if (this.#issued < lookups)
+        this.#queue.add(this.#phaseBeganAt + ((this.#issued + 0.5) * duration) / lookups, WORK, number)
       return
     }
     const perMs = rate === undefined ? Math.max(1, this.#online.length) / every : rate / 1_000
@@ -192,8 +193,8 @@ export class Script {
   *#work(number: number): Generator<ScriptStep> {
     const { work } = this.#random
     const { workload, measured: isMeasured } = this.#phase
-    this.#worked++
-    this.#planWork(number)
+    this.#issued++
+    this.#scheduleRequest(number)
     // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, draw, how] = [work.next(), work.next(), work.next()]
     const from = this.#online[Math.floor(who * this.#online.length)]

@@ -1,5 +1,5 @@
-// Tracks what the clients of a run have seen of each object, to supply contexts for puts and to detect stale reads. Used with both whole
-// simulated nodes and real ones.
+// Tracks what the clients of an experiment have seen of each object, in order to detect stale reads and to supply the context of each put.
+// A context is the version vector that tells Halley which versions a put replaces. Used with both whole simulated nodes and real ones.
 import { descends, EMPTY_VECTOR, join, type Value, type VersionVector } from '@halley/model'
 
 /** The number of recent puts remembered per object. A get rarely misses more. */

@@ -1,4 +1,5 @@
-// @halley/membership: the core that tracks which peers are up, how far away they are, and which are members of the ring.
+// @halley/membership: tracks which peers are up, how far away they are, and, with ring placement, which are members of the ring. Like all
+// cores it is a deterministic state machine without I/O.
 export { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from './counts.ts'
 export { MEMBERSHIP_DEFAULTS, type MembershipOptions } from './options.ts'
 export { Coordinates } from './peers/coordinates.ts'

@@ -1,5 +1,6 @@
-// How a node recognizes the attempts at one request, so that the request takes effect once. Coordinators remember answers in memory
-// (packages/node/src/request/repeats.ts), and the groups of ordered objects in their logs (packages/order/src/objects/receipts.ts).
+// Idempotency: how a node recognizes that several attempts are retries of one request, so that it takes effect once. Coordinators remember
+// answers in memory (packages/node/src/request/repeats.ts), and the Raft groups of ordered objects in their logs
+// (packages/order/src/objects/receipts.ts).
 import { OUTCOME_UNKNOWN } from './failure.ts'
 import { sha256 } from './key.ts'
 import type { Attempt, Caller, ClientRequest, ClientResponse } from './request.ts'
@@ -10,7 +11,10 @@ export function mayTakeEffect(request: ClientRequest): boolean {
   return request.op === 'delete' || (request.op === 'put' && request.over !== 'rehearse')
 }
 
-/** Each user and each scope has ids of its own. A signed write is also known by the id in its proof, whichever token it comes with. */
+/**
+ * The names by which a retry is recognized. Each user and each scope has its own ids. A signed write is also known by the id in its
+ * signature (proof), whichever token it comes with.
+ */
 export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: Attempt): string[] {
   const name = `${user}\n${scope}\n${id}`
   return request === undefined ? [name] : [`${user}\n${request}`, name]
@@ -44,7 +48,10 @@ export function awaitsLateReply(response: ClientResponse): boolean {
   )
 }
 
-/** The object keeps the capability of the first attempt, so its reply cannot reach a later one. */
+/**
+ * The failure for a retry of a get that waits for a later reply. The object keeps the first attempt's reply token (capability), so its
+ * reply cannot reach a later attempt.
+ */
 export const REPLY_LOST: ClientResponse = {
   ok: false,
   failure: {

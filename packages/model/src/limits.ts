@@ -1,4 +1,5 @@
-// Every limit for what is stored and sent, and why it has this value. Decoders check a limit before they allocate memory.
+// Every limit on what is stored and sent, and why it has this value. Decoders check a limit before they allocate memory. A record is a
+// replica's data for one key: a version vector, and the concurrent versions, or siblings (record/version.ts).
 
 const KiB = 1024
 

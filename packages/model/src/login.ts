@@ -1,7 +1,8 @@
-// A user whom the request's origin vouches for: one who has signed in with the JWT of an identity provider, or whom an operator acts as.
+// A login: a user who has signed in with the JWT of an identity provider, or whom an operator acts as. The node that received the request
+// (its origin) checks that, and vouches for the user to other nodes.
 //
-// The coordinator believes the origin, as it does about the client's address. That gives a node no new power, because any admitted node can
-// replace every object. The JWT itself stays at the origin, so other nodes cannot use it elsewhere.
+// The coordinator, which runs the handlers, trusts the origin, as it does about the client's address. That gives a node no new power,
+// because any admitted node can replace every object. The JWT itself stays at the origin, so other nodes cannot use it elsewhere.
 import { ModelError } from './errors.ts'
 import { CLAIMS_BYTES, USER_BYTES } from './limits.ts'
 import { type EncodedValue, encodeValue, isPlainObject } from './values/value.ts'

@@ -1,4 +1,5 @@
-// Times and durations. The cores never read a clock. The current time is an argument of each step, from two clocks:
+// Times and durations. The node's state machines (the cores) never read a clock, so that the simulator can replay them. The current time is
+// an argument of each step, from two clocks:
 //
 //   now    the monotonic clock, which never jumps. It is used for intervals: timeouts, retries, leases and rates.
 //   wall   the wall clock, in milliseconds since 1970. It jumps when somebody sets it, and after the machine has slept. It is used for

@@ -1,4 +1,4 @@
-// Ends the connection of a peer that breaks a protocol, and reports the fault.
+// Closes the connection of a peer that violates a protocol, and reports the fault.
 //
 // Code that meets an invalid message aborts its stream with the error; libp2p does the same when a protocol handler throws. One middleware
 // watches how every stream ends, so this covers libp2p's own protocols too. Timeouts, resets and lost connections are not faults.

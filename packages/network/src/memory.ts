@@ -2,7 +2,7 @@
 //
 //     const hub = createMemoryNetwork()
 //     const a = hub.createNode({ id: 'a', events })
-//     hub.partition([['a', 'b'], ['c']])      // frames cross no border until heal()
+//     hub.partition([['a', 'b'], ['c']])      // no frames pass between the groups until heal()
 //     hub.kill('c')                           // like SIGKILL: the node is silent, and its peers see the connection break
 //
 // It keeps the guarantees of that interface: frames arrive in order and never during `send`, the limits hold, and `closest` is exact. It

@@ -1,4 +1,4 @@
-// The port: the interface through which the rest of Halley uses a network.
+// The interface through which the rest of Halley uses a network: a "port", in the sense of ports and adapters.
 //
 // There are two implementations, one over libp2p (`network.ts`) and one in memory for tests (`memory.ts`). Both pass the same tests
 // (`test/conformance.ts`). The port is small on purpose. It sends frames of bytes to nodes, finds the nodes nearest to a key, and tells

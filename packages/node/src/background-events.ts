@@ -1,5 +1,5 @@
-// Runs the events that no request causes: merging concurrent versions, a timer that is due, or choosing nodes for extra copies. Each gets a
-// turn (one execution of an event) in the objects core, as a request does.
+// Runs the events of objects that no request causes: merging concurrent versions, a timer that is due, or choosing nodes for extra copies.
+// Like a request, each gets a turn (one execution of an event) in the objects core, the state machine that runs handlers.
 import { type Key, type Millis, REPLICAS } from '@halley/model'
 import type { ReplicationEffect } from '@halley/replication'
 import type { CoordinatorInit } from './request/coordinator.ts'

@@ -1,10 +1,10 @@
-// Executes the calls that handlers make into the network:
+// Executes the network calls that handlers make (comet.get, put, delete and lookup). A call addresses one of three things:
 //
 //   lookup                  which nodes are responsible for a key
 //   the object itself       its replicas, each of which answers for its own copy, or nodes that are to keep a copy
 //   another object          a request through its coordinator, as a client of this node would send it
 //
-// Whether the handler may make the call was decided before (objects/calls.ts). The objects core ignores an answer that arrives after the
+// objects/src/calls.ts has already decided that the handler may make the call. The objects core ignores an answer that arrives after the
 // call has timed out.
 import {
   type Caller,

@@ -1,4 +1,5 @@
-// All counters of a node: those of its cores, and of its own parts.
+// All counters that a node reports as metrics, each with its help text: those of this package, and those of the state machines (cores) that
+// it connects.
 import { COORDINATE_COUNTS, GOSSIP_COUNTS, LIVENESS_COUNTS } from '@halley/membership'
 import { Counts } from '@halley/model'
 import { OBJECTS_COUNTS } from '@halley/objects'

@@ -1,5 +1,6 @@
-// The effects of a node: everything that it asks its driver to do. The order of effects carries no meaning: an effect that must follow a
-// durable write is emitted only after the input `storage.written`.
+// The effects of a node. A node is a state machine without I/O: it takes inputs (inputs.ts), and returns effects, which ask its driver to
+// send, store or run something. The order of effects carries no meaning: an effect that must follow a durable write is emitted only after
+// the input `storage.written`.
 import type { MembershipEffect } from '@halley/membership'
 import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'

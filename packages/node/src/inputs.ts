@@ -1,4 +1,5 @@
-// The inputs of a node: everything that can happen to it. The time of each input is an argument of `step`.
+// The inputs of a node: everything that can happen to it. A node is a state machine without I/O. Its driver passes each input, and the
+// time, to `Node.step`, and carries out the effects that this returns (effects.ts). Many inputs are the result of such an effect.
 import type { RingStart } from '@halley/membership'
 import type {
   Caller,

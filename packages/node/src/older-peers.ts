@@ -1,4 +1,5 @@
-// Adapts requests, responses and copies to a peer of an earlier version, as they leave this node (docs/wire.md, "New forms").
+// Adapts requests, responses and copies to a peer of an earlier version, as they leave this node (docs/wire.md, "New forms"). The first
+// column names a protocol level, or form (model/src/peer-version.ts).
 //
 //   the peer lacks     feature                            substitute
 //   clockOff           the failure CLOCK_OFF              STORAGE_FAILED, after which it also asks the next coordinator

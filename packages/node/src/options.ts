@@ -1,4 +1,4 @@
-// All options of a node: those of its cores, and of the node's own parts.
+// All options of a node, with their defaults: those of this package, and those of the state machines (cores) that it connects.
 import { MEMBERSHIP_DEFAULTS, type MembershipOptions } from '@halley/membership'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '@halley/objects'
 import { ORDER_DEFAULTS, type OrderTuning } from '@halley/order'

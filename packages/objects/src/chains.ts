@@ -1,12 +1,12 @@
-// Suspended handlers: those that wait for the network. The sandbox calls a suspended handler a chain. Its turn keeps the object's gate
-// (mailbox.ts) until the handler has ended.
+// Suspended handlers: those that wait for the network. The sandbox calls a suspended handler a chain. Its turn (one execution of an event)
+// keeps the object's lock (mailbox.ts) until the handler has ended.
 //
 //   deciding ──wait──► [permitting] ──► calling ──every call answered──► resume ──► deciding ──► …
 //                        │
 //                        └── chainMs after the first call, open calls are rejected with TIMEOUT, and the handler continues.
 //                            If it calls again, the turn fails.
 //
-// Calls that the rules or the object's budget forbid are rejected here. The others are emitted as effects.
+// Calls that the rules (calls.ts) or the object's budget forbid are rejected here. The others are emitted as effects.
 import {
   type BudgetUsage,
   type Cancel,

@@ -1,4 +1,4 @@
-// The counters of the objects core, each with its help text.
+// The counters that this package reports as metrics, each with its help text.
 import type { Counts } from '@halley/model'
 
 export const OBJECTS_COUNTS = {

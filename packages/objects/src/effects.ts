@@ -1,5 +1,6 @@
-// The effects of the objects core. Those with a dot in their names are for the outside world. The others are for another core.
-// `turn` is the number of the event's execution (turn.ts), by which an answer finds it again.
+// The effects of the objects core (objects.ts): what it asks others to do, since it does no I/O itself. Those with a dot in their names are
+// for the outside world, and the others for another part of the node. `turn` is the number of the event's execution (turn.ts), by which the
+// answer finds it again.
 import type { ClientResponse, Commit, Failure, Key, NodeId, ReadScope } from '@halley/model'
 import type { Call, Resumption } from './calls.ts'
 import type { Invocation, LateReply } from './invocation.ts'

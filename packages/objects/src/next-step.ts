@@ -1,4 +1,5 @@
-// Chooses the next step of an event by the kind of its request, and makes the checks that precede the first step.
+// Dispatches an object's event to the file in events/ that handles its kind of request (get, put, delete, timer and so on), and makes the
+// checks that precede it. step.ts explains steps.
 import {
   covers,
   descends,

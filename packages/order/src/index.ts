@@ -1,4 +1,4 @@
-// What other packages may use of `@halley/order`. Begin reading at order.ts.
+// @halley/order: ordered (linearizable) objects, replicated by Raft. Start reading at order.ts.
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { MAX_GROUPS } from './disk/layout.ts'
 export { seatsOn, withoutSeats } from './groups/seats.ts'

@@ -1,11 +1,12 @@
-// Builds and connects the background work of replication: serving other nodes, hinted handoff, anti-entropy (exchanges between homes),
+// Builds and connects the background work of replication: serving other nodes, hinted handoff, anti-entropy (exchanges between replicas),
 // dropping copies that are no longer needed (leftovers), and the timers and merges of objects. Each part is explained in its own file.
 //
 //   stored ──► trees ──► exchanges ──compare, list──► another home
 //                │           └──transfer──► the copies here and there
 //                └──► leftovers ──vouching──► all homes ──► the copy is dropped
 //
-// A home is one of the N nodes that should hold a key. Everything except the timers yields to client requests (throttle.ts).
+// A home is one of the N nodes that should hold a key. The trees are hash trees over the stored copies. A home vouches for a copy by
+// confirming that it has all its versions. Everything except the timers yields to client requests (throttle.ts).
 import {
   createPrng,
   type Deadline,
@@ -304,7 +305,7 @@ export class Background {
     this.timers.tick(now)
   }
 
-  /** The throttle has opened: whatever waits for it continues. */
+  /** Called when the throttle has room again: lets all waiting work continue. */
   #advance(): void {
     this.handoff.advance()
     this.#exchanges.advance()

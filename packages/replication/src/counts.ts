@@ -1,4 +1,4 @@
-// The counters of replication. Each has a help text that says what it counts, and what to do if it grows.
+// The counters that replication reports as metrics. Each has a help text that says what it counts, and what to do if it grows.
 import type { Counts } from '@halley/model'
 
 /** Released versions gave a get to a second coordinator when the first was late. Their counters stay, for programs that read them. */

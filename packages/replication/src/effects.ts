@@ -1,5 +1,6 @@
 // The effects of the replication core: what it asks others to do, since it does no I/O itself. Those with a dot in their names are for the
-// outside world. The others are for another core. Most are answered by an input of Replication, which the comment names.
+// outside world. The others are for another core. Most are answered by an input of Replication, which the comment names. A key's homes are
+// its N replicas.
 import type {
   Bits64,
   Dot,

@@ -1,4 +1,5 @@
-// The options of replication, with their defaults. Each option is described where it is used, in the interfaces below.
+// The options of replication, with their defaults. Each option is described where it is used, in the interfaces below. N is the number of
+// an object's replicas (homes), and R and W are how many of them a read and a write wait for.
 import { DEFAULT_QUORUM, type Quorum, TUNING_OPTIONS, VECTOR_KEEP } from '@halley/model'
 import type { TimersOptions } from './duties/timers.ts'
 import type { HintsOptions } from './hints/hints.ts'

@@ -1,6 +1,6 @@
-// Makes background work yield to requests, at both ends. `Throttle` limits the background work that this node starts. `BackgroundQueue`
-// limits the background RPCs of other nodes: a node that runs anti-entropy, or is being filled, may be idle while the node that it asks is
-// busy.
+// Makes background work, such as anti-entropy and hinted handoff, yield to client requests, both at the node that starts it and at the node
+// that serves it. `Throttle` limits the background work that this node starts. `BackgroundQueue` limits the background RPCs of other nodes:
+// a node that runs anti-entropy, or is fetching its first copies, may be idle while the node that it asks is busy.
 import type { Deadline, Failure, Message, MessageId, Millis, NodeId } from '@halley/model'
 import type { ReplicationCounts } from './counts.ts'
 

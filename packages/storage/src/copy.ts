@@ -4,7 +4,7 @@
 //   frames (log/frame.ts)                  with all entries of the snapshot, and the actor as their salt
 //   a frame without entries                so that a copy that was cut off is noticed
 //
-// The values keep their checksums, so damage travels with them, and is found by whoever reads them.
+// The values keep their checksums, so a value that was damaged at the source is still detected when it is read.
 import type { Engine, Snapshot } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES } from './limits.ts'

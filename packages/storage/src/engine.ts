@@ -1,6 +1,6 @@
-// What `createStorage` needs of an engine: ordered maps, and commits that are atomic and durable, one at a time. There are three engines:
-// LMDB, LMDB with a log in front, and one in memory. Limits, checksums, group commit and scans are in storage.ts, so that all of them share
-// these.
+// The interface of a storage engine, the layer below storage.ts: ordered maps, and commits that are atomic and durable, one at a time.
+// There are three engines: LMDB, LMDB behind a write-ahead log, and one in memory. Limits, checksums, group commit and scans are in
+// storage.ts, so that all engines share them.
 import type { Change, Entry, Space } from './port.ts'
 
 /** A key range with exclusive bounds. `undefined` means no bound on that side. */
@@ -9,7 +9,7 @@ export interface Span {
   readonly before: Uint8Array | undefined
 }
 
-/** All entries as they were at one moment. */
+/** A point-in-time view of all entries. */
 export interface Snapshot extends Pick<Engine, 'chunk'> {
   /** Releases it. A snapshot that stays open makes the database grow, because its old pages are kept. May be called again. */
   close(): void
@@ -46,7 +46,7 @@ export interface Engine {
   /** The first entries within the span, in the order of their keys: at most `entries`, and fewer if they exceed `bytes`. */
   chunk(space: Space, span: Span, entries: number, bytes: number): Entry[]
 
-  /** The entries of this moment, whatever is written later. */
+  /** Opens a snapshot, which later writes do not affect. */
   snapshot(): Snapshot
 
   count(space: Space): number

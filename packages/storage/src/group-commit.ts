@@ -1,5 +1,5 @@
-// Group commit: writes that arrive while a commit is in progress wait, and share the next commit. A durable commit costs one or two trips
-// to the disk, no matter how much it carries.
+// Group commit: writes that arrive while a commit is in progress wait, and share the next commit. A durable commit costs one or two disk
+// syncs, however much it carries.
 //
 // A commit begins a few iterations of the event loop after its first write. In an idle process they take about 10 µs. In a busy one, where
 // the CPU time of commits matters, they take up to GATHER_MS, and bring further writes.

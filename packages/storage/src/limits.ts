@@ -1,5 +1,5 @@
-// Every limit of the storage, and why it has this value. Limits of LMDB are checked here as well, because LMDB itself refuses a key only
-// after it has taken a part of the batch.
+// The limits of the storage, and why each has its value. LMDB's own limits are checked here too, because LMDB refuses a key only after it
+// has applied part of the batch. The LOG_ limits concern the write-ahead log (log/logged-engine.ts).
 
 import assert from 'node:assert/strict'
 import { KEY_BYTES, LARGE_RECORD_BYTES } from '@halley/model'
@@ -55,13 +55,13 @@ export const LOG_SEGMENT_BYTES = 4 * MIB
  */
 export const LOG_SEGMENT_CHANGES = BATCH_MAX_CHANGES
 
-/** A larger commit goes directly to the database. The log would save one trip to the disk, but the commit would be written twice. */
+/** A larger commit goes directly to the database. The log would save one sync, but the commit would be written twice. */
 export const LOG_FRAME_MAX_BYTES = 1 * MIB
 
 /** How long a change stays only in the log before it is written to the database, in milliseconds. */
 export const LOG_WAIT_MS = 1_000
 
-/** A log is created at the 16th commit without a pause of LOG_WAIT_MS in between. A node that seldom writes needs none. */
+/** A log is created at the 16th commit of a series without a pause of LOG_WAIT_MS. A node that seldom writes needs none. */
 export const LOG_FIRST_COMMIT = 16
 
 /** If the disk has no room for a log, the next attempt to make one follows after this many commits. */

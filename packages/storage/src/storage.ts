@@ -1,5 +1,5 @@
-// Turns an engine into a storage. The engine only keeps bytes; this file adds what the port promises besides: limits, checksums, group
-// commit and scans in chunks. It is the same code for LMDB and for the engine in memory.
+// Implements the storage interface (port.ts) on top of an engine (engine.ts). The engine only stores bytes; this file adds limits,
+// checksums, group commit and chunked scans. The code is the same for LMDB and for the in-memory engine.
 import { crc32 } from 'node:zlib'
 import { packCopy } from './copy.ts'
 import type { Engine } from './engine.ts'
@@ -8,7 +8,7 @@ import { createGroupCommit } from './group-commit.ts'
 import { checkBatch, checkKey, SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES, SEAL_BYTES } from './limits.ts'
 import type { Change, Entry, ScanOptions, Space, Storage } from './port.ts'
 
-/** @param actor the actor that the engine's database was created with */
+/** @param actor the random id that the engine's database was created with */
 export function createStorage(engine: Engine, actor: string): Storage {
   const commits = createGroupCommit(engine)
   let closing: Promise<void> | undefined
@@ -40,7 +40,7 @@ export function createStorage(engine: Engine, actor: string): Storage {
   }
 
   async function close(): Promise<void> {
-    // Whoever called `compact` is told if it fails.
+    // A failure is reported to the caller of `compact`.
     await compacting?.catch(() => {})
     await commits.idle()
     await engine.close()

@@ -1,5 +1,6 @@
-// Classes at a node of the simulated network. Their work in the background takes simulated time, but does not make it pass: only a test that
-// waits does. Announcements arrive at once, also across a partition; reading the catalog then goes through the simulated network.
+// Connects classes (packages/halley/src/classes) to a node of the simulated test network. Their background work takes simulated time, but
+// does not make it pass: only a test that waits does. The announcement of a deploy arrives at once, even across a partition; reading the
+// catalog of classes then goes through the simulated network.
 import { EMPTY_RECORD, liveSiblings, merge } from '@halley/model'
 import type { Simulation } from '@halley/simulator'
 import { type Classes, type ClassParts, NodeClasses } from 'halley'

@@ -1,4 +1,5 @@
-// The sandbox's own code inside the heap: `comet`, `local`, and the functions that the host calls (BOOTSTRAP).
+// The bootstrap: the sandbox's own JavaScript, which runs inside the interpreter. It defines `comet` and `local`, which handlers use, and
+// the functions that the host calls (BOOTSTRAP).
 //
 // It runs before the object's code, and keeps what it needs in closures. So nothing that the object does to JSON, Object.prototype,
 // Array.prototype or Symbol.iterator can change it: it looks up no method on a value, destructures and iterates no array, and all its

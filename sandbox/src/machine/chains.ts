@@ -1,4 +1,5 @@
-// Holds a machine's suspended handlers, called chains. A handler is suspended while it awaits a host call such as comet.get.
+// Holds the suspended handlers, called chains, of one interpreter instance (machine.ts). A handler is suspended while it awaits a host call
+// such as comet.get.
 //
 // A chain is stored as a heap snapshot. It therefore occupies no thread, and resumes from the same bytes whatever ran in between. Chains
 // are never evicted: if there is no room, the handler that is about to wait fails with BUSY.

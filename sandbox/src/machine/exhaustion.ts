@@ -1,5 +1,6 @@
-// Sets the interpreter's budgets, and turns a WebAssembly trap into an error. The meters, which are globals that the instrumented
-// interpreter updates as it runs, show which budget ran out.
+// Sets the interpreter's budgets (instructions, steps, memory and stack) before code runs, and explains the WebAssembly trap that ends it
+// when one runs out. The meters, which are globals that the instrumented interpreter updates as it runs (../wasm/globals.ts), show which
+// budget that was.
 import type { Limits } from '../limits.ts'
 import { ClockForbidden, HeapFull, type Instance, InterpreterFault } from './instance.ts'
 import { type InvocationError, InvocationFailure } from './outcome.ts'

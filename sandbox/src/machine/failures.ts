@@ -1,4 +1,5 @@
-// The errors that the machine reports itself, with their messages.
+// The errors that the sandbox's interpreter wrapper (machine.ts) raises itself, as opposed to those that a handler throws, with their
+// messages.
 import type { Limits } from '../limits.ts'
 import { SizeError, VALUE_DEPTH, ValueError } from '../values/value.ts'
 import { formatNumber } from './exhaustion.ts'

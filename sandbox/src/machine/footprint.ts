@@ -1,4 +1,5 @@
-// Finds a value's footprint: the heap words that it consists of. The machine uses it to detect an unchanged state without serialising it.
+// Finds a JavaScript value's footprint: the 32-bit words of QuickJS's heap that it consists of. machine.ts uses it to detect that a handler
+// left the object's state unchanged, without serialising the state.
 //
 // The interpreter's serialiser runs none of the object's code and follows no prototype, so its output depends only on the words that it
 // reads. If those words are the same before and after the handler, the output is the same too, even if a part was moved and put back, or

@@ -1,4 +1,5 @@
-// Joins encoded messages into one buffer, a frame, to pass them between the caller's thread and a worker. Each message is an array:
+// Packs the input or output of a handler into one buffer, a frame, to pass it between the caller's thread and a worker. A frame consists of
+// messages, each an encoded array (../values/format.ts):
 //
 //   request     [state, node's id, node's address]   the object: often the same in the next invocation
 //               [local, first argument, second argument, pure, caller's index, is local withheld?, key]   the event

@@ -1,8 +1,9 @@
-// What the host computes while the handler waits: comet.hash, comet.verify, and the operations behind the web's globals. Apart from random
-// bytes, the results depend on the operands alone, so onMerge may use them.
+// The functions that the host computes synchronously for a handler, outside the interpreter: comet.hash, comet.verify, and the operations
+// behind web globals such as URL. Apart from random bytes, the results depend only on the operands, so onMerge, which has to be
+// deterministic, may use them.
 //
-// Handlers pay for them in native steps, before they are computed. A step represents 4 to 5 ns, and the prices are about twice the slowest
-// measured cost. So the step limit also bounds the time spent in these calls.
+// Handlers pay for them in advance, in native steps: the unit in which work inside the interpreter is metered. A step represents 4 to 5 ns,
+// and the prices are about twice the slowest measured cost. So the step limit also bounds the time spent in these calls.
 import { createPublicKey, hash, verify } from 'node:crypto'
 import { openMessage, ValueReader } from '../values/decode.ts'
 import { encodeParts } from '../values/encode.ts'

@@ -1,4 +1,5 @@
-// Heap images: snapshots of the linear memory and the globals, taken while nothing is running.
+// Heap images: snapshots of the QuickJS interpreter's WebAssembly memory and globals, taken while nothing is running. Restoring an image
+// gives each handler a clean heap with its code already loaded.
 //
 //   0            data             stack                              heap
 //   |------------|................|---------------------------|.....|

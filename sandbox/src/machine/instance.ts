@@ -1,4 +1,5 @@
-// One WebAssembly instance of the interpreter: its linear memory, its exports under readable names, its meters and its host imports.
+// One WebAssembly instance of the QuickJS interpreter: its linear memory, its exports under readable names, its meters (the counters of its
+// budgets) and its host imports.
 //
 // This is the interpreter's only contact with the outside. The time comes from `clock`, and the time zone is UTC. There are no environment
 // variables, files or randomness, and the heap cannot grow.

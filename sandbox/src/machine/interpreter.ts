@@ -1,5 +1,6 @@
-// Sets up QuickJS in an instance (a runtime with the counting allocator, a context, the bootstrap), and wraps the calls that the machine
-// makes. Values are pointers into the heap, which stay valid in all later images.
+// Sets up QuickJS in a WebAssembly instance (instance.ts): a runtime with the counting allocator, a context, and the sandbox's own
+// JavaScript (bootstrap.ts). It also wraps the QuickJS calls that machine.ts makes. JavaScript values are passed as pointers into the heap,
+// which stay valid in all later snapshots of it (images).
 import { allocate } from '../values/sink.ts'
 import { markWritten } from '../wasm/marks.ts'
 import { BOOTSTRAP, BOOTSTRAP_SOURCE, HOST } from './bootstrap.ts'

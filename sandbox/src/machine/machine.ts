@@ -1,5 +1,6 @@
-// The machine: one interpreter that runs invocations one at a time. Each one gets a heap that is restored from an image of its
-// object's code, or of the code with the state.
+// The machine: one QuickJS interpreter that runs handlers one at a time. Before each run (an invocation), its heap is restored from an
+// image, a snapshot with the object's code already loaded, and often its state too (image.ts). A handler that awaits a host call is
+// suspended as a "chain" (chains.ts).
 //
 //   restore image → read object → read event → handler (and its promises) → collect → serialise → compare → reply
 //        └── with the state in it, if there is such an image ──┘

@@ -1,4 +1,5 @@
-// The machines of one thread: a small one for most events, and a large one for those that might not fit into it.
+// Each thread has two machines (interpreter instances, see machine.ts): one with a small heap for most events, and one with a large heap
+// for those that might not fit.
 //
 // A state of 100 KiB can take 8 MB of heap, and a merge has several of them. The large machine is created when it is first needed. The
 // operating system gives it memory only as it is used, but never takes that back. So the machine is dropped after an event that used much.

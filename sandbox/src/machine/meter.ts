@@ -1,4 +1,5 @@
-// One invocation's meter: sets the budgets of its phases, and reads what was used.
+// Meters one run of a handler (an invocation): sets the budgets of its three phases, and reads what was used. Instructions are QuickJS
+// bytecodes, and steps measure the native work inside the interpreter (../limits.ts).
 //
 //   reading the input     is the sandbox's work, with steps in proportion to the message; the heap that it fills is not the handler's
 //   the handler           instructions, steps, memory, stack; a large input adds to steps and memory (INPUT, in limits.ts)

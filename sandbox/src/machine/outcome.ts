@@ -1,4 +1,5 @@
-// The requests and replies of the machine. Unlike those of the sandbox (contract.ts), they hold encoded messages instead of values.
+// The requests, replies and error codes of the machine, which runs handlers in one interpreter (machine.ts). Unlike the sandbox's public
+// types (../contract.ts), they hold encoded messages instead of values.
 import type { Limits } from '../limits.ts'
 
 export type EventType =

@@ -1,4 +1,5 @@
-// Prepares the heap for a handler: the object's code, its state, and the event.
+// Prepares the interpreter's heap for a handler: the object's code (its program), its state, and the event. An image is a snapshot of the
+// heap (image.ts). If one with this state is cached, decoding the state is skipped:
 //
 //   restore the program's image → read object ─┐
 //                                              ├─ read event → ready

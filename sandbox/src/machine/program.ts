@@ -1,5 +1,5 @@
-// Loads an object's code: evaluates the module in a fresh heap, splits its default export into data and methods, and takes an image of the
-// heap.
+// Loads an object's code: evaluates the module in a fresh heap, splits its default export into data and methods, and takes a snapshot of
+// the heap (an image). The result is called a program.
 //
 // Loading has budgets of its own, so it does not count for the handler. What it used is stored with the image and checked against the
 // limits of each invocation. So it does not matter which invocation loaded the code.

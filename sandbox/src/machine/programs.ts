@@ -1,4 +1,5 @@
-// LRU cache of loaded programs. Load errors are cached too, because parsing invalid code can use up the whole load budget.
+// LRU cache of programs: the code of objects, loaded into a snapshot of the interpreter's heap (program.ts). Load errors are cached too,
+// because parsing invalid code can use up the whole load budget.
 import { type Limits, SANDBOX_LIMITS } from '../limits.ts'
 import { sourceTooLarge } from './failures.ts'
 import type { Images } from './image.ts'
@@ -14,7 +15,7 @@ export class Programs {
   // By the code's hash, most recently used last.
   readonly #programs = new Map<string, Program>()
   // The result of loading, keyed by the code's hash and the limits. Undefined means success.
-  readonly #attempts = new Map<string, InvocationFailure | undefined>()
+  readonly #loadResults = new Map<string, InvocationFailure | undefined>()
   // The most recently used entry. Repeated lookups of it skip reordering the map.
   #newest: Program | undefined
   #bytes = 0
@@ -46,10 +47,10 @@ export class Programs {
     const known = this.#programs.get(hash)
     if (known === undefined) {
       checkSource(Buffer.byteLength(code), limits)
-      return this.#attempt(hash, code, limits)
+      return this.#tryLoad(hash, code, limits)
     }
     checkSource(known.sourceBytes, limits)
-    if (!fitsLimits(known, limits)) this.#attempt(hash, code, limits)
+    if (!fitsLimits(known, limits)) this.#tryLoad(hash, code, limits)
     if (known !== this.#newest) {
       this.#programs.delete(hash)
       this.#programs.set(hash, known)
@@ -59,12 +60,12 @@ export class Programs {
   }
 
   // Loads under exactly these limits, even if the code was loaded under others before, so the result is independent of earlier requests.
-  #attempt(hash: string, code: string, limits: Limits): Program {
+  #tryLoad(hash: string, code: string, limits: Limits): Program {
     const attempt = `${hash} ${limits.loadInstructions} ${limits.loadSteps} ${limits.loadMemoryBytes} ${limits.stackBytes}`
-    const failure = this.#attempts.get(attempt)
+    const failure = this.#loadResults.get(attempt)
     if (failure !== undefined) throw failure
     const known = this.#programs.get(hash)
-    if (known !== undefined && this.#attempts.has(attempt)) return known
+    if (known !== undefined && this.#loadResults.has(attempt)) return known
     this.#loads++
     try {
       const program = loadProgram(this.#interpreter, this.#images, code, limits)
@@ -85,9 +86,9 @@ export class Programs {
   }
 
   #remember(attempt: string, failure: InvocationFailure | undefined): void {
-    this.#attempts.set(attempt, failure)
-    if (this.#attempts.size <= SANDBOX_LIMITS.attempts) return
-    this.#attempts.delete(this.#attempts.keys().next().value!)
+    this.#loadResults.set(attempt, failure)
+    if (this.#loadResults.size <= SANDBOX_LIMITS.attempts) return
+    this.#loadResults.delete(this.#loadResults.keys().next().value!)
   }
 
   #evict(current: string): void {

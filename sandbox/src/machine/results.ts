@@ -1,4 +1,5 @@
-// Collects a handler's output: the state, `local`, the reply and the actions, as messages, and whether they have changed.
+// Collects a handler's output from the interpreter's heap: the replicated state, the replica's own state (`local`), the reply, and the
+// actions such as setting a timer. It returns them encoded (../values/format.ts), and reports whether the two states have changed.
 //
 // The interpreter serialises them natively, and the host checks the bytes in one pass. None of the object's code runs: neither collecting
 // nor serialising calls anything that the object could have replaced.

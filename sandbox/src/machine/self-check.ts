@@ -1,4 +1,5 @@
-// Runs a program with a known cost before all others. A machine that counts differently must not start.
+// A self-test of the metering: when an interpreter starts, it first runs a program with a known cost. If it counts differently, it must not
+// run any handler.
 import { DEFAULT_LIMITS } from '../limits.ts'
 import { encodeParts } from '../values/encode.ts'
 import { RewriteError } from '../wasm/errors.ts'

@@ -1,5 +1,5 @@
-// Cache of heaps that already hold an object's state. Building a state of 10 KB from its bytes takes about 200 µs, restoring such an image
-// 5 µs.
+// Cache of heap snapshots (images, see image.ts) that already hold an object's decoded state. Building a state of 10 KB from its bytes
+// takes about 200 µs, restoring such an image 5 µs.
 //
 // A state gets an image when it is used for the second time; after the first use only a fingerprint is kept. So objects that run rarely use
 // no room. Images are bounded by their bytes, fingerprints by their number. An image is used only if all bytes of the state are equal.

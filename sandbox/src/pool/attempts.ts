@@ -1,6 +1,6 @@
-// Runs short invocations in the caller's own thread. Dispatching one to a worker costs several times what a short handler takes.
+// Runs short handler invocations in the caller's own thread. Dispatching one to a worker costs several times what a short handler takes.
 //
-// Nobody knows in advance whether an invocation is short. So it is attempted within small limits (ATTEMPT, in limits.ts). If it does not
+// Whether an invocation is short is not known in advance. So it is attempted within small limits (ATTEMPT, in limits.ts). If it does not
 // finish within them, the attempt is discarded, and a worker runs it from the start.
 //
 //   attempt ──► reply
@@ -25,7 +25,7 @@ interface Backoff {
 export class Attempts {
   readonly #machine: Machine
   readonly #now: () => number
-  readonly #resting = new LruCache<string, Backoff>(ATTEMPT.resting, () => 1)
+  readonly #backoffs = new LruCache<string, Backoff>(ATTEMPT.resting, () => 1)
   #stepsLeft = MAX_STEPS
   #filledAt: number
 
@@ -56,7 +56,7 @@ export class Attempts {
       this.#stepsLeft + ATTEMPT.stepsPerMs * Math.max(0, now - this.#filledAt)
     )
     this.#filledAt = now
-    return this.#stepsLeft > 0 && now >= (this.#resting.get(hash)?.until ?? 0)
+    return this.#stepsLeft > 0 && now >= (this.#backoffs.get(hash)?.until ?? 0)
   }
 
   /** Attempts an invocation, and returns its reply if it stayed within the limits. The reply's frame is valid only until the next call. */
@@ -70,10 +70,10 @@ export class Attempts {
 
   #backOff(hash: string): void {
     const now = this.#now()
-    const before = this.#resting.get(hash)
+    const before = this.#backoffs.get(hash)
     const isAgain = before !== undefined && now < before.until + before.ms
     const ms = isAgain ? Math.min(2 * before.ms, ATTEMPT.maxRestMs) : ATTEMPT.restMs
-    this.#resting.set(hash, { ms, until: now + ms })
+    this.#backoffs.set(hash, { ms, until: now + ms })
   }
 }
 

@@ -1,5 +1,5 @@
-// A bounded queue that is fair between keys. Each key has its own FIFO queue (a line), and the lines are served round-robin. So a key with
-// many jobs delays only itself.
+// The queue in front of the sandbox's workers. It is bounded, and fair between keys, which usually stand for objects. Each key has its own
+// FIFO queue (a line), and the lines are served round-robin. So a key with many jobs delays only itself.
 //
 //   round   lines that still have their turn in this round
 //   next    lines that had their turn; an empty one keeps its position until its next turn

@@ -1,4 +1,4 @@
-// Types shared by the pool and its workers: a job, which is one invocation queued for a machine, and the control messages.
+// Types shared by the sandbox's worker pool and its threads: a job, which is one queued run of a handler, and the control messages.
 import type { ErrorCode, MachineReply, MachineRequest } from '../machine/outcome.ts'
 import type { RingEnds } from './ring.ts'
 

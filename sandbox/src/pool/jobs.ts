@@ -1,5 +1,6 @@
-// Sends jobs to a worker. Sources and sets of limits repeat, so each is sent once and then named by a number. The caller's side decides
-// which of them the worker keeps, so both sides always agree.
+// Encodes jobs (handler runs) into a worker's ring buffer (ring.ts), and decodes them in the worker. Source code and sets of limits repeat,
+// so each is sent once and then referred to by a number. The sending side decides which of them the worker keeps, so both sides always
+// agree.
 import type { Limits } from '../limits.ts'
 import type { EventType, MachineRequest, RequestType } from '../machine/outcome.ts'
 import { LruCache } from './lru.ts'
@@ -41,7 +42,7 @@ interface JobParcel {
   readonly frame: Uint8Array | undefined
 }
 
-/** A code as the caller's side knows it. */
+/** The sender's record of one object's source code. */
 export interface SentCode {
   readonly number: number
   readonly characters: number
@@ -140,7 +141,7 @@ export class JobSender {
   }
 }
 
-/** A code as the worker knows it. */
+/** The worker's record of one object's source code. */
 export interface KeptCode {
   readonly hash: string
   readonly source: string

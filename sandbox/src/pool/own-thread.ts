@@ -1,8 +1,9 @@
-// A machine in the caller's own thread. It is for tests, where waking a worker takes longer than the handlers.
+// Runs handlers in the caller's own thread instead of the worker pool. It is for tests, where waking a worker takes longer than the
+// handlers.
 //
-// The machine counts all that a handler uses, so outcomes are the same as in a worker. Only the native stack of this thread is smaller:
-// code that is nested some thousands of levels deep does not fit. So an invocation that runs out of stack runs again in a worker, which has
-// enough. A handler that has already waited cannot run again, and stays STACK_EXCEEDED.
+// The metering is the same, so outcomes are the same as in a worker. Only the native stack of this thread is smaller: code that is nested
+// some thousands of levels deep does not fit. So an invocation that runs out of stack runs again in a worker, which has enough. A handler
+// that has already waited cannot run again, and stays STACK_EXCEEDED.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'
 import type { MachineReply, MachineRequest } from '../machine/outcome.ts'

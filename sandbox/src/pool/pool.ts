@@ -1,6 +1,6 @@
-// The pool: worker threads with a fair queue in front of them.
+// The sandbox's pool: worker threads that run handlers, with a fair queue in front of them.
 //
-// A job goes to the worker that has the image of its code, unless another one has much less to do. If a worker is lost, the job that it was
+// A job goes to the worker that has its code loaded, unless another one has much less to do. If a worker is lost, the job that it was
 // running fails, and its other jobs run again elsewhere. That is safe because an invocation is a pure function of its request.
 import { SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineRequest } from '../machine/outcome.ts'

@@ -1,4 +1,5 @@
-// Sends replies back from a worker: one for each job, in the order of the jobs.
+// Encodes the results of handler runs into a worker's ring buffer (ring.ts), and decodes them in the caller's thread. There is one reply
+// for each job, in the order of the jobs. The counterpart of jobs.ts.
 import type { Decision, InvocationError, MachineReply } from '../machine/outcome.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
 

@@ -1,4 +1,5 @@
-// A single-producer, single-consumer ring buffer in shared memory. postMessage costs as much as an invocation; a record costs a few stores.
+// A single-producer, single-consumer ring buffer in shared memory, which carries jobs to a worker thread and replies back. postMessage
+// costs as much as running a handler; a record here costs a few memory writes.
 //
 //   control | record 0 | record 1 | …          record: up to 16 numbers, then bytes
 //

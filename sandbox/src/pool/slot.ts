@@ -1,4 +1,5 @@
-// Supervises one worker thread, and replaces it if it crashes or hangs. The slot keeps each job until it is answered.
+// One slot of the sandbox's pool. It supervises one worker thread, and replaces it if it crashes or hangs. The slot keeps each job until it
+// is answered.
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineReply } from '../machine/outcome.ts'

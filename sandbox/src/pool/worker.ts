@@ -1,5 +1,5 @@
-// A worker thread: its machines, and a loop that runs the jobs in the ring. Between jobs the thread sleeps without returning to its event
-// loop.
+// A worker thread of the sandbox: its interpreters (../machine/machines.ts), and a loop that runs the jobs in its ring buffer (ring.ts).
+// Between jobs the thread sleeps without returning to its event loop.
 import { parentPort, workerData } from 'node:worker_threads'
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'

@@ -1,4 +1,4 @@
-// A bounds-checked sequential reader of a message's bytes.
+// A bounds-checked sequential reader for the encoded values that leave the interpreter (format.ts).
 import { ValueError } from './value.ts'
 
 /** @throws ValueError from every method that would read beyond the end */

@@ -1,4 +1,5 @@
-// Decodes messages (format.ts) into values.
+// Decodes what leaves the interpreter, in QuickJS's serialisation format (format.ts), into the host's values. A message is one encoded
+// array of values.
 //
 // The interpreter has serialised them natively, so they are well-formed, but an object may have put anything in them: a Date, a cycle,
 // shared parts that expand exponentially. Such parts are refused with their path before anything large is built.

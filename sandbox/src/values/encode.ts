@@ -1,4 +1,5 @@
-// Encodes values as messages (format.ts). Anything that is not a value, is nested too deeply or is too large is refused with its path.
+// Encodes the host's values for the interpreter, in QuickJS's serialisation format (format.ts). A message is one encoded array of values.
+// Anything that is not a value, is nested too deeply or is too large is refused with its path.
 import { types } from 'node:util'
 import { FIXED_LENGTH, TAG, UINT8_ARRAY, VERSION } from './format.ts'
 import { allocate, Sink } from './sink.ts'

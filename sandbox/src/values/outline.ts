@@ -1,4 +1,5 @@
-// Validates a message and finds the offsets of its items, without building any values.
+// Validates a message, which is an array in QuickJS's serialisation format (format.ts), and finds the offsets of its items without building
+// any values.
 //
 // The interpreter can serialise more than our values, and the walk refuses all of that. Of the twelve other kinds, dates, boxed primitives,
 // buffers and other typed arrays can occur in an outcome; bytecode, modules, templates and shared buffers are never written. The serialiser

@@ -1,4 +1,4 @@
-// Buffers for encoding messages.
+// Growable, reusable buffers for encoding the values that enter the interpreter (encode.ts).
 
 /** A growable buffer that is reused between calls. */
 export class Sink {

@@ -1,4 +1,4 @@
-// The functions that the rewriter adds to the binary: a counting allocator, and the stack guard.
+// The WebAssembly functions that rewrite.ts appends to the QuickJS binary: an allocator that counts and limits memory, and the stack guard.
 //
 // QuickJS takes its allocator as four function pointers, so the machine can substitute these. A chunk's real size is in the four bytes
 // before it (dlmalloc's header: the size and three flag bits). So the count is exact for a million tiny objects as well as for one large
@@ -8,7 +8,8 @@
 // An allocation beyond the limit traps. The program cannot catch that, and none of the interpreter's rarely tested out-of-memory paths
 // runs.
 //
-// These functions need no probes: they do not loop, and call only each other and the binary's own allocator, which never calls back.
+// These functions need no metering code (probes): they do not loop, and call only each other and the binary's own allocator, which never
+// calls back.
 import { u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
 import { EMPTY, I32, OP } from './instructions.ts'

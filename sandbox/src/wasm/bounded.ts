@@ -1,7 +1,8 @@
 // Finds the "bounded" WebAssembly functions: those that are short and loop-free, including everything that they call.
 //
-// The rewriter inserts probes, which charge native steps, so that no code can run for long without being charged (coverage.ts). A bounded
-// function always returns quickly, so it needs no probe, and a call to it is treated like an ordinary instruction.
+// The rewriter inserts probes into the QuickJS binary: counters that charge a handler for its work in "steps", so that no code can run for
+// long without being charged (coverage.ts). A bounded function always returns quickly, so it needs no probe, and a call to it is treated
+// like an ordinary instruction.
 import type { Code, FunctionCode } from './code.ts'
 import { isBulk, OP } from './instructions.ts'
 

@@ -1,5 +1,5 @@
-// All instructions of the binary, decoded once into flat tables, because the analyses and the writer walk them several
-// times. An instruction is named by its index in these tables.
+// All WebAssembly instructions of the QuickJS binary, decoded once into flat tables, because the passes of the rewriter (rewrite.ts) walk
+// them several times. An instruction is named by its index in these tables.
 import { Reader } from './bytes.ts'
 import { newInstruction, readInstruction, skipLocals } from './instructions.ts'
 import type { BinaryModule } from './sections.ts'

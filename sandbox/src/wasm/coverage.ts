@@ -1,4 +1,6 @@
-// Finds, in one pass over a function, where it needs probes: inserted code that charges native steps.
+// Finds, in one pass over a WebAssembly function of the interpreter, where it needs probes. A probe is inserted code that charges the
+// handler a "step", and traps when its steps run out. The aim is to insert few probes, and still leave no way to run for long without
+// passing one.
 //
 // The function's body and each loop in it are scopes. A scope is *covered* at a point if every path to that point from the scope's start
 // (for a loop: from its header, in the current iteration) passes a probe. Two rules make the step count an upper bound on the work:

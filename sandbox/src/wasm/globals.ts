@@ -1,5 +1,5 @@
-// The meters: mutable globals that the rewriter adds after the binary's own, in this order, and exports by these names. The machine sets
-// and reads them; only code that the rewriter inserted changes them while a program runs.
+// The meters, which count what a handler uses: mutable WebAssembly globals that rewrite.ts adds to the QuickJS binary, in this order, and
+// exports by these names. The host sets and reads them; only code that the rewriter inserted changes them while a program runs.
 
 export const METERS = [
   /** Bytecode instructions left. Below zero: exhausted. */

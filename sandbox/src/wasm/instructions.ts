@@ -1,5 +1,5 @@
-// The WebAssembly instructions that the rewriter can decode. Any other is refused, because a wrong guess at its length would corrupt the
-// decoding of everything after it.
+// The WebAssembly instructions that the rewriter (rewrite.ts) can decode when it adds metering to the QuickJS binary. Any other is refused,
+// because a wrong guess at its length would corrupt the decoding of everything after it.
 import type { Reader } from './bytes.ts'
 import { RewriteError } from './errors.ts'
 

@@ -1,4 +1,5 @@
-// Writes each function's body with its probes (metering code) inserted. The code between two probes is copied unchanged.
+// The last pass of the rewriter (rewrite.ts): writes the body of each WebAssembly function with its probes (metering code) inserted. The
+// code between two probes is copied unchanged.
 import { Reader, u32, Writer } from './bytes.ts'
 import { type Code, endOf, type FunctionCode } from './code.ts'
 import type { ProbeSite } from './coverage.ts'

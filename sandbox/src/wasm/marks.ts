@@ -1,4 +1,5 @@
-// Dirty marks record which parts of the linear memory were written, so that restoring a heap copies only those.
+// Dirty marks record which parts of the interpreter's WebAssembly memory were written, so that resetting it after a handler copies only
+// those. This is card marking, as in garbage collectors.
 //
 // Memory is divided into blocks of 256 bytes. Each block has a mark: a byte in a table, which is in the linear memory too. The rewriter
 // inserts code that marks what the interpreter stores. The host marks its own writes (`markWritten`).

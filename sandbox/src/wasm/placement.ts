@@ -1,4 +1,5 @@
-// Decides where in the binary to insert probes, which charge native steps.
+// Decides where in the QuickJS binary to insert probes: the counters that charge a handler for work inside the interpreter. coverage.ts
+// analyses one function; this file runs it over all of them.
 //
 // Callees are analysed before their callers. So a probe is only ever omitted because of probes that are already placed, and two functions
 // cannot each rely on the other's.

@@ -1,4 +1,6 @@
-// The probes: the metering code that the rewriter inserts, as WebAssembly bytes. Each leaves the operand stack unchanged.
+// The probes: the metering code that rewrite.ts inserts into the QuickJS binary, as WebAssembly bytes. Each updates a counter (globals.ts),
+// and traps when a budget is exhausted. Instructions count bytecodes, and steps count native work. Each probe leaves the operand stack as
+// the original code would. `scratch` is a spare local.
 import { s32, u32 } from './bytes.ts'
 import type { Meter } from './globals.ts'
 import { EMPTY, OP } from './instructions.ts'
@@ -15,7 +17,7 @@ const TRAP_IF = [OP.if, EMPTY, OP.unreachable, OP.end]
 /** Charges one bytecode instruction. If none is left, saves the program counter and traps. */
 export function countInstruction(places: Places, scratch: number, programCounter: number): number[] {
   return [
-    ...spend(u32(places.meter('instructions')), scratch, [OP.i32Const, 1]),
+    ...subtractAndTest(u32(places.meter('instructions')), scratch, [OP.i32Const, 1]),
     ...[OP.if, EMPTY],
     ...[OP.localGet, ...u32(programCounter), OP.globalSet, ...u32(places.meter('programCounter'))],
     ...[OP.unreachable, OP.end]
@@ -24,7 +26,7 @@ export function countInstruction(places: Places, scratch: number, programCounter
 
 /** Spends native steps. */
 export function countSteps(places: Places, scratch: number, steps: number): number[] {
-  return [...spend(u32(places.meter('steps')), scratch, [OP.i32Const, ...s32(steps)]), ...TRAP_IF]
+  return [...subtractAndTest(u32(places.meter('steps')), scratch, [OP.i32Const, ...s32(steps)]), ...TRAP_IF]
 }
 
 /** Replaces `br_if label` with an equivalent that runs `count` when the branch is taken. */
@@ -33,7 +35,7 @@ export function branchCounted(count: readonly number[], label: number): number[]
 }
 
 // left -= cost; pushes (left < 0)
-function spend(left: number[], scratch: number, cost: readonly number[]): number[] {
+function subtractAndTest(left: number[], scratch: number, cost: readonly number[]): number[] {
   return [
     ...[OP.globalGet, ...left, ...cost, OP.i32Sub, OP.localTee, ...u32(scratch), OP.globalSet, ...left],
     ...[OP.localGet, ...u32(scratch), OP.i32Const, 0, OP.i32LtS]

@@ -1,4 +1,5 @@
-// Finds the writes to the C stack pointer that can deepen the stack. Only those need a stack guard.
+// For the rewriter (rewrite.ts): finds the interpreter's writes to the C stack pointer that can deepen the stack. Only those need a stack
+// guard.
 //
 // A function that needs a frame starts with `stackPointer = frame = stackPointer - size`, and most end with `stackPointer = frame + size`.
 // If nothing else writes to `frame`, the second restores the pointer's value at entry, which was already checked. Every other write is

@@ -1,5 +1,6 @@
-// The web's globals inside the heap: `console`, `URL`, `TextEncoder` and others. Each group is installed only for code that mentions one of
-// its names, so other objects pay nothing. They are ordinary writable globals, which code may replace or shadow.
+// The web globals that handlers can use, as source code that runs inside the interpreter: `console`, `URL`, `TextEncoder` and others. Each
+// group is installed only for code that mentions one of its names, so other objects pay nothing. They are ordinary writable globals, which
+// code may replace or shadow.
 //
 // A group's source is the body of a function that gets the bootstrap's services:
 //

@@ -1,7 +1,7 @@
-// The host's side of the web's globals (globals.ts): its own implementations of URLs, encodings and base64, and random bytes.
+// The host's side of the web globals (globals.ts): the implementations of URLs, encodings and base64, and random bytes.
 //
-// The operands come from the heap, so they are hostile and may have any type. A handler pays in native steps before the work is done. As
-// for digests, a step represents 4 to 5 ns.
+// The operands come from a handler, so they are untrusted and may have any type. The handler pays in advance, in steps of its budget. A
+// step represents 4 to 5 ns.
 import { hash } from 'node:crypto'
 import type { Value } from '../values/value.ts'
 

@@ -1,4 +1,5 @@
-// A parsed source file, and what its top level declares, imports and exports.
+// A parsed source file of an object or class, and what its top level declares, imports and exports. The bundler and the class compiler use
+// it to follow names from file to file.
 import { parse } from '@babel/parser'
 import type { Class, Identifier, Node, Statement, StringLiteral } from '@babel/types'
 import { mistakeAt, type SourceError } from '../errors.ts'

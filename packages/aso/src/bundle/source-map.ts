@@ -1,5 +1,5 @@
 // Reduces esbuild's source map to what errors need, because the map travels with the code and counts towards its size. The author's files
-// keep all their places. A package keeps only its name, and generated code nothing.
+// keep all their positions. A package keeps only its name, and generated code nothing.
 import { decode, encode, type SourceMapSegment } from '@jridgewell/sourcemap-codec'
 import { packageOf } from '../files.ts'
 

@@ -1,4 +1,5 @@
-// The files of one bundle: resolves, reads and parses each at most once, and names it independently of where the project is.
+// The source files that go into one object's bundle (bundle.ts): resolves, reads and parses each at most once, and names it independently
+// of where the project is.
 import { basename, dirname, relative, resolve, sep } from 'node:path'
 import type { PluginBuild } from 'esbuild'
 import type MagicString from 'magic-string'

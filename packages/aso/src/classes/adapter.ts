@@ -1,4 +1,5 @@
-// The code that turns a class into the default export of an ordinary object. It is part of each class's bundle, and runs in the sandbox.
+// Nodes only run objects with handlers such as onGet. This adapter turns an author's class into such an object, whose onGet calls the
+// methods. It is part of each class's bundle, and runs in the sandbox.
 //
 // The sandbox gives the state the prototype under `halley.prototype`. So `this` is an instance of the class in every handler, and nothing
 // is copied. The constructor runs only when an instance is created or upgraded.

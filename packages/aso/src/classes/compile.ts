@@ -1,5 +1,6 @@
-// Compiles a default export that is a class. It follows `extends` through the files, because visibility and types exist only in the source:
-// from them come the table of public methods, and the checks of their arguments.
+// Compiles an author's class, the default export of a file, into an object that nodes can run (adapter.ts). It follows `extends` through
+// the files, because visibility and types exist only in the source: from them come the table of public methods, and the checks of their
+// arguments.
 import { basename } from 'node:path'
 import type { Class, ClassMethod } from '@babel/types'
 import type { PluginBuild } from 'esbuild'

@@ -1,4 +1,4 @@
-// Makes the fields of a class storable, or refuses them.
+// Rewrites the fields of an author's class so that they can be stored as an object's state, or refuses them.
 //
 // A stored state is not made by the constructor, so it cannot have private members. They become ordinary ones with `#` in their names:
 // `this.#count` turns into `this['#count']`. Other classes keep their private members.

@@ -1,8 +1,8 @@
-// Stores the items of BEP 44 as objects of Halley (item.aso.js). So every gateway has the same items, and a compare-and-swap works across
-// all of them, because the object handles one event at a time.
+// Stores the items of BitTorrent's DHT (BEP 44, see item.ts) as Halley objects that run item.aso.js. Every gateway therefore sees the same
+// items, and a compare-and-swap works across all of them, because an object handles one event at a time.
 //
 // Signatures are checked twice. The object checks what is put. This module checks what is read, because anybody may put any object under a
-// free key, and because the target of an item is a SHA-1 hash, which handlers cannot compute.
+// free key, and because an item's DHT key (its target) is a SHA-1 hash, which handlers cannot compute.
 import { readFileSync } from 'node:fs'
 import { HalleyError, type HalleyNode, type Value } from 'halley'
 import { type Item, type Items, isAuthentic, type PutResult } from './item.ts'

@@ -1,9 +1,10 @@
-// The items of BEP 44, which the DHT stores, and their signatures. An immutable item is a bencoded value under the hash of the value. A
-// mutable item is under the hash of a public key; the holder of the key signs each version and gives it a higher sequence number.
+// The items that clients can store in BitTorrent's DHT (BEP 44), and their signatures. An item's key is called its target. An immutable
+// item is a bencoded value whose target is the hash of that value. A mutable item's target is the hash of a public key; the key's owner
+// signs each version and gives it a higher sequence number.
 import { createHash, createPublicKey, verify } from 'node:crypto'
 
 export interface Item {
-  /** Bencoded. */
+  /** The value, bencoded. The short field names are those of BEP 44. */
   readonly v: Uint8Array
   /** The public key. This and the following properties are only for mutable items. */
   readonly k?: Uint8Array

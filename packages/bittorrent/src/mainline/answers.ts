@@ -1,6 +1,6 @@
-// Answers the queries of the DHT: the four of BEP 5, and that of BEP 51; item-answers.ts has the two of BEP 44. This module knows nothing
-// of sockets: it takes a query with the address of its sender, and returns the answer. If the swarm is in the cache, it returns no promise,
-// which makes 20,000 answers per second possible.
+// Answers the queries of BitTorrent's Mainline DHT: ping, find_node, get_peers and announce_peer (BEP 5), and sample_infohashes (BEP 51).
+// item-answers.ts handles get and put. This module knows nothing of sockets: it takes a query and its sender's address, and returns the
+// answer. If the swarm (the peers of one torrent) is cached, the answer is synchronous, which allows 20,000 answers per second.
 import { Shares } from '@halley/network'
 import { holderOf, isLocal, isUnicast } from '../addresses.ts'
 import { RateLimit, type RateOptions } from '../rates.ts'
@@ -40,7 +40,7 @@ export class Answers {
   readonly #options: AnswersOptions
   readonly #announcements: RateLimit
   readonly #filters: Filters
-  readonly #underway = new Shares(ANNOUNCEMENTS_IN_FLIGHT)
+  readonly #inFlight = new Shares(ANNOUNCEMENTS_IN_FLIGHT)
   /** The current sample of info-hashes (BEP 51), and when it expires. */
   #sample = sampleOf([])
   #sampledUntil = Number.NEGATIVE_INFINITY
@@ -124,7 +124,7 @@ export class Answers {
     if (!isUnicast(from.ip) || (isLocal(from.ip) && !acceptsLocal(from.ip)))
       return { error: 'protocol', text: 'address is private' }
     const seed = args.get('seed')
-    const release = this.#underway.tryTake([holderOf(from.ip)])
+    const release = this.#inFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return BUSY
     return swarms
       .announce(infoHash, { ip: from.ip, port }, typeof seed === 'number' ? { seed: seed === 1 } : {})

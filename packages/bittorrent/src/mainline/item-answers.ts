@@ -1,5 +1,6 @@
-// Answers the two queries of BEP 44, which get and put items. The token, the sizes and the signature of a put are checked here, before the
-// network is used. The object that holds the item checks the sequence number (items/item.aso.js).
+// Answers the DHT's get and put queries, with which clients store small values called items (BEP 44). The write token (tokens.ts), the
+// sizes and the signature of a put are checked here, before the network is used. The object that holds the item checks the sequence number
+// (items/item.aso.js).
 import { Shares } from '@halley/network'
 import { holderOf } from '../addresses.ts'
 import { encode, isSorted } from '../bencode.ts'
@@ -31,7 +32,7 @@ export class ItemAnswers {
   readonly #options: ItemAnswersOptions
   readonly #puts: RateLimit
   readonly #gets: RateLimit
-  readonly #underway = new Shares(ITEMS_IN_FLIGHT)
+  readonly #inFlight = new Shares(ITEMS_IN_FLIGHT)
 
   constructor(options: ItemAnswersOptions) {
     this.#options = options
@@ -45,7 +46,7 @@ export class ItemAnswers {
     const { items, tokens, nearest } = this.#options
     const base = { ...nearest.reply(target, query, from.family), token: tokens.of(from.ip, now) }
     if (this.#gets.take(from.ip, now) !== undefined) return base
-    const release = this.#underway.tryTake([holderOf(from.ip)])
+    const release = this.#inFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return base
     const has = query.args.get('seq')
     return items
@@ -71,7 +72,7 @@ export class ItemAnswers {
     if ('error' in item) return item
     const cas = args.get('cas')
     if (cas !== undefined && !isInteger(cas)) return { error: 'protocol', text: 'cas is not an integer' }
-    const release = this.#underway.tryTake([holderOf(from.ip)])
+    const release = this.#inFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return BUSY
     return items
       .put(targetOf(item), item, item.k === undefined ? undefined : cas)

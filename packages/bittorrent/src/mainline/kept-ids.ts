@@ -1,5 +1,6 @@
-// Keeps the ids of this node on the disk, so that after a restart other nodes still find it under the id that they know (BEP 5). There is
-// one file of 20 bytes for IPv4 and one for IPv6. If a file cannot be written, the node works anyway, and the next start has a new id.
+// Persists this node's ids in the Mainline DHT, so that after a restart other nodes still find it under the id that they know (BEP 5).
+// There is one file of 20 bytes for IPv4 and one for IPv6. If a file cannot be written, the node works anyway, and the next start has a new
+// id.
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Family } from '../addresses.ts'

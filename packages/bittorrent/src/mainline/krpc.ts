@@ -1,5 +1,6 @@
-// Reads and writes the messages of KRPC, the protocol of the DHT (BEP 5). Each packet is one bencoded dictionary: a query, a response or an
-// error. An invalid query becomes a `Malformed` message, which is answered with an error. Any other invalid packet is dropped.
+// Reads and writes the messages of KRPC, the RPC protocol of BitTorrent's DHT (BEP 5). Each packet is one bencoded dictionary: a query, a
+// response or an error. An invalid query becomes a `Malformed` message, which is answered with an error. Any other invalid packet is
+// dropped.
 import { type Bencoded, type Dictionary, decode, decodeLoosely, encode } from '../bencode.ts'
 import { PACKET_BYTES, TRANSACTION_BYTES } from './limits.ts'
 import { ID_BYTES } from './node-id.ts'
@@ -54,7 +55,7 @@ export interface Malformed {
 
 export type Message = Query | Response | Refusal | Malformed
 
-/** Undefined for a packet that has to be dropped: it is too large, is not bencode, or has no transaction. */
+/** Returns undefined for a packet that has to be dropped: it is too large, is not bencode, or has no transaction id. */
 export function readMessage(packet: Uint8Array): Message | undefined {
   if (packet.length > PACKET_BYTES) return undefined
   const message = dictionaryOf(decode, packet)
@@ -73,7 +74,7 @@ export function readMessage(packet: Uint8Array): Message | undefined {
   }
 }
 
-/** Recognizes a query whose bencode is not in its only valid form. */
+/** Recognizes a query whose bencode is not canonical. */
 function readNonCanonical(packet: Uint8Array): Malformed | undefined {
   const message = dictionaryOf(decodeLoosely, packet)
   const transaction = message && transactionOf(message)

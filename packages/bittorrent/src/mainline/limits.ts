@@ -1,8 +1,9 @@
-// All limits of the Mainline node, each with its derivation.
+// The limits of the node in BitTorrent's Mainline DHT, each with its derivation. An address is "proven" once it has shown that it receives
+// our packets, and so was not forged (proofs.ts).
 
 // ── packets ──
 
-/** Largest packet that is read. A network link carries this much; a put of BEP 44 has 1,000 bytes of value and about 300 others. */
+/** Largest packet that is read: a typical MTU. A put of BEP 44 has 1,000 bytes of value and about 300 others. */
 export const PACKET_BYTES = 1_472
 /** Largest packet that is sent (BEP 32). Only an item of BEP 44 may need a larger one. */
 export const ANSWER_BYTES = 1_024
@@ -13,7 +14,7 @@ export const TRANSACTION_BYTES = 32
 
 /** Nodes in a bucket, and nodes in an answer (BEP 5). */
 export const BUCKET_NODES = 8
-/** After this time without a sign of life a node is questionable, and a bucket without changes is refreshed (BEP 5). */
+/** After this long without traffic, a node becomes questionable and an unchanged bucket is refreshed (BEP 5). */
 export const QUIET_MS = 15 * 60_000
 /** Number of unanswered queries in a row that make a node bad. */
 export const MAX_FAILURES = 2
@@ -21,7 +22,7 @@ export const MAX_FAILURES = 2
 export const QUERY_MS = 2_000
 /** Our queries in flight: about 200 bytes each. */
 export const MAX_QUERIES = 2_048
-/** Nodes that one search asks in all. */
+/** The most nodes that one search queries. */
 export const SEARCH_NODES = 64
 /** Nodes that one search asks at the same time. */
 export const SEARCH_CONCURRENCY = 3
@@ -46,11 +47,14 @@ export const UNPROVEN = { address: 1, all: 200, burst: 10 } as const
 export const SHORT_BYTES = 72
 /** Time for which an address counts as proven. */
 export const PROVEN_MS = 15 * 60_000
-/** Time after which an address that did not prove itself is asked again. */
+/** Time after which an address that did not answer its ping is pinged again. */
 export const MUTE_MS = 60_000
 /** Addresses that are remembered as proven, as silent, or for a rate limit: about 100 bytes each. */
 export const MAX_ADDRESSES = 50_000
-/** Pings per second to unproven addresses, each of which may have several nodes. A forger can direct that many at others. */
+/**
+ * Pings per second to unproven addresses, each of which may have several nodes. This bounds the traffic that a forger can reflect at
+ * others.
+ */
 export const CHALLENGES = { address: 10, all: 500, burst: 1 } as const
 
 // ── rate limits: requests per second from one address, and from all; `burst` seconds' worth may come at once ──

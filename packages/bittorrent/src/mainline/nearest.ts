@@ -1,5 +1,5 @@
-// Finds the nodes for an answer: those nearest to a target. They are IPv4 or IPv6 nodes, as the client requests them, or else those of the
-// family that the client itself uses (BEP 32).
+// Selects the nodes that a DHT answer returns: those in our routing table that are nearest to the queried id. They are IPv4 or IPv6 nodes
+// as the client requests, or else those of the client's own address family (BEP 32).
 import { COMPACT_BYTES, type Family, writeCompact } from '../addresses.ts'
 import type { Bencoded } from '../bencode.ts'
 import type { Query } from './krpc.ts'

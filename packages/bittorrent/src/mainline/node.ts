@@ -1,5 +1,5 @@
-// A node of the Mainline DHT on one address. It answers queries, sends its own, and keeps its routing table up to date. The clock, random
-// bytes and the socket are passed in, so that tests can run it without them.
+// A node of BitTorrent's Mainline DHT on one IP address. It answers queries, sends its own, and keeps its routing table up to date. The
+// clock, random bytes and the socket are passed in, so that tests can run it without them.
 import { LruMap } from '@halley/model'
 import {
   compactOf,
@@ -102,7 +102,7 @@ export class MainlineNode {
     this.#search(this.#options.table.self, entries, done)
   }
 
-  /** To be called from time to time: pings questionable nodes, and refreshes buckets without changes. */
+  /** Periodic maintenance: pings nodes that have been silent for long, and refreshes unchanged buckets. */
   maintain(): void {
     const { table, draw, now } = this.#options
     for (const contact of table.questionable(now(), MAX_CONCURRENT_PINGS))

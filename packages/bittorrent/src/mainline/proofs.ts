@@ -1,5 +1,5 @@
-// Prevents amplification attacks. The sender address of a UDP packet can be forged. If a query of 100 bytes were answered with 1,000, an
-// attacker could make this node flood a victim with ten times the traffic of the attacker. The rules:
+// Keeps the DHT node from being used for amplification attacks. The sender address of a UDP packet can be forged. If a query of 100 bytes
+// were answered with 1,000, an attacker could make this node flood a victim with ten times the attacker's own traffic. The rules:
 //
 //   1. An answer that is longer than its query is sent only to a proven address. An address is proven for 15 minutes when it answers a query of
 //      ours or shows a valid token.
@@ -56,14 +56,14 @@ export class Proofs {
   readonly #unresponsive = new LruMap<string, number>(MAX_ADDRESSES)
   /** Answers that wait for a proof, by address, oldest first. */
   readonly #waiting = new Map<string, Waiting>()
-  readonly #unproven: RateLimit
-  readonly #challenges: RateLimit
+  readonly #unprovenRate: RateLimit
+  readonly #challengeRate: RateLimit
   #count = 0
 
   constructor(options: ProofsOptions) {
     this.#options = options
-    this.#unproven = new RateLimit(UNPROVEN, options.now)
-    this.#challenges = new RateLimit(CHALLENGES, options.now)
+    this.#unprovenRate = new RateLimit(UNPROVEN, options.now)
+    this.#challengeRate = new RateLimit(CHALLENGES, options.now)
   }
 
   /** Number of answers that wait for a proof. */
@@ -115,7 +115,7 @@ export class Proofs {
 
   /** Counts a ping to an unproven address. @returns whether it may be sent */
   mayChallenge(ip: string, now: number): boolean {
-    return this.#challenges.take(ip, now) === undefined
+    return this.#challengeRate.take(ip, now) === undefined
   }
 
   #take(ip: string): readonly Delivery[] {
@@ -126,7 +126,7 @@ export class Proofs {
   }
 
   #sendUnproven({ to, full, isIndivisible = false, cut }: Delivery, now: number): void {
-    const sent = isIndivisible && this.#unproven.take(to.ip, now) === undefined ? full : cut()
+    const sent = isIndivisible && this.#unprovenRate.take(to.ip, now) === undefined ? full : cut()
     if (sent !== undefined) this.#options.send(sent, to)
   }
 }

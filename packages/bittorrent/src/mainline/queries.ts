@@ -1,4 +1,4 @@
-// Sends the queries of this node, and matches the responses. A response counts only if it has the random transaction of the query, comes
+// Sends this node's DHT queries, and matches responses to them. A response counts only if it has the query's random transaction id, comes
 // from the address that was asked, and arrives in time.
 import type { Endpoint } from '../addresses.ts'
 import { encodeQuery, type Refusal, type Response } from './krpc.ts'
@@ -18,7 +18,7 @@ interface PendingQuery {
 export class Queries {
   readonly #send: (packet: Uint8Array, to: Endpoint) => void
   readonly #draw: (bytes: number) => Uint8Array
-  /** By transaction, oldest first. */
+  /** Queries in flight by transaction id, oldest first. */
   readonly #open = new Map<string, PendingQuery>()
 
   constructor(send: (packet: Uint8Array, to: Endpoint) => void, draw: (bytes: number) => Uint8Array) {

@@ -1,6 +1,6 @@
-// The answers to queries, and their encoding. This module does not use bencode.ts, because up to 20,000 answers per second are encoded
-// here. It writes each in one pass over a buffer, with the keys in the order that bencode requires. That takes 2.5 µs for 8 nodes and 50
-// peers.
+// The answers to DHT queries, and their encoding. A "compact" node or peer is its binary form (../addresses.ts). This module does not use
+// bencode.ts, because up to 20,000 answers per second are encoded here. It writes each in one pass over a buffer, with the keys in the
+// order that bencode requires. That takes 2.5 µs for 8 nodes and 50 peers.
 import { COMPACT_BYTES, type Endpoint, type Family, writeCompact } from '../addresses.ts'
 import type { KrpcErrorName } from './krpc.ts'
 import { ANSWER_BYTES, PACKET_BYTES } from './limits.ts'
@@ -41,7 +41,7 @@ export const NO_TARGET: Refused = { error: 'protocol', text: 'target is not 20 b
 export const BAD_TOKEN: Refused = { error: 'protocol', text: 'bad token' }
 export const BUSY: Refused = { error: 'server', text: 'busy' }
 
-/** The answer if the Halley request failed: too few homes of the key were reachable, or a limit was reached. */
+/** The answer if the request to Halley failed: too few replicas were reachable, or a limit was reached. */
 export function unavailable(): Refused {
   return { error: 'server', text: 'unavailable' }
 }

@@ -1,5 +1,6 @@
-// Searches for the nodes nearest to a target, by the rule of Kademlia: ask the nearest known nodes for nearer ones, three at a time, until
-// the eight nearest have answered. The number of queries is limited, whatever the nodes answer.
+// An iterative Kademlia lookup in the Mainline DHT, with which the node joins and refreshes its routing table. It asks the nearest known
+// nodes for nearer ones, three at a time, until the eight nearest have answered. The number of queries is limited, whatever the nodes
+// answer.
 import { type Endpoint, type Family, isUnicast, readCompact } from '../addresses.ts'
 import { isBytes, type Response } from './krpc.ts'
 import { BUCKET_NODES, SEARCH_CONCURRENCY, SEARCH_NODES } from './limits.ts'

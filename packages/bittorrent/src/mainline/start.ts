@@ -1,7 +1,7 @@
-// Starts the Mainline node: it connects the other modules of this folder with sockets, the clock and timers.
+// Starts a node of BitTorrent's Mainline DHT: connects the other modules of this folder to sockets, the clock and timers.
 //
 // The node can listen on one IPv4 and one IPv6 address. Each has its own id and routing table (BEP 32, BEP 45), and both answer for the
-// same swarms. The node contacts nobody on its own, only the bootstrap nodes of the operator, and nodes that have sent it queries.
+// same swarms. There are no built-in bootstrap nodes: it starts from those that the operator names, and from nodes that query it.
 import { randomBytes } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
 import { steadyMs } from '@halley/clock'
@@ -117,8 +117,8 @@ class Gateway {
   readonly #table: RoutingTable
   readonly #entries: Parts['entries']
   readonly #counts: BittorrentCounts
-  readonly #tending: NodeJS.Timeout
-  #expiring: NodeJS.Timeout | undefined
+  readonly #maintenanceTimer: NodeJS.Timeout
+  #expiryTimer: NodeJS.Timeout | undefined
   #socket: UdpSocket | undefined
   #stopped = false
 
@@ -154,7 +154,7 @@ class Gateway {
       draw: randomBytes,
       now: steadyMs
     })
-    this.#tending = this.#every(MAINTAIN_MS, () => this.#maintain())
+    this.#maintenanceTimer = this.#every(MAINTAIN_MS, () => this.#maintain())
   }
 
   get local(): Endpoint {
@@ -173,8 +173,8 @@ class Gateway {
   async stop(): Promise<void> {
     if (this.#stopped) return
     this.#stopped = true
-    clearInterval(this.#tending)
-    clearInterval(this.#expiring)
+    clearInterval(this.#maintenanceTimer)
+    clearInterval(this.#expiryTimer)
     // Ends all open queries, as if there was no answer.
     this.#node.expire(Number.POSITIVE_INFINITY)
     await this.#socket?.close()
@@ -187,12 +187,12 @@ class Gateway {
   }
 
   #wake(): void {
-    if (this.#expiring !== undefined || this.#stopped || !this.#node.isWaiting) return
-    this.#expiring = this.#every(EXPIRE_MS, () => {
+    if (this.#expiryTimer !== undefined || this.#stopped || !this.#node.isWaiting) return
+    this.#expiryTimer = this.#every(EXPIRE_MS, () => {
       this.#node.expire(steadyMs())
       if (this.#node.isWaiting) return
-      clearInterval(this.#expiring)
-      this.#expiring = undefined
+      clearInterval(this.#expiryTimer)
+      this.#expiryTimer = undefined
     })
   }
 

@@ -1,5 +1,6 @@
-// The routing table (BEP 5). It has many of the nodes near our own id, and fewer the farther away they are. It sends nothing itself: the
-// node reports which nodes answered, and asks it which nodes to query. Three rules keep attackers from filling it:
+// The Kademlia routing table of the Mainline DHT node (BEP 5). It holds many of the nodes near our own id, and fewer the farther away they
+// are. It sends nothing itself: node.ts reports which nodes answered, and asks it which nodes to query. Three rules keep attackers from
+// filling it:
 //
 //   1. A node enters the table only by answering a query of ours. A query with a forged address is not enough.
 //   2. The id of a node must belong to its address (BEP 42).
@@ -30,7 +31,7 @@ export class RoutingTable {
   readonly #known = new Map<string, Entry>()
   /** Number of nodes at each address. */
   readonly #addresses = new Map<string, number>()
-  /** Grows whenever `nearest` may return other nodes. */
+  /** Incremented whenever the result of `nearest` may change. */
   version = 0
 
   constructor(self: Buffer, now: number) {
@@ -168,7 +169,7 @@ export class RoutingTable {
   }
 }
 
-// A bad node is not passed on to others. It stays in its bucket until another node replaces it.
+// A bad node, which has missed several queries in a row, is not returned to others. It stays in its bucket until another node replaces it.
 function isBad({ failures }: Entry): boolean {
   return failures >= MAX_FAILURES
 }

@@ -1,5 +1,6 @@
-// Makes and checks tokens (BEP 5). A client gets a token with the answer to get_peers, and has to send it with an announcement. That proves
-// that it receives packets at its address. A token is a hash of the address and a changing secret, so no list of tokens is needed.
+// Issues and verifies the write tokens of the Mainline DHT (BEP 5). A client gets a token with the answer to get_peers, and has to send it
+// with an announcement. That proves that it receives packets at its address. A token is a hash of the address and a changing secret, so no
+// list of tokens is needed.
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { TOKEN_SECRET_MS } from './limits.ts'
 
@@ -12,8 +13,8 @@ const TOKEN_BYTES = 4
 export class Tokens {
   readonly #draw: () => Uint8Array
   #secret: Uint8Array
-  #before: Uint8Array
-  #changed: number
+  #previousSecret: Uint8Array
+  #rotatedAt: number
   /** Cache of the tokens by address, because hashing is the most expensive part of an answer. It is emptied when the secret changes. */
   readonly #cache = new Map<string, Buffer>()
 
@@ -21,8 +22,8 @@ export class Tokens {
   constructor(now: number, draw: () => Uint8Array) {
     this.#draw = draw
     this.#secret = draw()
-    this.#before = draw()
-    this.#changed = now
+    this.#previousSecret = draw()
+    this.#rotatedAt = now
   }
 
   of(ip: string, now: number): Buffer {
@@ -38,15 +39,15 @@ export class Tokens {
   /** Whether the token was made for this address within the last five to ten minutes. */
   holds(token: unknown, ip: string, now: number): boolean {
     if (!(token instanceof Uint8Array) || token.length !== TOKEN_BYTES) return false
-    return timingSafeEqual(token, this.of(ip, now)) || timingSafeEqual(token, hash(this.#before, ip))
+    return timingSafeEqual(token, this.of(ip, now)) || timingSafeEqual(token, hash(this.#previousSecret, ip))
   }
 
   #rotateSecret(now: number): void {
-    if (now - this.#changed < TOKEN_SECRET_MS) return
-    // If nobody asked for a long time, the last secret is too old as well.
-    this.#before = now - this.#changed < 2 * TOKEN_SECRET_MS ? this.#secret : this.#draw()
+    if (now - this.#rotatedAt < TOKEN_SECRET_MS) return
+    // After a long idle time, the previous secret has expired too.
+    this.#previousSecret = now - this.#rotatedAt < 2 * TOKEN_SECRET_MS ? this.#secret : this.#draw()
     this.#secret = this.#draw()
-    this.#changed = now
+    this.#rotatedAt = now
     this.#cache.clear()
   }
 }

@@ -1,5 +1,6 @@
-// The store of swarms for the Mainline DHT and the trackers (swarms.ts). The peers are in objects of Halley (swarm.aso.js), so every
-// gateway can answer for every swarm. This module is a cache in front of these objects:
+// The store of swarms for the Mainline DHT and the trackers (../swarms.ts). A swarm is the set of peers of one torrent, and a peer joins it
+// by an announcement. The peers are stored in Halley objects (swarm.aso.js), so every gateway can answer for every swarm. This module is a
+// cache in front of those objects:
 //
 //   announcements   are collected into batches, each written with one put (writes.ts)
 //   requests        are answered from the cache (swarm.ts), which is about a second old at most; reads.ts refreshes it
@@ -166,8 +167,8 @@ export class SwarmKeeper implements Swarms {
         batch.fail(swarmError(object.key, error))
         return
       }
-      // The object is full and has split. New peers go to its branches. Peers that have gone are announced to it again, without the new
-      // ones.
+      // The object is full and has split (swarm.ts), so new peers go to its branches. Departures are sent to it again, without the new
+      // peers.
       const { swarm } = object
       const moved = [...batch.peers].map(async ([name, record]) => {
         const to = record === undefined ? object : (swarm.objectsOf({ name }).at(-1) as SwarmObject)
@@ -208,7 +209,7 @@ export class SwarmKeeper implements Swarms {
       await this.#node.put(key, { value: { news }, update: true })
     } catch (error) {
       if (!(error instanceof HalleyError && error.code === 'NOT_FOUND')) throw error
-      // If another gateway has just made the object, its onUpdate takes the announcements from this put, too.
+      // If another gateway has just created the object, its onUpdate applies the announcements of this put too.
       const bytes = swarm.family === 4 ? 4 : 16
       await this.#node.put(key, { ...this.#source, value: { bytes, news } })
     }

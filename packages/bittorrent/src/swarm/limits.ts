@@ -1,4 +1,5 @@
-// All limits of the store of swarms, each with its derivation.
+// The limits of the store of swarms (keeper.ts), each with its derivation. A swarm is the set of peers of one torrent. It is stored in one
+// Halley object, which splits into a tree of objects when it is full (swarm.ts). A view is the cached answer of one object.
 
 /**
  * Milliseconds between two puts to the same object, by its level (swarm.ts), so that announcements are batched. An object on a deeper level
@@ -27,7 +28,7 @@ export const VIEW_STALE_MS = 5_000
 export const FAILED_MS = 200
 /** How many seeds, and how many leechers, each read of an object asks for. Most clients want 50 peers, and some up to 200. */
 export const VIEW_PEERS = 100
-/** Objects of a split swarm that are read together. A swarm of 100,000 peers has 273 objects, which are all read within 35 s. */
+/** Objects of a split swarm that are read in one refresh. A swarm of 100,000 peers has 273 objects, which are all read within 35 s. */
 export const VIEW_OBJECTS = 8
 /** How many seeds, and how many leechers, of one swarm are kept to answer clients. */
 export const OFFERED_PEERS = 1_000

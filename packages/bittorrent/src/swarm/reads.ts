@@ -1,6 +1,6 @@
-// Reads the objects that hold swarms, when their views in the cache are too old. Each object is read by one get at a time, however many
-// clients wait for it, and the number of gets for all objects is limited. A get is charged to the address `ip` of the client that
-// causes it, so that one address cannot take them all.
+// Refreshes the cache of swarms (keeper.ts) by reading the Halley objects that hold their peers. A view is the cached answer of one object.
+// Each object is read by one get at a time, however many clients wait for it, and the total number of gets is limited. A get is charged to
+// the address `ip` of the client that causes it, so that one address cannot use them all.
 import { Shares } from '@halley/network'
 import type { HalleyNode } from 'halley'
 import { holderOf } from '../addresses.ts'
@@ -57,7 +57,7 @@ export class ObjectReads {
 
   async #refresh(swarm: Swarm, ip?: string): Promise<void> {
     await this.read(swarm.root, ip)
-    // A gateway that does not know a split swarm yet reads one level after the other, until it has enough peers.
+    // A gateway that sees a split swarm for the first time reads it level by level, until it has enough peers.
     for (let level = 0; level < swarm.levels; level++) {
       const others = [...swarm.objects()].filter((object) => object !== swarm.root)
       const oldest = others.sort((a, b) => a.askedAt - b.askedAt).slice(0, VIEW_OBJECTS)
@@ -88,7 +88,7 @@ export class ObjectReads {
     }
   }
 
-  /** All peers of an object. An object of an earlier version, or of somebody else, answers only some. */
+  /** All peers of an object. An object with older or third-party code returns only some. */
   async allPeers(object: SwarmObject): Promise<readonly KnownPeer[]> {
     const { seeds, leechers } = await this.#view(object, true)
     return [...seeds, ...leechers]

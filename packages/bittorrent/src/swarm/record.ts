@@ -1,4 +1,8 @@
-// Writes the records of peers that `swarm.aso.js` stores, and reads its answers. That file describes the bytes of a record.
+// Encodes the records of peers that are put into a swarm's object, and parses that object's answers. swarm.aso.js describes the bytes of a
+// record.
+//
+// A seed is a peer with the complete download, and a leecher is one without. Coordinates are Vivaldi network coordinates: a point plus a
+// height for the access link, whose distances predict round-trip times. They let the object return nearby peers.
 import { type Coordinate, isPlainObject, type Value } from '@halley/model'
 import { COMPACT_BYTES, compactOf, type Family, readCompact } from '../addresses.ts'
 import type { PeerAddress, SwarmPeer } from '../swarms.ts'
@@ -89,7 +93,7 @@ export function mark(record: Uint8Array, as: keyof typeof MARKS): void {
   record[kind]! |= HAS_COORDINATES | MARKS[as]
 }
 
-/** Reads the answer of an object. Undefined if it has another form, since other objects than ours may answer anything. */
+/** Parses an object's answer. Returns undefined if it is malformed: an object with third-party code may answer anything. */
 export function readView(value: Value | undefined, family: Family): View | undefined {
   if (!isPlainObject(value)) return undefined
   const { seeds, leechers, counts, completed = 0, branches = 0 } = value as Readonly<Record<string, Value>>

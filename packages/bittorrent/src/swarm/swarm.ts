@@ -1,5 +1,5 @@
-// The cache of one swarm at this gateway: the peers that its objects last returned, and the peers that were announced here since. The
-// gateway answers clients from it. There is one for IPv4 and one for IPv6.
+// This gateway's cache of one swarm, the set of peers of one torrent. It holds what the swarm's objects last returned, and what was
+// announced here since. The gateway answers clients from it. There is one for IPv4 and one for IPv6.
 //
 // Splitting. A swarm begins as one object. An object that is full keeps its peers, and names a number of branches: objects that take the
 // peers that come later. A hash of the peer's address and the level decides which branch takes the peer. Branches can split again:
@@ -19,7 +19,7 @@ export class SwarmObject {
   readonly level: number
   readonly outbox: Outbox
   view: View = NOTHING
-  /** When the view was read. */
+  /** When the view, which is the object's last answer, was read. */
   viewedAt = Number.NEGATIVE_INFINITY
   /** When the last read began. */
   askedAt = Number.NEGATIVE_INFINITY

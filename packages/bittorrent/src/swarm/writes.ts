@@ -1,5 +1,5 @@
-// Collects announcements into batches, and writes each batch with one put. So a popular swarm costs at most ten puts per second, however
-// many peers announce themselves.
+// Batches the announcements of BitTorrent peers, and writes each batch to the swarm's object with one put. A popular swarm therefore costs
+// at most ten puts per second, however many peers announce themselves.
 //
 // A batch collects while the last put to its object is in progress, and for at least a tenth of a second (up to a second if the swarm is
 // split). Each announcement resolves when the put of its batch is durable.

@@ -1,5 +1,6 @@
-// The part that the HTTP and the UDP tracker have in common. It checks the limits, passes announcements and scrapes to the store of swarms,
-// and decides what to answer. The trackers themselves only parse requests and format answers.
+// The logic that the HTTP and UDP trackers share; they only parse requests and format answers. A client announces itself to join a swarm
+// (the peers of a torrent) and get other peers, and scrapes to get a swarm's counts. This file checks the limits, passes both to the store
+// of swarms, and decides what to answer.
 import { LruMap } from '@halley/model'
 import { Shares } from '@halley/network'
 import { type Endpoint, familyOf, holderOf, isLocal, isUnicast } from '../addresses.ts'
@@ -36,8 +37,8 @@ export interface AnnounceResponse {
 
 export class TrackerCore {
   readonly #swarms: CountedSwarms
-  readonly #takesLocal: (ip: string) => boolean
-  readonly #asks: RateLimit
+  readonly #acceptsLocal: (ip: string) => boolean
+  readonly #requestRate: RateLimit
   readonly #now: () => number
   /** Ids of the peers that announced themselves here, by swarm and address. Clients that want the format of BEP 3 need them. */
   readonly #peerIds = new LruMap<string, Uint8Array>(MAX_PEER_IDS)
@@ -57,8 +58,8 @@ export class TrackerCore {
     rates: RateOptions = {}
   ) {
     this.#swarms = swarms
-    this.#takesLocal = acceptsLocal
-    this.#asks = new RateLimit({ ...REQUEST_RATES, ...rates }, now())
+    this.#acceptsLocal = acceptsLocal
+    this.#requestRate = new RateLimit({ ...REQUEST_RATES, ...rates }, now())
     this.#now = now
     this.counts = counts
   }
@@ -69,13 +70,13 @@ export class TrackerCore {
    */
   async announce(peer: Endpoint, asked: AnnounceRequest): Promise<AnnounceResponse> {
     const { infoHash, event, left, max = -1 } = asked
-    if (!isUnicast(peer.ip) || (isLocal(peer.ip) && !this.#takesLocal(peer.ip)))
+    if (!isUnicast(peer.ip) || (isLocal(peer.ip) && !this.#acceptsLocal(peer.ip)))
       throw refused('address is private')
     const leave = this.#enter(peer.ip)
     try {
       const family = familyOf(peer.ip)
       const seed = left !== undefined && BigInt(left) === 0n
-      if (peer.port > 0) await this.#keep(peer, asked, seed)
+      if (peer.port > 0) await this.#rememberPeerId(peer, asked, seed)
       const wanted = max < 0 ? PEERS_DEFAULT : Math.min(max, MAX_PEERS[family])
       const want = { max: wanted, family, seedsFirst: !seed }
       const peers = event === 'stopped' ? [] : await this.#swarms.peers(infoHash, peer, want)
@@ -90,7 +91,7 @@ export class TrackerCore {
     return this.#peerIds.peek(nameOf(infoHash, peer))
   }
 
-  async #keep(
+  async #rememberPeerId(
     peer: Endpoint,
     { infoHash, peerId, key, left, event, rttMs }: AnnounceRequest,
     seed: boolean
@@ -139,9 +140,9 @@ export class TrackerCore {
     return REASONS[error.code as keyof typeof REASONS] ?? 'internal error'
   }
 
-  /** @returns what to call when the request is over */
+  /** Admits a request. @returns the function to call when it has ended */
   #enter(ip: string): () => void {
-    const reached = this.#asks.take(ip, this.#now())
+    const reached = this.#requestRate.take(ip, this.#now())
     if (reached === 'address') throw refused('too many requests from your address')
     const leave = reached === undefined ? this.#inFlight.tryTake([holderOf(ip)]) : undefined
     if (leave === undefined) throw new BittorrentError('SWARM_BUSY', 'too many requests; try again later')

@@ -1,5 +1,6 @@
-// Parses the query of an HTTP announce or scrape (BEP 3, 48). URLSearchParams cannot do it, because info-hashes are percent-encoded bytes
-// and not text. Clients write queries in different ways, so a query is refused only if its meaning is unclear.
+// Parses the query string of an announce or scrape request to the HTTP tracker (BEP 3, 48). URLSearchParams cannot do it, because
+// info-hashes are percent-encoded bytes and not text. Clients write queries in different ways, so a query is refused only if its meaning is
+// unclear.
 import { BittorrentError } from '../errors.ts'
 import type { AnnounceRequest } from './core.ts'
 import { MAX_SCRAPES } from './limits.ts'
@@ -18,7 +19,7 @@ const EVENTS = ['started', 'stopped', 'completed'] as const
 /** @param query the part after the question mark @throws BittorrentError TRACKER_REFUSED */
 export function parseAnnounce(query: string): HttpAnnouncement {
   const parameters = parametersOf(query)
-  // The URL of the tracker may have parameters itself, and the client appends its own. So the last one of a name is the client's.
+  // The tracker's URL may have parameters of its own, to which the client appends. So the last value of a name is the client's.
   const last = (name: string) => parameters.get(name)?.at(-1)
   if (new Set(parameters.get('info_hash')).size > 1) throw refused('one info_hash at a time can be announced')
   const infoHash = hashOf(last('info_hash'), 'info_hash')

@@ -1,4 +1,5 @@
-// All limits of the trackers, each with its derivation.
+// The limits of the HTTP and UDP trackers, each with its derivation. A client announces itself to join a swarm (the peers of a torrent),
+// and scrapes to get the counts of swarms.
 
 /** Seconds between the announcements of a peer. The object of a swarm drops a peer that is silent for one and a half times as long. */
 export const INTERVAL_SECONDS = 1_800

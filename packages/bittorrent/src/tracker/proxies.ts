@@ -1,5 +1,6 @@
-// Finds the address of a client behind proxies. A proxy appends the address of its client to `X-Forwarded-For`. Anybody else can write that
-// header, too, so only entries are trusted that were written by proxies which the operator has named. The header is read from the right:
+// Finds the address of a client of the HTTP tracker behind reverse proxies. A proxy appends the address of its client to `X-Forwarded-For`.
+// Anybody else can write that header, too, so an entry is trusted only if it was written by a proxy that the operator has named. The header
+// is read from the right:
 //
 //   X-Forwarded-For: 192.0.2.66, 203.0.113.9, 10.0.0.2     from 10.0.0.1, with 10.0.0.0/8 trusted  ─►  203.0.113.9
 import { BlockList, isIP } from 'node:net'

@@ -1,5 +1,6 @@
-// The UDP tracker (BEP 15): it takes a packet, and returns at most one packet as the answer. Without a valid connection id, no answer is
-// longer than its request. So an attacker gains nothing by forging the address of a victim.
+// The UDP tracker (BEP 15): it takes a packet, and returns at most one packet as the answer. Without a valid connection id, which proves
+// the client's address (connection-ids.ts), no answer is longer than its request. So an attacker gains nothing by forging the address of a
+// victim.
 import { type Endpoint, familyOf, writeCompact } from '../addresses.ts'
 import type { BittorrentCounts } from '../counts.ts'
 import { CONNECTION_ID_BYTES, type ConnectionIds } from './connection-ids.ts'

@@ -1,4 +1,5 @@
-// Finds the classes of an application, and deploys each again when one of its files is saved.
+// The class side of `halley dev` for an application (serve.ts): finds the project's classes, deploys them, and deploys each again when one
+// of its files is saved.
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Classes } from 'halley'
@@ -8,9 +9,9 @@ import { readText } from '../files.ts'
 import { Saves, savedCode } from '../trial/saved-code.ts'
 
 export interface Project {
-  /** It has the page. */
+  /** The project's folder, which holds the web page. */
   readonly folder: string
-  /** The files of the classes. If there are none, all classes in the folder itself count, also those that are created later. */
+  /** The files of the classes. If empty, every class directly in the folder is deployed, including those created later. */
   readonly files: readonly string[]
 }
 
@@ -19,7 +20,7 @@ interface Reports {
   onError(error: unknown): void
 }
 
-/** Tells by the text, because a class with a mistake does not compile. */
+/** Decides from the text alone, because a class with a syntax error cannot be compiled. */
 export function exportsClass(text: string): boolean {
   const [, name] = /^\s*export\s+default\s+(\w+)/m.exec(text) ?? []
   return (

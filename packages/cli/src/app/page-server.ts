@@ -1,4 +1,4 @@
-// Serves the page of an application for `halley dev`, and reloads it when a file that it has used is saved.
+// Serves the page of an application for `halley dev`, and reloads it when one of its files is saved.
 //
 //   /index.html, /style.css …   the file in `public`, or in the project's folder if that has the index.html
 //   /page.js, /page.ts          page.ts or page.js, bundled with its imports
@@ -41,7 +41,10 @@ const TYPES: Readonly<Record<string, string>> = {
 
 const SCRIPT = /\.(?:m?[jt]s|[jt]sx)$/i
 
-/** Appended to each page. It compares editions, so it also notices a save or a restart while it was not connected. */
+/**
+ * The script that is appended to each page. It compares an id that changes with each save, so it also notices a save or a restart that
+ * happened while it was disconnected.
+ */
 const reloader = (edition: string): string => `
 <script type="module">
 const connect = () => {
@@ -70,9 +73,9 @@ export class PageServer {
   readonly #saves = new Saves(this.#end.signal)
   readonly #node = Promise.withResolvers<string>()
   /** Changes with each save. */
-  #edition = randomUUID()
-  /** Printed once, however many pages load the script. */
-  #mistake: string | undefined
+  #buildId = randomUUID()
+  /** The last build error. It is printed once, however many pages load the script. */
+  #buildError: string | undefined
 
   constructor(folder: string, signIn: SignIn, onError: (error: unknown) => void) {
     this.#folder = resolve(folder)
@@ -82,7 +85,7 @@ export class PageServer {
       if (isForeign(request)) socket.destroy()
       else
         this.#pages.handleUpgrade(request, socket, head, (page) =>
-          page.on('error', () => page.terminate()).send(this.#edition)
+          page.on('error', () => page.terminate()).send(this.#buildId)
         )
     })
     this.#reloadAtSaves().catch(onError)
@@ -121,8 +124,8 @@ export class PageServer {
   async #reloadAtSaves(): Promise<void> {
     for (await this.#saves.next(); !this.#end.signal.aborted; await this.#saves.next()) {
       this.#saves.ofAnyFile = false
-      this.#edition = randomUUID()
-      for (const page of this.#pages.clients) page.send(this.#edition)
+      this.#buildId = randomUUID()
+      for (const page of this.#pages.clients) page.send(this.#buildId)
     }
   }
 
@@ -156,17 +159,17 @@ export class PageServer {
     const type = extname(file).toLowerCase().replace('.mjs', '.js')
     if (!(type in TYPES) || !isFile(file)) return refusal(404, `there is no ${path} in ${this.#site}`)
     this.#saves.watch(file)
-    const script = reloader(this.#edition)
+    const script = reloader(this.#buildId)
     return { type, body: type === '.html' ? (await readText(file)) + script : await readFile(file) }
   }
 
-  /** A source comes before the result of an earlier build. JavaScript in `public` is served as it is, as in production. */
+  /** A source file takes precedence over the output of an earlier build. JavaScript in `public` is served as it is, as in production. */
   #sourceOf(path: string): string | undefined {
     const names = [...['.ts', '.tsx', '.jsx'].map((ending) => path.replace(/\.js$/, ending)), path]
     return names.map((name) => join(this.#folder, name)).find(isFile)
   }
 
-  /** After a mistake, the result is a script that shows it in the page. */
+  /** If the build fails, the result is a script that shows the error in the page. */
   async #bundle(source: string): Promise<string> {
     this.#saves.watch(source)
     try {
@@ -181,17 +184,17 @@ export class PageServer {
         logLevel: 'silent'
       })
       for (const input of Object.keys(metafile.inputs)) this.#watchOwn(input)
-      this.#mistake = undefined
+      this.#buildError = undefined
       return outputFiles[0]?.text ?? ''
     } catch (error) {
       const [first] = (error as BuildFailure).errors ?? []
       if (!first?.location) throw error
       const { file, line, column } = first.location
       const message = `${file}:${line}:${column + 1}: ${first.text}`
-      if (message !== this.#mistake) this.#onError(new CliError('CODE_INVALID', message))
-      this.#mistake = message
+      if (message !== this.#buildError) this.#onError(new CliError('CODE_INVALID', message))
+      this.#buildError = message
       this.#watchOwn(file)
-      // The mistake may be an import of a file that is yet to be created.
+      // The error may be an import of a file that does not exist yet.
       this.#saves.ofAnyFile = true
       return `document.body.replaceChildren(Object.assign(document.createElement('pre'), { textContent: ${JSON.stringify(message)} }))`
     }

@@ -1,4 +1,5 @@
-// The identity provider of `halley dev`, with which a page acts as any user. Its key exists only in this process.
+// A development identity provider for `halley dev`: it issues JWTs for any user, so that a page can be tried as different users. Its key
+// exists only in this process.
 import { generateKeyPairSync } from 'node:crypto'
 import { isPlainObject, ModelError, parseJson, toJson, type Value } from '@halley/model'
 import type { CreateNodeOptions } from 'halley'
@@ -19,7 +20,7 @@ export class SignIn {
   readonly #keys = generateKeyPairSync('ed25519')
   readonly #usual: Acting
 
-  /** @param usual the user of pages whose address names none */
+  /** @param usual the default user, for pages whose URL names none */
   constructor(usual: Acting) {
     this.#usual = usual
   }

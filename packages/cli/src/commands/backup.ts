@@ -1,5 +1,5 @@
-// halley backup FOLDER: copies the databases of running nodes, one node after the other. FOLDER gets a data folder for each, with the id of
-// the node as its name. Until every named node is copied, FOLDER also holds a marker file, which makes `halley restore` refuse it.
+// halley backup FOLDER: copies the databases of running nodes, one at a time. FOLDER gets a data folder for each, named after the node's
+// id. Until every named node is copied, FOLDER also holds a marker file, which makes `halley restore` refuse it.
 import { existsSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

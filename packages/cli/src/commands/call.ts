@@ -1,4 +1,5 @@
-// halley call CLASS ID METHOD [ARGUMENT…]: calls a method of an instance, or watches its result.
+// halley call CLASS ID METHOD [ARGUMENT…]: calls a method on one instance of a deployed class, or watches the method's result as the
+// instance changes.
 import { toJson } from '@halley/model'
 import type { Command } from 'commander'
 import { classArgument, keyArgument } from '../arguments.ts'

@@ -1,4 +1,7 @@
-// halley class …: lists classes and their instances, follows a rollout, takes one back, and removes a class.
+// halley class …: lists deployed classes and their instances, shows the progress of a rollout, rolls one back, and removes a class.
+//
+// A rollout moves instances to a new version of their class. An instance upgrades when it is next called, or when the background job that
+// visits all instances (the sweep) reaches it.
 import { setTimeout } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'

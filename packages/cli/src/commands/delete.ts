@@ -1,4 +1,4 @@
-// halley delete KEY: deletes an object, unless its onDelete refuses.
+// halley delete KEY: deletes an object, unless its onDelete handler refuses.
 import type { Usage } from '@halley/model'
 import type { Command } from 'commander'
 import { checkContext, jsonArgument, keyArgument, type OptionValue, tokenArgument } from '../arguments.ts'

@@ -1,5 +1,5 @@
-// halley demo: starts a network on this machine, puts an object, kills a node, and shows that the object is still there. Then the network
-// stays up for the user to try.
+// halley demo: starts a network on this machine, puts an object, kills a node, and shows that the object is still there. The network then
+// stays up for the user to try. The steps are in ../demo/story.ts.
 
 import { fileURLToPath } from 'node:url'
 import { NODE_OPTIONS } from '@halley/model'
@@ -79,7 +79,7 @@ function introduce({ name, id, http, pid }: Child, narrator: Narrator): void {
   narrator.rows([[name, http, `process ${pid}`, id]])
 }
 
-/** A node with a copy of the greeting comes first: its console lists the object. */
+/** Lists a node with a copy of the greeting first, so that the console it links to shows the object. */
 async function withGreeting(nodes: readonly Child[]): Promise<readonly Child[]> {
   for (const node of nodes) {
     const { body } = await ask({ node: node.http }, { method: 'GET', path: '/v1/keys?prefix=greeting' })

@@ -1,4 +1,5 @@
-// halley export FILE: writes all objects of the network to a file, one per line.
+// halley export FILE: writes all objects of the network to a file, one per line. The folder ../exports has the format, and the code that
+// fetches the objects.
 import type { Command } from 'commander'
 import { CliError } from '../errors.ts'
 import { type Checkpoint, Collector, type ExportTotals } from '../exports/collect.ts'

@@ -1,4 +1,4 @@
-// halley get KEY: prints the answer of an object, or all its concurrent versions.
+// halley get KEY: prints an object's answer. If concurrent writes have left several versions (siblings), it prints all of them.
 import { parseDuration, type Usage } from '@halley/model'
 import type { Command } from 'commander'
 import { durationArgument, jsonArgument, keyArgument, type OptionValue, pinArgument } from '../arguments.ts'

@@ -1,4 +1,4 @@
-// halley groups: shows the groups that hold ordered objects, with their leaders and members.
+// halley groups: shows the Raft groups that hold the ordered (linearizable) objects, with their leaders and members.
 import type { Command } from 'commander'
 import type { GroupMember, GroupView } from 'halley'
 import { ask } from '../ask.ts'

@@ -1,4 +1,4 @@
-// halley health: reports whether objects are under-replicated, and whether another node may be stopped.
+// halley health: reports whether objects are under-replicated, and whether it is safe to stop one more node.
 import type { Command } from 'commander'
 import type { HealthView } from 'halley'
 import { ask } from '../ask.ts'

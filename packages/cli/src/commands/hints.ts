@@ -1,4 +1,5 @@
-// halley hints: lists the nodes for which a node keeps hints, which are copies that it delivers when those nodes are back.
+// halley hints: shows the state of hinted handoff at a node. A hint is a copy that it holds for a replica that is down, and delivers when
+// that replica is back.
 import { showDuration } from '@halley/model'
 import type { Command } from 'commander'
 import type { HintsView } from 'halley'

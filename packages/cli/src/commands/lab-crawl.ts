@@ -1,4 +1,5 @@
-// halley lab crawl: crawls a running network, starting from an address that the user gives.
+// halley lab crawl: maps a live DHT by asking each node for its routing table, starting from an address that the user gives. The crawler
+// itself is in packages/lab.
 import { join } from 'node:path'
 import { wallMs } from '@halley/clock'
 import type * as Lab from '@halley/lab'

@@ -1,5 +1,6 @@
-// halley lab watch: measures churn in a running Halley network. It puts an object that records how long nodes stay (examples/lifetimes),
-// and collects its observations. The sessions are written as a churn trace that experiments can use.
+// halley lab watch: measures churn in a running Halley network. It puts an object that probes nearby nodes and records how long they stay
+// online (examples/lifetimes), and collects its observations. These online periods (sessions) are written as a churn trace that experiments
+// can replay.
 import { writeFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { parseDuration, showDuration } from '@halley/model'

@@ -1,6 +1,6 @@
-// halley leave: removes a node from the ring permanently.
+// halley leave: permanently removes a node from the ring, the explicit membership list of a cluster with ring placement (docs/ring.md).
 //
-//   halley leave --self   the addressed node hands its copies to their new homes, and then stops
+//   halley leave --self   the addressed node hands its copies to the nodes that take over its keys, and then stops
 //   halley leave ID       removes another member, which will never come back
 //   halley leave          like --self, but after a warning: a script may have run `halley leave $ID` with an empty variable
 import { setTimeout } from 'node:timers/promises'

@@ -1,4 +1,5 @@
-// halley put KEY: stores a value, the code of an object, or both.
+// halley put KEY: stores a value, the code of an object, or both. A put supersedes only the versions that its context names; `halley set`
+// needs no context.
 
 import { parseJson, toJson, trimPasted, type Usage } from '@halley/model'
 import type { Command } from 'commander'

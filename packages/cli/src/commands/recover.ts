@@ -1,5 +1,5 @@
-// halley recover: revives the groups of ordered objects whose majority is gone for good, or creates the groups where no node may do so by
-// itself. It can lose acknowledged writes, so it first says what it would do.
+// halley recover: disaster recovery for ordered objects. It revives their Raft groups after a majority of the members is permanently lost,
+// or creates the groups if no node may do so automatically. It can lose acknowledged writes, so it first prints what it would do.
 import type { Command } from 'commander'
 import type { Recovery } from 'halley'
 import { ask, type Target } from '../ask.ts'

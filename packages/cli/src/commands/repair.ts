@@ -1,5 +1,5 @@
-// halley repair KEY: reads all homes of the key, and sends each the versions that it lacks.
-// halley repair --all: makes a node run anti-entropy, comparing all its copies with those of the other homes.
+// halley repair KEY: reads all replicas of the key (its homes), and sends each the versions that it lacks.
+// halley repair --all: makes a node run anti-entropy now, comparing all its copies with those of the other replicas.
 import { setTimeout } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { HealthView } from 'halley'

@@ -1,5 +1,5 @@
-// halley ring: lists the members of the ring, which of them are up as the queried node sees them, and the share of the keys that each
-// holds.
+// halley ring: for a cluster with ring placement (docs/ring.md), lists the members, which of them are up as the queried node sees them, and
+// the fraction of the keys that each holds.
 import type { Command } from 'commander'
 import type { MemberView, RingView } from 'halley'
 import { ask } from '../ask.ts'

@@ -1,4 +1,4 @@
-// halley start: runs a node in the foreground. This module has its flags; node-process.ts runs it.
+// halley start: runs a node in the foreground. This module defines and checks its flags; node-process.ts runs it.
 import { HTTP_OPTIONS, LIMIT_OPTIONS, NODE_OPTIONS, TUNING_OPTIONS } from '@halley/model'
 import { type Command, Option } from 'commander'
 import {
@@ -23,7 +23,7 @@ import { example, withJson } from '../options.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 
-/** The flags that the tables of options do not have: those of the process and of its HTTP interface. */
+/** The flags of the process and of its HTTP interface. The node's own flags come from the option tables (../flags.ts). */
 interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly data: string
   readonly http: HostPort

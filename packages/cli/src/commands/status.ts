@@ -16,7 +16,7 @@ interface Status {
   /** Absent if the node runs an earlier version. */
   readonly reach?: Reach
   readonly quorum: { readonly n: number; readonly r: number; readonly w: number }
-  /** Absent if the node runs the first release. */
+  /** The versions of Halley that the nodes run. Absent if the node runs the first release. */
   readonly programs?: ProgramsView
   readonly peers: number
   readonly coordinates?: {
@@ -110,7 +110,10 @@ function refusedClients({
   return `refused ${plural(refused, 'client')}, because ${grouped(allowed)} were connected (--http-connections)`
 }
 
-/** Protocol levels (`forms`) are compared too, because an unreleased build may support more than the release with the same version. */
+/**
+ * Shows which versions of Halley the nodes run. Protocol levels (`forms`) are compared too, because an unreleased build may support more
+ * than the release with the same version.
+ */
 function showPrograms({ version, forms, others }: ProgramsView): (readonly [string, string])[] {
   if (others.every((other) => other.version === version && other.forms === forms))
     return [['version', version]]

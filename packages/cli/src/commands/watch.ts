@@ -74,7 +74,7 @@ export async function watch(
         terminal.out(show(change, json))
         if (!(await outputDrained())) return
         if (change.error?.code !== 'NO_MAJORITY' || nodes.length === 1) continue
-        // Another node may be on the larger side of a split. It has to send the state even if that is unchanged, to end the error.
+        // Another node may be on the majority side of a partition. It has to send the state even if that is unchanged, to clear the error.
         lastEvent = undefined
         break
       }

@@ -1,5 +1,5 @@
-// Starts one node of the demo: `halley start` in its own process. The node ends with the demo in any case, because the demo holds its
-// standard input as a lifeline (stop-request.ts).
+// Starts one node of `halley demo`: `halley start` in its own process. The node cannot outlive the demo, because it stops when its standard
+// input, which the demo holds open, is closed (../stop-request.ts).
 import { type ChildProcess, spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'

@@ -1,4 +1,5 @@
-// The steps of the demo. They show that an object runs where it is stored and survives the loss of a node, and how the two kinds of object differ.
+// The steps of `halley demo`. They show that an object runs where it is stored, that it survives the loss of a node, and how
+// always-writable and ordered objects differ.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Usage } from '@halley/model'

@@ -1,4 +1,4 @@
-// The demo's ordered object on the real nodes: it hands out each number once, even after a node has died.
+// The ordered (linearizable) object of `halley demo`: a ticket counter that hands out each number once, even after a node has died.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { GroupView } from 'halley'
@@ -9,7 +9,7 @@ import type { Narrator } from './narrator.ts'
 const PATH = '/v1/ordered/tickets'
 const CODE = 'export default { next: 1, onUpdate() { comet.answer(this.next++) } }'
 
-/** A new group starts serving with two members. With three it survives the loss of one. */
+/** A new Raft group starts serving with two members. With three it survives the loss of one. */
 const MEMBERS = 3
 const MEMBERS_MS = 20_000
 const POLL_MS = 100

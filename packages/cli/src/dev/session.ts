@@ -66,19 +66,19 @@ export class Session {
   #network: TestNetwork | undefined
   #code: string | undefined
   /** The name of the node that is asked. */
-  #asked = 'n0'
+  #currentNode = 'n0'
   #acting: Acting | undefined
   readonly #down = new Set<string>()
-  /** The context of each node's last answer, so that a put supersedes what its client has seen. */
+  /** The context of each node's last answer. A context names the versions that a client has seen, and its next put replaces those. */
   readonly #contexts = new Map<string, string>()
   #isWatching = false
   /** Names of the versions that were shown. */
-  readonly #shown = new Set<string>()
+  readonly #shownVersions = new Set<string>()
   /** The sequence number of the last printed log line, by node. */
   readonly #printed = new Map<string, number>()
-  #last: Promise<unknown> = Promise.resolve()
-  #turns = 0
-  #isOver = false
+  #queue: Promise<unknown> = Promise.resolve()
+  #queued = 0
+  #isClosed = false
 
   constructor(options: SessionOptions) {
     this.#options = options
@@ -91,17 +91,17 @@ export class Session {
   }
 
   get prompt(): string {
-    return `${this.#acting === undefined ? '' : `${printableLine(this.#acting.user)}@`}${this.#asked}> `
+    return `${this.#acting === undefined ? '' : `${printableLine(this.#acting.user)}@`}${this.#currentNode}> `
   }
 
   /** Executes a command. @returns what to print; may be empty @throws an error with a code */
   type(line: string): Promise<string> {
-    return this.#inTurn(async () => this.#execute(line))
+    return this.#enqueue(async () => this.#execute(line))
   }
 
   /** Puts new code on the object, which keeps its state. If the code cannot be used, the old one stays. @throws an error with a code */
   save(code: string): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (this.#network === undefined) return this.#begin(code)
       // The first node owns the object, so its deploy bypasses the object's onUpdate.
       const [owner] = this.#network.nodes as [TestNode]
@@ -113,18 +113,18 @@ export class Session {
 
   /** Advances virtual time, unless a command is running. */
   async pass(ms: number): Promise<void> {
-    if (this.#turns === 0) await this.#inTurn(async () => this.#network?.advance(ms))
+    if (this.#queued === 0) await this.#enqueue(async () => this.#network?.advance(ms))
   }
 
   async close(): Promise<void> {
-    this.#isOver = true
-    await this.#last
+    this.#isClosed = true
+    await this.#queue
     await this.#network?.close()
   }
 
-  #inTurn<T>(act: () => Promise<T>): Promise<T> {
-    this.#turns++
-    const turn = this.#last.then(async () => {
+  #enqueue<T>(act: () => Promise<T>): Promise<T> {
+    this.#queued++
+    const turn = this.#queue.then(async () => {
       let hasFailed = true
       try {
         const result = await act()
@@ -133,11 +133,11 @@ export class Session {
       } catch (error) {
         throw errorIn(this.#options.file, error)
       } finally {
-        this.#turns--
+        this.#queued--
         this.#printEvents(hasFailed)
       }
     })
-    this.#last = turn.catch(() => {})
+    this.#queue = turn.catch(() => {})
     return turn
   }
 
@@ -150,7 +150,7 @@ export class Session {
       if (!(hasFailed && line.failed)) this.#options.notify(showLogged(line, line.node))
     }
     if (!this.#isWatching) return
-    const states = this.#show(this.#versions().filter(({ version }) => !this.#shown.has(version)))
+    const states = this.#show(this.#versions().filter(({ version }) => !this.#shownVersions.has(version)))
     if (states !== '') this.#options.notify(states)
   }
 
@@ -198,7 +198,7 @@ export class Session {
   async #get(typed: string): Promise<string> {
     const payload = typedValue(typed)
     const result = await this.#objects().get(this.#key, payload === undefined ? {} : { payload })
-    this.#contexts.set(this.#asked, result.context)
+    this.#contexts.set(this.#currentNode, result.context)
     if (!result.found) throw absent()
     const { value = null, siblings = [{ value }] } = result
     return siblings.map((one) => text(one.value)).join('\n')
@@ -208,12 +208,12 @@ export class Session {
     const value = typedValue(typed)
     if (value === undefined) throw invalid('put needs a value, such as put {add: 2}')
     // An ordered object has no concurrent versions, so its puts need no context.
-    const context = this.#options.ordered ? undefined : this.#contexts.get(this.#asked)
+    const context = this.#options.ordered ? undefined : this.#contexts.get(this.#currentNode)
     const result = await this.#objects().put(this.#key, {
       value,
       ...(context === undefined ? {} : { context })
     })
-    this.#contexts.set(this.#asked, result.context)
+    this.#contexts.set(this.#currentNode, result.context)
     if (result.value !== undefined) return text(result.value)
     const made = this.#versions().filter(({ version }) => result.versions.includes(version))
     if (made.length === 0) this.#options.notify('the object stays as it was')
@@ -228,7 +228,7 @@ export class Session {
       this.#key,
       payload === undefined ? {} : { payload }
     )
-    this.#contexts.set(this.#asked, context)
+    this.#contexts.set(this.#currentNode, context)
     if (!found) throw absent()
     return ''
   }
@@ -265,7 +265,7 @@ export class Session {
   async #advance(typed: string): Promise<string> {
     const ms = parseDuration(typed)
     const step = Math.max(1_000, Math.ceil(ms / STEPS))
-    for (let left = ms; left > 0 && !this.#isOver; left -= step) {
+    for (let left = ms; left > 0 && !this.#isClosed; left -= step) {
       await this.#live.advance(Math.min(step, left))
       this.#printEvents(false)
     }
@@ -296,7 +296,7 @@ export class Session {
     if (!this.#down.has(name)) node.crash()
     this.#down.add(name)
     const next = this.#live.nodes.find(({ id }) => !this.#down.has(id))
-    if (this.#asked === name && next !== undefined) this.#asked = next.id
+    if (this.#currentNode === name && next !== undefined) this.#currentNode = next.id
     this.#options.notify(`${name} is down`)
     return ''
   }
@@ -317,13 +317,13 @@ export class Session {
 
   /** Asks another node, for one command or from now on. */
   async #at(name: string, command: string): Promise<string> {
-    const before = this.#asked
-    this.#asked = this.#named(name).id
+    const before = this.#currentNode
+    this.#currentNode = this.#named(name).id
     if (command === '') return ''
     try {
       return await this.#execute(command)
     } finally {
-      this.#asked = before
+      this.#currentNode = before
     }
   }
 
@@ -339,7 +339,7 @@ export class Session {
   }
 
   get #node(): TestNode {
-    return this.#named(this.#asked)
+    return this.#named(this.#currentNode)
   }
 
   /** The object's key space at a node, for the current user. */
@@ -370,7 +370,7 @@ export class Session {
     const [owner] = network.nodes as [TestNode]
     try {
       const context = await this.#deploy(owner, code)
-      for (const kept of [this.#contexts, this.#down, this.#shown, this.#printed]) kept.clear()
+      for (const kept of [this.#contexts, this.#down, this.#shownVersions, this.#printed]) kept.clear()
       this.#contexts.set(owner.id, context)
     } catch (error) {
       await network.close()
@@ -378,7 +378,7 @@ export class Session {
     }
     await this.#network?.close()
     this.#network = network
-    this.#asked = owner.id
+    this.#currentNode = owner.id
   }
 
   /** Gives the object this code. @returns the context of the answer */
@@ -412,7 +412,7 @@ export class Session {
 
   /** The states of these versions, which then count as shown. */
   #show(versions: readonly TestVersion[]): string {
-    for (const { version } of versions) this.#shown.add(version)
+    for (const { version } of versions) this.#shownVersions.add(version)
     return versions.map(({ state }) => (state === undefined ? DELETED : text(state))).join('\n')
   }
 }

@@ -1,10 +1,10 @@
-// Fetches all objects for an export, and checks that it has them.
+// Fetches all objects for `halley export`, and then verifies that none is missing:
 //
 // 1. The pages of /v1/export, which the node collects from the indexes of all nodes.
 // 2. The check: /v1/keys lists the node's own records, without an index and in another order. Objects that the pages lacked, and those that
 //    they could not read, are fetched one by one.
 //
-// In this file the keys of ordered objects are marked, because an always-writable object may have the same name.
+// Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file marks the ordered keys.
 import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey } from '@halley/model'
 import type { Status } from 'halley'
@@ -57,7 +57,7 @@ export class Collector {
   readonly #ordered: boolean | undefined
   readonly #keys = new KeySet()
   #objects = 0
-  /** The least W that an object has chosen for itself. */
+  /** The smallest write quorum (W) that any object has chosen for itself. */
   #minW = Number.POSITIVE_INFINITY
 
   /** @param ordered exports only ordered objects, or none of them */

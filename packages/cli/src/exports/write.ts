@@ -1,8 +1,8 @@
 // Writes the lines of an export to a file or a stream. read.ts describes the format.
 //
 // A regular file is written as FILE.part, and gets its name only when it is complete. Until then it ends with a checkpoint, from which
-// `halley export --resume` continues. Each page is written over the checkpoint before it. An export that may lack objects never replaces a
-// file: it becomes FILE.incomplete.
+// `halley export --resume` continues. Each page of objects overwrites the previous checkpoint. An export that may lack objects never
+// replaces a file: it becomes FILE.incomplete.
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { CliError } from '../errors.ts'

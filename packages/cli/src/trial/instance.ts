@@ -1,4 +1,5 @@
-// Prepares `halley try` for a class. An instance has no state until it is created, and its class decides whether it is ordered.
+// Prepares `halley try` for a class: creates the instance on which the method is tried. An instance has no state until its constructor has
+// run, and its class decides whether it is ordered.
 import { runEvent, type Trial } from '@halley/console'
 import type { ObjectLimits, Value } from '@halley/model'
 import type { Finished, Sandbox } from '@halley/sandbox'
@@ -7,7 +8,7 @@ import { CliError } from '../errors.ts'
 import { failure } from './show.ts'
 
 interface Instance extends Pick<ClassView, 'ordered' | 'methods'> {
-  /** The state after the constructor and onPut, with the trial's properties over it. */
+  /** The state after the constructor and onPut, overridden by the properties that the user gave. */
   readonly state: Value
 }
 
@@ -26,7 +27,7 @@ export async function newInstance(
   }
   const { reply } = await run({ event: 'get', payload: [] })
   const { ordered, methods } = reply as unknown as Instance
-  // These events make the state themselves.
+  // These events create the state themselves.
   if (trial.event === 'put' || trial.event === 'upgrade') return { ordered, methods, state: state ?? {} }
   const created = await run({ event: 'put', ordered })
   if (created.decision === 'refuse')

@@ -1,4 +1,4 @@
-// Watches the files with the code of an object, and reads the code each time one is saved.
+// For `halley dev` and `halley try --watch`: watches the source files of an object, and reads the code again each time one is saved.
 import { type FSWatcher, watch } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'

@@ -1,5 +1,5 @@
-// Formats the result of `halley try` as text: the decision, both states, the calls and actions of the handler, and what it
-// used of each limit.
+// Formats the result of `halley try` as text: the handler's decision, the object's state before and after, the calls and actions of the
+// handler, and how much of each limit it used.
 
 import type { AnsweredCall, Share, Warning } from '@halley/console'
 import { toJson, type Value } from '@halley/model'

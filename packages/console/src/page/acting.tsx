@@ -1,4 +1,5 @@
-// The user that the console acts as: in trials, in the Play section, and when it gets, puts, deploys or deletes an object at the node.
+// Lets the user of the web console act as any application user, by entering a name and claims. Handlers then see that user: in code trials,
+// in the Play section, and in gets, puts, deploys and deletes at the node.
 import { useState } from 'preact/hooks'
 import { Dialog } from './parts.tsx'
 import { printable } from './text.ts'

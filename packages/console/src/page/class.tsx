@@ -1,4 +1,5 @@
-// The view of one class: the progress of its rollout, its methods and its instances.
+// The console's page for one class: the progress of its rollout, its methods and its instances. A rollout moves instances to a new version
+// of the class; the background job that visits them all is the sweep.
 import type { ClassStatus, ClassView, InstancesPage } from 'halley'
 import { useState } from 'preact/hooks'
 import { type Access, type ApiError, ask, may } from './api.ts'

@@ -1,6 +1,7 @@
 // The console's Code section: an editor for an object's code, a sandbox in which to try its events, and the deploy button.
 //
-// The trial object lives in this page. Each event starts from the state that the previous one left.
+// A trial runs one event in the browser, on an object that exists only in this page. Each event starts from the state that the previous one
+// left.
 import { useCallback, useEffect, useState } from 'preact/hooks'
 import type { TrialAnswer, TrialRequest } from '../trial/messages.ts'
 import { acting, asUser } from './acting.tsx'

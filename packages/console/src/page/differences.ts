@@ -1,4 +1,5 @@
-// Finds where JSON values differ: the concurrent versions of an object, or a state before and after a change.
+// Finds where JSON values differ. The console uses this to compare the concurrent versions of an object, or a state before and after a
+// change.
 
 /** One place at which the values differ. */
 export interface Difference {

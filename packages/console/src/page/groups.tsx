@@ -1,4 +1,4 @@
-// The groups that hold ordered objects, in the Network section.
+// The console's table of the Raft groups that hold ordered objects, shown in the Network section.
 import { Card, NodeName } from './parts.tsx'
 
 /** As `GET /v1/groups` describes it. */

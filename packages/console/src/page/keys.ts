@@ -1,5 +1,5 @@
-// Tells the keys of ordered objects from those of always-writable ones. As inside a node, an ordered key has a prefix that no real key can
-// have.
+// Ordered and always-writable objects have separate key spaces. Inside the console, as inside a node, an ordered key is marked by a prefix
+// that no real key can have, so that one string identifies either kind.
 const MARK = '\u0001'
 
 export function keyIn(isOrderedSpace: boolean, key: string): string {

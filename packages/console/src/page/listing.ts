@@ -1,5 +1,6 @@
-// Lists keys like the files of a folder: those that share a prefix up to the next `/` or `:` are one entry. When a page of keys ends inside
-// such a group, the next request starts behind the group. So 100,000 keys with one prefix cost one request, and hide nothing after them.
+// Lists keys for the console like the files of a folder: those that share a prefix up to the next `/` or `:` are one entry. When a page of
+// keys ends inside such a group, the next request starts after the group. So 100,000 keys with one prefix cost one request, and do not hide
+// the keys after them.
 
 /** As `GET /v1/keys` lists it. */
 export interface Listed {

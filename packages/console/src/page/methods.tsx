@@ -1,4 +1,4 @@
-// The form that calls the methods of an instance.
+// The console's form for calling the methods of a class on one of its instances.
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type ApiError, ask, type Json, jsonOf, segmentOf } from './api.ts'

@@ -1,4 +1,4 @@
-// The view of one object: its state, code, replies, copies, timers, budgets and log, updated live.
+// The console's page for one object: its state, code, replies, copies, timers, budgets and log, updated live.
 //
 // Viewing runs no handler, because a get may change or consume the object. The state therefore comes from an export, which needs the
 // `operate` right. Without that right, the view falls back to a get if the object has no `onGet`.

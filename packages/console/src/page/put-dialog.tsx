@@ -1,4 +1,4 @@
-// The dialog for editing and putting a value.
+// The console's dialog for editing an object's value and putting it.
 import { useState } from 'preact/hooks'
 import { asUser } from './acting.tsx'
 import { type ApiError, ask, jsonOf, objectPath } from './api.ts'
@@ -10,9 +10,9 @@ interface PutDialogProps {
   readonly name?: string
   /** The current value, as JSON. */
   readonly text?: string
-  /** The context of the versions that the put supersedes. */
+  /** The context, which names the versions that the put replaces. */
   readonly context?: string | undefined
-  /** Whether the text replaces several siblings. */
+  /** Whether the text replaces several concurrent versions. */
   readonly isMerge?: boolean
   /** Whether the object has code, whose onUpdate decides about the put. */
   readonly isActive?: boolean

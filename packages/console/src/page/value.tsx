@@ -1,5 +1,5 @@
-// Shows values as JSON that folds, and their differences. Everything is rendered as text, never as markup. Only what is unfolded has
-// elements, so a value of a megabyte is shown as quickly as a small one.
+// The console's JSON viewer: shows values as collapsible trees, and the differences between them. Everything is rendered as text, never as
+// markup. Only expanded parts have DOM elements, so a value of a megabyte is shown as quickly as a small one.
 import { type ComponentChildren, Fragment } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Difference } from './differences.ts'

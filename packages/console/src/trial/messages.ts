@@ -1,4 +1,5 @@
-// The messages between the page and its web workers, for trials and for the Play section.
+// The messages between the console's page and its two web workers. One runs a single event of an object (a trial, worker/trials.ts); the
+// other runs the simulated network of the Play section (worker/world.ts).
 import type { ObjectLimits } from '@halley/model'
 
 export interface TrialRequest {

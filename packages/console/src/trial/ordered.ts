@@ -1,4 +1,5 @@
-// Trials of ordered objects. They fail where a node would, with the same messages (objects/src/events/ordered.ts).
+// Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a node would, with the same messages
+// (objects/src/events/ordered.ts).
 import type { Failure } from '@halley/model'
 import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, replicaRefusal } from '@halley/objects'
 import type { Failed, Invocation, Sandbox } from '@halley/sandbox'

@@ -1,4 +1,5 @@
-// Runs one event of an object for `halley try` and for the console, in the same sandbox and with the same limits as at a node.
+// Runs a trial: one event of an object, without a node, for `halley try` and for the console, in the same sandbox and with the same limits
+// that a node uses.
 //
 // First the module is loaded, and the given state overrides its initial data, as in a put with code and value. Then the handler runs.
 import { wallMs } from '@halley/clock'

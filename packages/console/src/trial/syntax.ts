@@ -1,4 +1,4 @@
-// Syntax analysis for warnings.ts: where names are declared, and what an expression mutates.
+// Syntax analysis for the linter of objects (warnings.ts): where names are declared, and what an expression mutates.
 //
 // It uses the parser of the console's editor, which never fails: code with syntax errors gives a tree with gaps.
 import { parser } from '@lezer/javascript'

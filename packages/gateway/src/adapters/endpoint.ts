@@ -1,4 +1,5 @@
-// What the three adapters of one listening address share.
+// The state and helpers of one listening address, which its three adapters share: HTTP through fastify, the fast path for simple gets, and
+// WebSockets. ../call.ts has an overview.
 import type { ServerResponse } from 'node:http'
 import type { AdmissionRules } from '../admission/admit.ts'
 import type { ErrorAnswer } from '../errors/error-answers.ts'

@@ -1,4 +1,4 @@
-// Sends a watch over HTTP as server-sent events, which browsers read with `EventSource`.
+// Streams a watch (the successive states of an object) over HTTP as server-sent events, which browsers read with `EventSource`.
 //
 //   retry: 2345                                  milliseconds before the client reconnects after a broken connection
 //

@@ -1,5 +1,5 @@
-// The adapter for HTTP requests. Fastify matches the path and reads the body; this file turns its request into a Call, and the Answer into
-// its reply.
+// The adapter for HTTP requests. Fastify matches the path and reads the body; this file turns fastify's request into a Call, runs the
+// route, and turns the Answer into fastify's reply. ../call.ts defines both types.
 //
 // The hooks take `done` instead of being `async`, which saves a promise for each hook and request.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'

@@ -1,4 +1,4 @@
-// Writes answers to a WebSocket. Answers that are ready in the same round of the event loop leave in one write.
+// Writes answers to a WebSocket. Answers that are ready in the same iteration of the event loop are sent in one write.
 //
 // A browser shows a message only when all of it has arrived, and does not report upload progress. To tell a slow link from a dead one, a
 // client can ask for the subprotocol `halley.pieces`. It then receives:

@@ -1,4 +1,6 @@
-// Decides whether a request may run. All three adapters call `admit` for every request.
+// Decides whether a request may run. It checks that the gateway is not stopping, the Host and Origin headers, the token and its rights, and
+// that the connection has one of the limited client slots (a seat). All three adapters (HTTP, the fast path and WebSockets) call `admit`
+// for every request.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { HalleyError } from 'halley'
 import type { Answer } from '../call.ts'

@@ -1,4 +1,4 @@
-// Files that the gateway reloads while it runs, so that tokens and certificates can change without a restart.
+// Reloads files while the gateway runs, so that tokens and certificates can change without a restart.
 //
 // Contents are compared instead of modification times, because a mounted secret can change without a newer time. If the new contents are
 // invalid, the last valid ones stay in use. The problem is logged once, and remains a warning until it is fixed.

@@ -1,4 +1,4 @@
-// Tokens and their rights. The operator keeps them in a file, where each line has a right and a token:
+// The gateway's access tokens and their rights. The operator keeps them in a file, where each line has a right and a token:
 //
 //   monitor  fcde2b2edba56bf408601fb7      # Prometheus
 //   read     2c26b46b68ffc68ff99b453c
@@ -6,7 +6,7 @@
 //   operate  9f86d081884c7d659a2feaa0
 //   call:seats,chat  b5bb9d8014a0f9b1d61e21e7      # a web page
 //
-// Each of the first four rights includes those above it. `call` stands apart: its holders, the visitors, can only call and watch the
+// Each of the first four rights includes those above it. `call` is separate: its holders, called visitors, can only call and watch the
 // methods of the named classes.
 //
 // A client sends its token as `Authorization: Bearer TOKEN`. Error messages do not quote the file.

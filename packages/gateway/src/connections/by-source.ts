@@ -1,4 +1,5 @@
-// Groups items by the source that holds them, so that one can be taken from the source with the most.
+// Groups items, such as connections, by the client address (the source) that holds them. When a shared limit is reached, connections.ts
+// uses this to evict from the source that holds the most.
 import type { Source } from '@halley/model'
 
 export class BySource<T> {

@@ -1,4 +1,5 @@
-// Charges the bodies of HTTP requests and answers to their connection (connections.ts), and exposes the connection limits as metrics.
+// Counts the memory of HTTP request and response bodies against their connection's share of the gateway's memory limit (connections.ts),
+// and exposes the connection limits as metrics.
 import type { FastifyInstance } from 'fastify'
 import { GATEWAY_LIMITS } from '../limits.ts'
 import type { ExternalMetric } from '../monitoring/metrics.ts'

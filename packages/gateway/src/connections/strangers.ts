@@ -1,8 +1,8 @@
 // Limits unauthenticated connections ("strangers"): those that have not yet presented a token to a gateway that requires one. Each gets a
 // few seconds and a few kilobytes for the TLS handshake and the headers together.
 //
-// The token of a get comes after its URL, which may hold a payload of 64 KiB, so strangers share a small reserve beyond their allowance.
-// Node.js does not report reads during a TLS handshake, so the sockets of strangers are also polled.
+// In a get, the token's header comes after the URL, which may hold a payload of 64 KiB, so strangers share a small reserve beyond their
+// allowance. Node.js does not report reads during a TLS handshake, so the sockets of strangers are also polled.
 import type { Socket } from 'node:net'
 import { Quota, type Source } from '@halley/model'
 import { GATEWAY_LIMITS } from '../limits.ts'

@@ -1,4 +1,5 @@
-// Validates a Call, and turns its key, query, headers and body into the library's options.
+// Validates a request for an object (a Call, see ../call.ts), and turns its key, query, headers and body into the options of the node's
+// get, put or delete.
 //
 //   PUT /v1/objects/caf%C3%A9          Halley-Context: owA…            {"value": {"a": 1}, "w": 3, "ttl": "8h"}
 //   PUT /v1/objects/lock               If-None-Match: *                 {"value": "mine"}

@@ -1,4 +1,5 @@
-// Reads the headers that make a retry idempotent (packages/node/src/request/repeats.ts).
+// Reads the Idempotency-Key header and the time since a request's first attempt. With them, a node recognizes a retry and does not carry it
+// out twice (packages/node/src/request/repeats.ts).
 import { LruMap, ModelError, sha256 } from '@halley/model'
 import type { GetOptions } from 'halley'
 import type { Call } from '../call.ts'

@@ -1,5 +1,5 @@
-// Writes and reads the headers that name a state of an object: its context, its revision, and the entity tags in ETag, If-Match and
-// If-None-Match (RFC 9110, sections 8.8.3 and 13.1).
+// Writes and reads the headers that name a state of an object: its context (the versions that a get saw), its revision (if it is ordered),
+// and the entity tags in ETag, If-Match and If-None-Match (RFC 9110, sections 8.8.3 and 13.1).
 //
 //   ETag: "AaqqqqqqqqqqAg.1b2c3d4e"        the context of the answer, which changes with each write of the object
 //   ETag: "AaqqqqqqqqqqAg.1b2c3d4e-2"      the same with two concurrent versions: the number changes when one of them expires

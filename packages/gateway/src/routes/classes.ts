@@ -1,4 +1,5 @@
-// The routes that deploy and manage classes. methods.ts has those that use them.
+// The routes that deploy and manage classes: code that is deployed once, and run by many objects, its instances (docs/classes.md).
+// methods.ts has the routes that call their methods.
 import { CLASS_BYTES } from '@halley/model'
 import type { Classes } from 'halley'
 import type { Call, Route } from '../call.ts'

@@ -1,5 +1,5 @@
-// The description that each route carries. The gateway refuses query parameters and body properties that are not described, and
-// docs/http-api.md is generated from the descriptions.
+// The type of a route's description: its parameters, headers, answers and errors. The gateway refuses query parameters and body properties
+// that are not described, and docs/http-api.md is generated from the descriptions.
 import type { Need } from '../admission/tokens.ts'
 import type { STATUSES } from '../errors/statuses.ts'
 

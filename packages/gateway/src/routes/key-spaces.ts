@@ -1,4 +1,5 @@
-// The key spaces that the gateway serves. Each gets all routes for objects, over HTTP, the fast path and WebSockets.
+// The gateway serves two key spaces: always-writable objects under /v1/objects, and ordered (linearizable) ones under /v1/ordered. This
+// file gives both the same routes, over HTTP, the fast path and WebSockets.
 import type { HalleyNode, ObjectStore } from 'halley'
 import type { Route } from '../call.ts'
 import { objectRoutes } from './objects.ts'

@@ -1,5 +1,6 @@
-// The routes for one object: put, deploy, get, inspect, logs, source and delete. An answer carries the context in a header and in its
-// ETag, and concurrent versions in its body.
+// The routes for one object: put, deploy, get, inspect, logs, source and delete. Most of this file is their descriptions, from which
+// docs/http-api.md is generated. An answer carries a context, which names the versions that the client has seen, in a header and in its
+// ETag. If there are concurrent versions (siblings), the body lists them.
 import {
   CODE_BYTES,
   type Dot,

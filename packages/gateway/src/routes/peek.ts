@@ -1,8 +1,8 @@
 // Reads an object for a HEAD request, without running its onGet.
 //
-// Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and
-// discarding the effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows
-// no more of such an object than `inspect` does. Every get here is pinned to code without an onGet, in case the object is replaced
+// Running onGet and keeping its effects would consume whatever the object hands out, although nobody receives it. Running it and discarding
+// the effects would leak the answer for free: its length and status reveal whether a guessed password is right. So HEAD shows no more of
+// such an object than `inspect` does. Every get here is pinned to the hash of code without an onGet, so it fails if the object is replaced
 // meanwhile.
 import { wallMs } from '@halley/clock'
 import { NO_CODE_PIN } from '@halley/model'
@@ -19,7 +19,7 @@ interface Withheld extends Versioned {
 export async function peek(
   node: Pick<HalleyNode, 'get' | 'inspect'>,
   key: string,
-  // A proof is for handlers, and would not cover the pins that are added here.
+  // A user's signature (proof) only matters to handlers, and would not cover the pins that are added here.
   { pin, proof: _, ...asked }: GetOptions
 ): Promise<GetResult | Withheld> {
   // These gets have no effect. They drop the idempotency key, or the client's next GET with that key would count as their retry.

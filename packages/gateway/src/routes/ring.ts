@@ -1,4 +1,5 @@
-// The routes that show the ring as this node knows it, and that remove a member permanently.
+// The routes for a cluster with ring placement (docs/ring.md): one shows the members as this node knows them, and one removes a member
+// permanently.
 import { ModelError } from '@halley/model'
 import { HalleyError, type HalleyNode, type RingView } from 'halley'
 import type { Call, Route } from '../call.ts'

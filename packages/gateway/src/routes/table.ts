@@ -1,4 +1,5 @@
-// Finds the route for a method and a path. Fastify has its own router, and only asks this table why a request matched nothing.
+// Finds the route for a method and a path. The WebSocket adapter routes by this table. Fastify has its own router, and only asks this table
+// why a request matched nothing.
 import type { Route } from '../call.ts'
 import { GatewayError } from '../errors/errors.ts'
 

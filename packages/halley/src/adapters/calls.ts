@@ -1,5 +1,5 @@
-// Translates the calls of handlers (comet.get, put, delete, lookup) and their results between the sandbox's values and the cores' encoded
-// ones.
+// Translates the network calls that handlers make (comet.get, put, delete, lookup) and their results. The sandbox works with JavaScript
+// values, and the node's state machines (the cores) with encoded bytes.
 import { decodeValue, encodeValue, PAYLOAD_BYTES, parseKey, type Value } from '@halley/model'
 import type { PeerView } from '@halley/network'
 import type { Call, CallAnswer, CallResult, NodeAnswer } from '@halley/objects'

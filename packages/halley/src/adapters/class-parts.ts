@@ -1,4 +1,5 @@
-// The parts that classes get from a real node: its disk, its peers, its clocks, and its view of the always-writable objects.
+// Connects the implementation of classes (../classes) to a real node: gives it the node's disk, peers and clocks, and a way to scan the
+// always-writable objects. ../classes/parts.ts has the interface, which the test network implements too.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs, wallMs } from '@halley/clock'
 import { sha256 } from '@halley/model'

@@ -1,4 +1,5 @@
-// The node's timer, and detectors for clock jumps and for process pauses. The clocks themselves are in packages/clock.
+// The driver's timer, which wakes the node at its next deadline, and detectors for clock jumps and for process pauses. The clocks
+// themselves are in packages/clock.
 import { every, steadyMs, wallMs } from '@halley/clock'
 import type { Millis } from '@halley/model'
 

@@ -85,9 +85,9 @@ export async function clusterOptions({
 }
 
 /**
- * Determines which node may create the groups of ordered objects. A node that has never shared its cluster id generated it itself,
- * whichever version it ran then. If it was told to join others, it generated an id only because they were out of reach, and their cluster
- * has a founder already.
+ * Determines whether this node may create the Raft groups of ordered objects, which only the node that generated the cluster id does. A
+ * node that has never shared its id generated it itself, whichever version it ran then. But if it was told to join others, it did so only
+ * because they were unreachable, and their cluster already has such a node.
  */
 export function beginningsOf(
   { id, maker, isShared }: StoredCluster,

@@ -1,4 +1,5 @@
-// Stores the debts of objects and owners (objects/src/budgets/debts.ts): one entry for each budget that is overdrawn or under a penalty.
+// Persists the debts of objects and owners, so that a restart does not reset their rate limits (objects/src/budgets/debts.ts). A debt is a
+// CPU or traffic budget that is overdrawn or under a penalty. Each has one entry:
 //
 //   key    "debt" · kind · name, with a separator between
 //   value  left · at · penalty · easeAt · steppedAt (8 bytes each: see objects/src/budgets/budget.ts)

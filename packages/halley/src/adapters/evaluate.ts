@@ -1,4 +1,5 @@
-// Runs handlers: translates the cores' invocations to the sandbox and back, with the cache of gets in front of it.
+// The sandbox adapter: runs the handlers that the node's state machines (the cores) ask for. It translates each invocation for the sandbox
+// and the outcome back (outcomes.ts), with the cache of gets in front.
 import { steadyMs } from '@halley/clock'
 import {
   bareKey,
@@ -166,8 +167,8 @@ function translateOutcome(
   const { key, event, hash, signature, withholdLocal } = invocation
   const privileged = node.operators?.hasSigned(hash, signature) === true
   if (outcome.ok && outcome.chain !== undefined) {
-    // A handler on the direct way (`local` is withheld) may not wait for the network. The coordinator runs it again, so this run is not
-    // logged.
+    // A handler that runs optimistically at the client's node (the `direct` way, with `local` withheld) may not wait for the network. The
+    // coordinator runs it again, so this run is not logged.
     if (withholdLocal !== true) node.logs?.heard(key, event, outcome)
     const waits = waiting(sandbox, outcome, privileged)
     return 'chain' in waits ? waits : logRefusal(invocation, node, waits)

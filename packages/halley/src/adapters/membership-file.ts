@@ -1,5 +1,5 @@
-// Stores the membership of the ring. So a restarted node is a member before it has met others, and a node that has left the ring stays out
-// of it after a crash.
+// Persists the member list of a cluster with ring placement, so that a restarted node is a member before it has met others, and a node that
+// has left the ring stays out after a crash.
 import { decodeMembership, encodeMembership, type Membership, ModelError } from '@halley/model'
 import type { Input } from '@halley/node'
 import { type Storage, StorageError } from '@halley/storage'

@@ -1,5 +1,5 @@
-// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node executes them, and its
-// effects resolve their promises here.
+// Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node's state machines have
+// no promises: each request is fed in with a number, and the effect that later answers it resolves its promise here.
 import type { Failure } from '@halley/model'
 import type { Collected, Collection, CopyCount, Effect, GroupView, Input, Listing, Page } from '@halley/node'
 import { errorOf, HalleyError } from '../errors.ts'

@@ -1,5 +1,5 @@
-// Translates the sandbox's outcomes for the cores: encoded values, timers in milliseconds, and failures with details. Unchanged states keep
-// the bytes that they had.
+// Translates the result of a handler from the sandbox's form to that of the node's state machines (the cores): encoded values, timers in
+// milliseconds, and failures with details. Unchanged states keep the bytes that they had.
 import {
   checkDuration,
   type EncodedValue,

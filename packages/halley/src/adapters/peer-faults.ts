@@ -1,5 +1,5 @@
-// Logs the faults of peers. A peer can cause thousands a second, so the log gets one line in ten seconds, with the number of suppressed
-// ones.
+// Logs the protocol violations of peers. A peer can cause thousands a second, so the log gets one line in ten seconds, with the number of
+// suppressed ones.
 import type { NetworkEvents } from '@halley/network'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 

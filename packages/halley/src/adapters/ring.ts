@@ -1,4 +1,5 @@
-// Starts a node in a ring: checks that the operator's options fit the stored membership. Also builds the view of the ring for operators.
+// The start of a node with ring placement, in which the cluster has an explicit member list (docs/ring.md). Checks that the operator's
+// options fit the stored membership. Also builds the view of the ring for operators.
 import { steadyMs } from '@halley/clock'
 import { MEMBER_ADDRESS_CHARACTERS, MEMBER_ADDRESSES, type Membership } from '@halley/model'
 import type { Network } from '@halley/network'

@@ -1,4 +1,5 @@
-// Verifies the Ed25519 signatures of users, for the cores (packages/node/src/request/proofs.ts).
+// Verifies the Ed25519 signatures of users. packages/node/src/request/proofs.ts decides what has to be signed, and gets this function from
+// the driver, so that the simulator can replace it.
 import { createPublicKey, type KeyObject, verify } from 'node:crypto'
 import { LruMap } from '@halley/model'
 

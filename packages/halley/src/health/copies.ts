@@ -1,5 +1,5 @@
-// Reports missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes with the other homes
-// (replication/src/repair/count-copies.ts).
+// Reports under-replication: the missing copies of objects, as numbers and as a sentence. The numbers come from a count that the node makes
+// with the other replicas (replication/src/repair/count-copies.ts).
 import { setTimeout } from 'node:timers/promises'
 import { type Millis, showDuration } from '@halley/model'
 import type { CopyCount, Input } from '@halley/node'

@@ -1,4 +1,4 @@
-// Checks the groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
+// Checks the Raft groups of ordered objects for `halley health`: whether each has its majority, and would keep it if one more node stopped.
 import type { GroupMember, GroupView } from '@halley/node'
 
 export interface GroupsVerdict {

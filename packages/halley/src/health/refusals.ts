@@ -1,5 +1,5 @@
-// Tracks which other nodes refuse writes, so that `halley health` can name them. It reads the messages that arrive; the cores know nothing
-// of it.
+// Tracks which other nodes refuse writes, so that `halley health` can name them. It works on the messages that arrive, outside the node's
+// state machines.
 //
 // A node whose disk refuses writes sends a notice whenever it is asked to compare copies, as happens in every count of copies (copies.ts).
 // The notice is a `failed` message with the id 0. No RPC has that id, so older versions ignore it. They do not send it either, so their

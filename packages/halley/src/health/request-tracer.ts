@@ -4,8 +4,9 @@
 //                 │                              │                              │
 //          request 7f: put "k"            request 7f: put "k"            request 7f: write "k"
 //
-// The cores are unaware of tracing. An effect belongs to the request whose input has caused it, and an answer to the request whose effect
-// it answers. If requests wait for each other at a busy object, one may get the lines of another.
+// The node's state machines turn inputs into effects, and are unaware of tracing. So this file infers it: an effect belongs to the request
+// whose input has caused it, and an answer to the request whose effect it answers. If requests wait for each other at a busy object, one
+// may get the lines of another.
 import {
   type ClientRequest,
   type ClientResponse,

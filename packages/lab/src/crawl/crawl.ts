@@ -1,5 +1,6 @@
-// Crawls a running network: asks a node for its routing table, continues with the nodes in it, and reports each one. The crawler is polite:
-// it sends a node one request at a time, limits its rate, and identifies itself.
+// The crawler of `halley lab crawl`, which maps a live DHT. It asks a node for its routing table, continues with the nodes in it, and
+// reports each one. A `Walker` supplies the protocol. The crawler is polite: it sends a node one request at a time, limits its rate, and
+// identifies itself.
 import { setTimeout } from 'node:timers/promises'
 import { steadyMs } from '@halley/clock'
 import type { Runner } from '../rows.ts'

@@ -1,5 +1,5 @@
-// Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the crawler to its routing table. The library's own
-// kad-dht is not used here, because it dials every peer that it learns of.
+// The crawler's protocol (crawl.ts) for libp2p networks. Queries the nodes of a libp2p kad-dht without joining it, so that no node adds the
+// crawler to its routing table. The library's own kad-dht is not used here, because it dials every peer that it learns of.
 import { createHash } from 'node:crypto'
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'

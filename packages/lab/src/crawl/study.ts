@@ -1,4 +1,5 @@
-// Crawls a network into a folder of results, which has the same formats as that of an experiment.
+// Runs a crawl (crawl.ts) and writes it as a result folder. The folder has the same format as an experiment's, so the same reports and
+// tools work on it.
 import { wallMs } from '@halley/clock'
 import type { Settings } from '../experiment/settings.ts'
 import { runExperiment } from '../results/folder.ts'

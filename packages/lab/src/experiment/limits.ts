@@ -1,5 +1,6 @@
-// Checks that an experiment uses only settings that its runner supports. The overlay model can vary almost anything. Whole simulated nodes
-// and real nodes run production code, in which most of that is fixed. An unsupported setting is refused, not ignored.
+// Checks that an experiment uses only settings that its runner supports. The lab has three runners (../runners.ts). The overlay model can
+// vary almost anything. Whole simulated nodes and real nodes run production code, in which most settings are fixed. An unsupported setting
+// is refused, not ignored.
 import { MAX_STATE_BYTES, type Settings } from './settings.ts'
 
 /** Where runs take place: in virtual time, or by real nodes on this machine. */

@@ -1,5 +1,5 @@
-// Parses quantities with units: `1000 s`, `30 min`, `5 %`, `20 bytes`, `10 /s`. A number without a unit is refused, because 1000 may be
-// seconds in one paper and milliseconds in the next.
+// Parses the quantities of an experiment file, with their units: `1000 s`, `30 min`, `5 %`, `20 bytes`, `10 /s`. A number without a unit is
+// refused, because 1000 may be seconds in one paper and milliseconds in the next.
 
 /** The parsed value, or an error message. */
 export type Outcome<T> = { readonly value: T } | { readonly wrong: string }
@@ -50,7 +50,7 @@ function units(names: Units): Units {
 /** Milliseconds. */
 export const readTime = (written: string): Outcome<number> =>
   read(written, TIMES, ['ms', 's', 'min', 'h', 'd'])
-/** From 0 to 1. */
+/** A fraction from 0 to 1. */
 export const readShare = (written: string): Outcome<number> => read(written, SHARES, ['%'])
 /** Bytes. */
 export const readSize = (written: string): Outcome<number> =>

@@ -1,8 +1,9 @@
 // Parses and validates an experiment file: YAML with the fields in settings.ts. All errors are reported together, each with its line, the
 // given value and the allowed ones.
 //
-// A layer is a set of settings from one part of the file: the top level, a variant, a sweep value or a phase. A run's settings are the
-// defaults, overridden by the layers in that order.
+// A variant is one configuration to compare with the others. A sweep lists several values for a field, and gives one variant for each. A
+// phase is a part of a run's time. A layer is the set of settings from one of these, or from the top level of the file. A run's settings
+// are the defaults, overridden by the top level, the variant, the sweep and the phase, in that order.
 import { dirname, resolve } from 'node:path'
 import {
   isAlias,
@@ -64,6 +65,7 @@ export interface Expectation {
   readonly line: number
 }
 
+/** One error in the file. */
 export interface Fault {
   readonly line: number
   readonly text: string
@@ -158,7 +160,7 @@ class Reader {
   /** Given values, with the reason why no variant so far uses them. Undefined once a variant does. */
   readonly #unused = new Map<LayerValue, string | undefined>()
   /** Fields with invalid values. The fields that depend on them cannot be checked. */
-  readonly #broken = new Set<string>()
+  readonly #invalid = new Set<string>()
   /** The parsed document, for resolving YAML aliases. */
   #document: ReturnType<typeof parseDocument> | undefined
 
@@ -169,14 +171,14 @@ class Reader {
   }
 
   read(text: string): Experiment | undefined {
-    if (text.length > MAX_BYTES) return this.#fault(0, 'the file is longer than 1 MB')
-    if (/[\0\uFFFD]/.test(text)) return this.#fault(0, 'the file is not text in UTF-8: save it as UTF-8')
+    if (text.length > MAX_BYTES) return this.#addFault(0, 'the file is longer than 1 MB')
+    if (/[\0\uFFFD]/.test(text)) return this.#addFault(0, 'the file is not text in UTF-8: save it as UTF-8')
     const tab = text.split('\n').findIndex((line) => /^ *\t[ \t]*[^\s#]/.test(line))
-    if (tab >= 0) return this.#fault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
+    if (tab >= 0) return this.#addFault(tab + 1, 'the line begins with a tab: YAML allows only blanks there')
     this.#document = parseDocument(text, { lineCounter: this.#lines, uniqueKeys: false, prettyErrors: false })
     const [error] = this.#document.errors
     if (error !== undefined)
-      return this.#fault(
+      return this.#addFault(
         this.#lines.linePos(error.pos[0]).line,
         `this is not YAML: ${error.message}${/indent|nested/i.test(error.message) ? ' (are the lines of a group indented alike?)' : ''}`
       )
@@ -193,13 +195,13 @@ class Reader {
     const seeds = this.#seeds(sections.get('seeds'))
     if (variants.length * seeds.length > MAX_RUNS) {
       const { line } = sections.get('sweep') ?? sections.get('seeds') ?? { line: 0 }
-      return this.#fault(line, `these are ${variants.length * seeds.length} runs; allowed are ${MAX_RUNS}`)
+      return this.#addFault(line, `these are ${variants.length * seeds.length} runs; allowed are ${MAX_RUNS}`)
     }
     const settled = variants.map((variant) => ({
       ...variant,
-      settings: this.#settle(variant.layers, phases)
+      settings: this.#resolveSettings(variant.layers, phases)
     }))
-    for (const [{ line }, text] of this.#unused) if (text !== undefined) this.#fault(line, text)
+    for (const [{ line }, text] of this.#unused) if (text !== undefined) this.#addFault(line, text)
     const [source, about] = [this.#text(sections.get('source')), this.#text(sections.get('about'))]
     return {
       title:
@@ -214,7 +216,7 @@ class Reader {
     }
   }
 
-  #fault(line: number, text: string): undefined {
+  #addFault(line: number, text: string): undefined {
     // Several variants and phases can hit the same error. Report it once.
     if (!this.faults.some((one) => one.line === line && one.text === text)) this.faults.push({ line, text })
   }
@@ -235,7 +237,7 @@ class Reader {
     const map = this.#resolved(node)
     if (!isMap(map)) {
       const written = map === null ? 'empty' : `'${scalarText(map) ?? 'a list'}'`
-      return this.#fault(
+      return this.#addFault(
         this.#lineOf(map) || line,
         `${what} is ${written}; it needs fields: ${joinWithOr(allowed)}`
       )
@@ -249,7 +251,7 @@ class Reader {
         .join('.')
       const at = this.#lineOf(key)
       const first = entries.find((one) => one.name === name)
-      if (first !== undefined) this.#fault(at, `'${written}' is repeated, after line ${first.line}`)
+      if (first !== undefined) this.#addFault(at, `'${written}' is repeated, after line ${first.line}`)
       else entries.push({ name, line: at, value: this.#resolved(value) })
     }
     return entries
@@ -267,7 +269,8 @@ class Reader {
       const field = fields.get(path)
       if (field !== undefined) {
         const before = layer.get(path)
-        if (before !== undefined) this.#fault(entry.line, `'${path}' is repeated, after line ${before.line}`)
+        if (before !== undefined)
+          this.#addFault(entry.line, `'${path}' is repeated, after line ${before.line}`)
         const given = this.#given(path, field, entry)
         if (given !== undefined) layer.set(path, given)
         return
@@ -287,7 +290,7 @@ class Reader {
     for (const rivals of EXCLUSIVE_FIELDS) {
       const both = rivals.filter((path) => layer.has(path))
       if (both.length > 1)
-        this.#fault(layer.get(both[1] as string)?.line ?? 0, `only one of ${joinWithOr(both)} is allowed`)
+        this.#addFault(layer.get(both[1] as string)?.line ?? 0, `only one of ${joinWithOr(both)} is allowed`)
     }
     return layer
   }
@@ -302,7 +305,7 @@ class Reader {
       fitting.length > 0
         ? `did you mean ${joinWithOr(fitting.map(([name]) => `${name}: ${written}`))}?`
         : `it has the fields ${joinWithOr(childrenOf(fields, `${path}.`))}`
-    this.#fault(line, `${path} is '${written}', but it is a group of fields; ${hint}`)
+    this.#addFault(line, `${path} is '${written}', but it is a group of fields; ${hint}`)
   }
 
   #unknown(
@@ -327,14 +330,14 @@ class Reader {
     const intended = [here, typed.slice(0, 1), below, elsewhere, called].find((paths) => paths.length > 0)
     const hint =
       intended === undefined ? `there are ${joinWithOr(allowed)}` : `did you mean ${joinWithOr(intended)}?`
-    this.#fault(line, `there is no field '${path}'; ${hint}`)
+    this.#addFault(line, `there is no field '${path}'; ${hint}`)
   }
 
   #given(path: string, field: Field<unknown>, { value, line }: Entry): LayerValue | undefined {
     const written = scalarText(value)
     const refuse = (what: string, wrong: string) => {
-      this.#broken.add(path)
-      return this.#fault(
+      this.#invalid.add(path)
+      return this.#addFault(
         this.#lineOf(value) || line,
         `${path} is ${what}; allowed: ${field.allowed}${wrong && ` (${wrong})`}`
       )
@@ -357,7 +360,7 @@ class Reader {
     for (const path of ['warmup', 'duration', 'failures']) {
       const given = base.get(path)
       if (given !== undefined)
-        this.#fault(
+        this.#addFault(
           given.line,
           `${path} has no meaning beside phases: write it in the phase that it belongs to`
         )
@@ -380,7 +383,7 @@ class Reader {
     let variants: Variant[] = [{ name: '', layers: [base], swept: {} }]
     if (named !== undefined) {
       const entries = isSeq(named.value)
-        ? this.#fault(named.line, "variants is a list; write each name before its fields, without '-'")
+        ? this.#addFault(named.line, "variants is a list; write each name before its fields, without '-'")
         : this.#entries(named.value, 'variants', ['a name for each variant, and its fields'], named.line)
       variants = (entries ?? []).map(({ name, value, line }) => {
         const fields =
@@ -399,7 +402,7 @@ class Reader {
         )
     const names = new Set<string>()
     for (const { name } of variants) {
-      if (names.has(name)) this.#fault(sweep?.line ?? 0, `the variant '${name}' would run twice`)
+      if (names.has(name)) this.#addFault(sweep?.line ?? 0, `the variant '${name}' would run twice`)
       names.add(name)
     }
     return variants.map((one) => ({ ...one, name: one.name || 'all' }))
@@ -445,7 +448,7 @@ class Reader {
   }
 
   /** Applies the layers over the defaults. */
-  #settle(
+  #resolveSettings(
     layers: readonly Layer[],
     phases: readonly { readonly name: string; readonly layer: Layer }[]
   ): Settings {
@@ -471,12 +474,12 @@ class Reader {
         (identity === 'new' && (sessions.distribution !== 'none' || (rate ?? trace) !== undefined))
     )
     if (settings.overlay.static && isComing)
-      this.#fault(
+      this.#addFault(
         base.get('overlay.static')?.line ?? 0,
         'with overlay.static, new nodes would never have a table: write churn.identity: same, or leave churn out'
       )
     for (const { path, text } of findUnsupported(all, this.#on, new Set(written.keys())))
-      this.#fault(written.get(path)?.line ?? 0, text)
+      this.#addFault(written.get(path)?.line ?? 0, text)
     return all
   }
 
@@ -499,7 +502,7 @@ class Reader {
       if (given === undefined) continue
       const [other = '', ...intended] = only ?? []
       const chosen = values.get(other) ?? around.get(other)?.value ?? ALL.get(other)?.fallback.value
-      if (only === undefined || intended.includes(String(chosen)) || this.#broken.has(other))
+      if (only === undefined || intended.includes(String(chosen)) || this.#invalid.has(other))
         this.#unused.set(given, undefined)
       else if (!this.#unused.has(given))
         this.#unused.set(
@@ -509,7 +512,7 @@ class Reader {
     }
     this.#checkTimes(values, layer)
     if (values.get('latency.model') === 'matrix' && values.get('latency.file') === undefined)
-      this.#fault(layer.get('latency.model')?.line ?? 0, 'latency.model: matrix needs latency.file')
+      this.#addFault(layer.get('latency.model')?.line ?? 0, 'latency.model: matrix needs latency.file')
     return result
   }
 
@@ -520,13 +523,13 @@ class Reader {
       const lengths = LENGTHS.map((name) => `${path}.${name}`)
       if (kind === 'none') continue
       if (lengths.every((one) => values.get(one) === undefined))
-        this.#fault(line, `${path} needs ${joinWithOr(lengths)}`)
+        this.#addFault(line, `${path} needs ${joinWithOr(lengths)}`)
       const needsShape = kind === 'weibull' || kind === 'pareto' || kind === 'lognormal'
       const shape = values.get(`${path}.shape`) as number | undefined
       if (needsShape && shape === undefined)
-        this.#fault(line, `${path}.distribution: ${kind} needs ${path}.shape`)
+        this.#addFault(line, `${path}.distribution: ${kind} needs ${path}.shape`)
       if (kind === 'pareto' && shape !== undefined && shape <= 1 && values.get(`${path}.mean`) !== undefined)
-        this.#fault(
+        this.#addFault(
           line,
           `a Pareto distribution has no mean unless its shape is above 1: write the median or the scale`
         )
@@ -537,7 +540,7 @@ class Reader {
   #seeds(entry: Entry | undefined): number[] {
     if (entry === undefined) return [1]
     const refuse = (written: string): number[] => {
-      this.#fault(
+      this.#addFault(
         entry.line,
         `seeds is '${written}'; allowed: how many, such as 5, a range such as 3..7, or a list [1, 2, 5]`
       )
@@ -562,7 +565,7 @@ class Reader {
     return items.flatMap((item) => {
       const name = scalarText(item) ?? ''
       const wrong = this.#metricFault(name)
-      if (wrong !== undefined) this.#fault(this.#lineOf(item) || entry.line, wrong)
+      if (wrong !== undefined) this.#addFault(this.#lineOf(item) || entry.line, wrong)
       return [name]
     })
   }
@@ -590,24 +593,24 @@ class Reader {
 
   #expectation(entries: readonly Entry[], variants: readonly Variant[]): Expectation | undefined {
     const [about, ...surplus] = entries.filter(({ name }) => !BOUNDS.includes(name) && name !== 'variant')
-    if (about === undefined) return this.#fault(entries[0]?.line ?? 0, 'an expectation needs a metric')
+    if (about === undefined) return this.#addFault(entries[0]?.line ?? 0, 'an expectation needs a metric')
     for (const { name, line } of surplus) {
       const isWidth = /^(?:tolerance|error|margin|precision|accuracy|deviation)$/i.test(name)
       const hint = isWidth
         ? "did you mean 'within'?"
         : `there are ${joinWithOr([...BOUNDS, 'variant'])}, and one metric`
-      this.#fault(line, `'${name}' is not allowed here; ${hint}`)
+      this.#addFault(line, `'${name}' is not allowed here; ${hint}`)
     }
     const { name: metric, line } = about
     const wrong = this.#metricFault(metric)
-    if (wrong !== undefined) return this.#fault(line, wrong)
+    if (wrong !== undefined) return this.#addFault(line, wrong)
     const bounds = entries.filter(({ name }) => BOUNDS.includes(name))
     const text = [this.#written(about), ...bounds.map((one) => `${one.name} ${this.#written(one)}`)]
       .join(' ')
       .trim()
     const range = boundsOf(text)
     if ('wrong' in range)
-      return this.#fault(
+      return this.#addFault(
         line,
         `${metric} is '${text}'; allowed: 1.9 within 3 %, above 95 %, below 2 s, between 1 s and 2 s (${range.wrong})`
       )
@@ -616,7 +619,7 @@ class Reader {
       ({ name }) => chosen?.split(/\s+/).every((word) => name.split(' ').includes(word)) ?? true
     )
     if (intended.length === 0)
-      return this.#fault(
+      return this.#addFault(
         line,
         `there is no variant '${chosen}'; there are ${joinWithOr(variants.map(({ name }) => name))}`
       )
@@ -632,13 +635,13 @@ class Reader {
   #text(entry: Entry | undefined): string | undefined {
     if (entry === undefined) return undefined
     const text = scalarText(entry.value)?.trim()
-    if (text === undefined || text === '') return this.#fault(entry.line, `${entry.name} needs a text`)
+    if (text === undefined || text === '') return this.#addFault(entry.line, `${entry.name} needs a text`)
     return text
   }
 
   #items({ name, value, line }: Entry, what: string): (Node | null)[] {
     if (isSeq(value) && value.items.length > 0) return value.items.map((item) => this.#resolved(item))
-    return this.#fault(line, `${name} needs ${what}, such as [a, b]`) ?? []
+    return this.#addFault(line, `${name} needs ${what}, such as [a, b]`) ?? []
   }
 }
 

@@ -29,7 +29,7 @@ export interface Field<T> {
 
 interface Fallback<T> {
   readonly value: T
-  /** Other defaults for some protocols. */
+  /** Protocol-specific defaults. */
   readonly per?: Readonly<Record<string, T>>
   /** The default is the value of this field, if the protocol has no default of its own. */
   readonly like?: string
@@ -190,7 +190,7 @@ function random(
   }
 }
 
-/** The largest object in bytes, without and with a program. */
+/** The largest object in bytes: a plain value, and the state of one with handlers (a `program`). */
 export const MAX_BYTES = 1_048_576
 export const MAX_STATE_BYTES = 100_000
 

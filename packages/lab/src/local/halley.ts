@@ -1,4 +1,5 @@
-// Starts a real Halley node for an experiment, with its database in the run's folder.
+// Starts a real Halley node for an experiment on this machine, with its database in the run's folder, and adapts it to the lab's interface
+// (node.ts).
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { steadyMs } from '@halley/clock'
@@ -24,7 +25,7 @@ export async function startHalley(
   code: string | undefined
 ): Promise<RealNode> {
   await mkdir(folder, { recursive: true })
-  // A node that comes back finds its identity and its objects there.
+  // A node that rejoins finds its identity and its objects there.
   await writeFile(join(folder, 'identity.key'), privateKeyToProtobuf(privateKey), { mode: 0o600 })
   const { n, r, w } = quorum
   const node = await createNode({

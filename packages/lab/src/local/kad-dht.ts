@@ -1,4 +1,5 @@
-// Starts a plain js-libp2p kad-dht node for an experiment, without Halley on top.
+// Starts a plain js-libp2p kad-dht node, without Halley on top, and adapts it to the lab's interface (node.ts). Experiments use it as a
+// baseline.
 import { noise } from '@chainsafe/libp2p-noise'
 import { steadyMs } from '@halley/clock'
 import { identify } from '@libp2p/identify'

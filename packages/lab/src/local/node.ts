@@ -5,7 +5,7 @@ export interface Step {
   readonly node: string
   /** The number of hops to this node, including itself. */
   readonly depth: number
-  /** Undefined: no answer. */
+  /** The round-trip time, or undefined if the node did not answer. */
   readonly ms?: number
 }
 
@@ -33,7 +33,7 @@ export type Request =
       readonly kind: 'get'
       readonly key: string
       readonly payload?: string | undefined
-      /** In a kad-dht: whether it ends at the first node that has the object. */
+      /** For a kad-dht get: whether the lookup ends at the first node that has the object. */
       readonly isForOne?: boolean
     }
   | {

@@ -1,5 +1,5 @@
 // Runs an experiment with real nodes on this machine: a few processes with many nodes each, in real time, with emulated latency. It follows
-// the same script as a simulated run. docs/lab.md lists the limitations.
+// the same schedule of joins, leaves and requests as a simulated run (../script.ts). docs/lab.md lists the limitations.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -69,7 +69,7 @@ class Run {
   /** Each node's pending join or leave. A node does one at a time. */
   readonly #transitions = new Map<number, Promise<void>>()
   /** Work in progress: requests in flight and starting nodes. */
-  readonly #open = new Set<Promise<void>>()
+  readonly #inFlight = new Set<Promise<void>>()
   readonly #failed = new AbortController()
   #phase: Phase
   /** The traffic and each node's counters when measuring began. */
@@ -108,27 +108,27 @@ class Run {
       this.#inBackground(this.#execute(act))
     }
     await this.#until(lasts)
-    await Promise.all(this.#open)
+    await Promise.all(this.#inFlight)
     this.#signal.throwIfAborted()
     const traffic = await this.#traffic()
     for (const node of [...this.#online.keys()].sort((a, b) => a - b)) await this.#report(node, traffic)
     this.#recorder.progress(1)
   }
 
-  /** The first nodes join, a few at a time, and look themselves up once more when all are there. */
+  /** Joins the initial nodes, a few at a time. Each then looks up its own id again, to find neighbours that joined later. */
   async #begin(): Promise<void> {
     const isHidden = (node: number): boolean => this.#script.isHidden(node)
     const { first } = this.#script
     const inOrder = [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]
     const [founder, ...others] = inOrder
     if (founder === undefined) return
-    await this.#arrive(founder)
+    await this.#join(founder)
     for (const again of [false, true])
       for (let at = 0; at < others.length; at += JOINING) {
         this.#signal.throwIfAborted()
         const some = others.slice(at, at + JOINING)
         await Promise.all(
-          some.map((node) => (again ? this.#processes.of('refreshTable', node) : this.#arrive(node)))
+          some.map((node) => (again ? this.#processes.of('refreshTable', node) : this.#join(node)))
         )
       }
     await this.#store()
@@ -150,7 +150,7 @@ class Run {
         const node = first[object % first.length] as number
         for (let tries = 1; this.#users.putsOf(key) === 0 && !this.#holders.has(key); tries++) {
           const outcome = await this.#processes.of('ask', node, request, timeout)
-          // A node of kad-dht keeps what it puts.
+          // A kad-dht node also stores its own puts.
           if (outcome?.holders !== undefined)
             this.#holders.set(key, new Set([...outcome.holders, (this.#online.get(node) as Online).id]))
           else if (outcome?.context !== undefined)
@@ -179,9 +179,9 @@ class Run {
     const open = work
       .catch((error) => this.#failed.abort(error))
       .finally(() => {
-        this.#open.delete(open)
+        this.#inFlight.delete(open)
       })
-    this.#open.add(open)
+    this.#inFlight.add(open)
   }
 
   async #execute(act: ScriptStep): Promise<void> {
@@ -196,11 +196,11 @@ class Run {
           this.#before.set(node, await this.#processes.of('accountOf', node))
         return
       case 'come':
-        return this.#transition(act.node, () => this.#arrive(act.node))
+        return this.#transition(act.node, () => this.#join(act.node))
       case 'leave':
         return this.#transition(act.node, () => this.#leave(act.node))
       case 'ask':
-        return this.#ask(act)
+        return this.#issue(act)
     }
   }
 
@@ -210,7 +210,7 @@ class Run {
     return move
   }
 
-  async #arrive(node: number): Promise<void> {
+  async #join(node: number): Promise<void> {
     const { id } = await identityOf(this.#seed, node)
     const incarnation = (this.#incarnations.get(node) ?? 0) + 1
     const isOpen = !this.#script.isHidden(node)
@@ -245,7 +245,7 @@ class Run {
     if (this.#phase.measured) {
       const traffic = await this.#traffic()
       await this.#report(node, traffic)
-      // If it comes back, its next row tells what it did from then on.
+      // If the node rejoins, its next row starts from that time.
       this.#trafficBefore = new Map(this.#trafficBefore).set(id, traffic.get(id) ?? NOTHING)
     }
     this.#before.delete(node)
@@ -254,7 +254,7 @@ class Run {
     await this.#processes.of('stop', node)
   }
 
-  async #ask(act: ScriptStep & { type: 'ask' }): Promise<void> {
+  async #issue(act: ScriptStep & { type: 'ask' }): Promise<void> {
     const requester = this.#online.get(act.from)
     if (requester === undefined) return
     const lookup = this.#measured

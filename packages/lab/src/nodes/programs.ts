@@ -1,4 +1,5 @@
-// Runs the program of an experiment's objects in the real sandbox, while virtual time is paused. Loaded only if there is a program.
+// Runs handlers for experiments with whole simulated nodes (run.ts). An experiment may give its objects code, called its program. That code
+// runs in the real sandbox, while virtual time is paused. This file is loaded only if there is a program.
 import { readFileSync } from 'node:fs'
 import type { NodeId } from '@halley/model'
 import type { Handle } from '@halley/simulator'

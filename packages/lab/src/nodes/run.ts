@@ -1,5 +1,6 @@
 // Runs an experiment with whole simulated nodes: the production code, in virtual time (packages/simulator). Handlers run in the real
-// sandbox. docs/lab.md lists the limitations.
+// sandbox. The runner plays the schedule of ../script.ts, observes the nodes' messages, and reports a row for each request and node
+// (../rows.ts). docs/lab.md lists the limitations.
 import { setImmediate } from 'node:timers/promises'
 import { MEMBERSHIP_DEFAULTS, Ring } from '@halley/membership'
 import {
@@ -40,11 +41,11 @@ const STEP_MS = 1_000
 /** `refreshMs` of packages/network: how long real nodes cache the result of a lookup. */
 const REFRESH_MS = 60_000
 /**
- * Nodes that leave are silent, like a machine without power. Real nodes notice that when a ping is not answered: they send one on each
- * connection every 30 s, and wait for 5 s (`heartbeatMs` and `dialTimeoutMs` of packages/network).
+ * Nodes that leave go silent, like a machine without power. Real nodes detect that by an unanswered ping: they send one on each connection
+ * every 30 s, and wait for 5 s (`heartbeatMs` and `dialTimeoutMs` of packages/network).
  */
 const SILENT = { told: 1, noticing: { leastMs: 5_000, spreadMs: 30_000, slowChance: 0, slowMs: 0 } }
-/** How well relays connect nodes behind NAT: what `npm run nat` finds among real nodes. */
+/** How well relays connect nodes behind NAT, as measured on real nodes by `npm run nat`. */
 const RELAYS = { connects: 0.9, punches: 0.7 }
 
 export const runNodes: Runner = async (settings, seed, recorder, signal) => {
@@ -181,7 +182,7 @@ class Run {
     this.#recorder.progress(1)
   }
 
-  /** The first nodes join, and store the objects. */
+  /** Joins the initial nodes, and stores the objects. */
   async #begin(): Promise<void> {
     const { agenda } = this.#world
     const { first, objects } = this.#script
@@ -190,7 +191,7 @@ class Run {
     // Nodes behind NAT join last, because they need a reachable node to dial.
     const isHidden = (node: number): boolean => this.#script.isHidden(node)
     for (const node of [...first.filter((one) => !isHidden(one)), ...first.filter(isHidden)]) {
-      this.#arrive(node)
+      this.#join(node)
       await this.#advanceTime(agenda.now + JOIN_EVERY_MS)
     }
     await this.#advanceTime(agenda.now + SETTLE_MS)
@@ -199,7 +200,7 @@ class Run {
       if (tries === TRIES)
         throw new Error(`${missing.length} of ${objects} objects could not be stored before the run`)
       for (const object of missing) {
-        this.#ask('put', first[object % first.length] as number, object, false)
+        this.#issue('put', first[object % first.length] as number, object, false)
         await this.#advanceTime(agenda.now + STORE_EVERY_MS)
       }
       await this.#advanceTime(agenda.now + SETTLE_MS)
@@ -231,21 +232,21 @@ class Run {
         for (const node of this.#online) this.#since.set(node, this.#world.agenda.now)
         return
       case 'come':
-        return this.#arrive(act.node)
+        return this.#join(act.node)
       case 'leave':
         if (this.#isMeasuring) {
           this.#report(act.node)
-          // If it comes back, its next row tells what it did from then on.
+          // If the node rejoins, its next row starts from that time.
           this.#work.delete(act.node)
         }
         this.#online.delete(act.node)
         return this.#world.crash(nameOf(act.node), act.isLost)
       case 'ask':
-        if (act.kind !== 'lookup') this.#ask(act.kind, act.from, act.object, act.isMeasured)
+        if (act.kind !== 'lookup') this.#issue(act.kind, act.from, act.object, act.isMeasured)
     }
   }
 
-  #arrive(node: number): void {
+  #join(node: number): void {
     for (; this.#placed <= node; this.#placed++) this.#latency.add()
     const world = this.#world
     const others = [...this.#online].filter((other) => !this.#script.isHidden(other))
@@ -256,7 +257,7 @@ class Run {
     world.add(nameOf(node), contacts, { offsetMs: 0, drift: 0 }, this.#script.isHidden(node))
   }
 
-  #ask(kind: 'get' | 'put', from: number, object: number, isMeasured: boolean): void {
+  #issue(kind: 'get' | 'put', from: number, object: number, isMeasured: boolean): void {
     const { agenda } = this.#world
     const { timeout, failed } = this.#phase.workload
     const key = keyOf(object)
@@ -389,7 +390,7 @@ class Run {
     const holders = [...(this.#holders.get(key) ?? [])].filter((node) => this.#online.has(numberOf(node)))
     const coordinator = response?.ok ? response.coordinator : nameOf(from)
     const reached = new Set([...asked, coordinator])
-    // A get needs R of the copies. A put makes N, in the overlay at the nodes nearest to the key.
+    // A get needs R copies. A put writes N; with overlay placement they are at the nodes nearest to the key.
     const isRing = this.#settings.overlay.protocol === 'ring'
     const right = kind === 'get' || isRing ? holders : this.#nearest(key, n)
     const wanted = Math.min(right.length, kind === 'get' ? r : n)
@@ -414,7 +415,7 @@ class Run {
       key: hex(key),
       ok,
       ms: ok ? ms : (operation.failed ?? ms),
-      // To the coordinator, and from there to a copy.
+      // The direct path leads to the coordinator, and from there to a replica.
       hops: (coordinator === nameOf(from) ? 0 : 1) + (holders.includes(coordinator) ? 0 : 1),
       requests,
       timeouts,

@@ -1,8 +1,9 @@
-// Parses a table as people and spreadsheets save it: separated by tabs, semicolons, commas or spaces, with or without quotes.
+// Parses the data files of an experiment, such as latency matrices and churn traces, as people and spreadsheets save them: separated by
+// tabs, semicolons, commas or spaces, with or without quotes.
 import { readFileSync } from 'node:fs'
 
 export interface Line {
-  /** From 1. */
+  /** The line number, from 1. */
   readonly number: number
   readonly cells: readonly string[]
 }

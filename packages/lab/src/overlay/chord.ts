@@ -1,4 +1,5 @@
-// Routing tables on a circle: Chord's fingers and successors, and a ring whose nodes all know each other.
+// Two kinds of routing tables for the overlay simulation (simulation.ts): Chord's fingers and successors, and a ring whose nodes all know
+// each other. Nodes are identified by their number, and contacts by their position in the key space (space.ts).
 //
 // A Chord node knows its predecessor, the nodes after it (successors), and the first node after the start of each finger interval. A lookup
 // goes to the last known node before the key, and ends at a node whose successor owns the key. Hops are counted to this node, as in Chord's
@@ -18,7 +19,7 @@ export class ChordTables implements Tables {
   readonly #successors: (readonly number[])[] = []
   /** By finger index; -1 if unknown. */
   readonly #fingers: number[][] = []
-  /** All contacts, sorted. */
+  /** Each node's contacts, sorted by position. */
   readonly #lists: Int32Array[] = []
   readonly #many: number
   /** The offset of each finger's start from the node. */

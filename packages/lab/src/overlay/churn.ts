@@ -1,4 +1,5 @@
-// Churn models: the lengths of sessions and absences, drawn from a distribution or read from a trace.
+// Churn models for experiments: how long a node stays online (a session) and offline (an absence). The lengths are drawn from a
+// distribution or read from a trace.
 import type { Prng } from '@halley/model'
 import type { Settings } from '../experiment/settings.ts'
 import { readCells } from './cells.ts'
@@ -85,7 +86,7 @@ export interface FirstNode {
   readonly left: number
 }
 
-/** The nodes with which a run begins: as many online as the settings say, on average, and those that are away. */
+/** Draws the initial nodes, online and offline. On average, as many are online as the settings specify. */
 export function drawFirst(
   nodes: number,
   start: Settings['churn']['start'],
@@ -131,7 +132,10 @@ export interface Session {
   readonly to: number
 }
 
-/** Reads lines with a node's name, and the seconds at which it comes and leaves. Returns the sessions of each node, the earliest first. */
+/**
+ * Parses a trace. Each line has a node's name, and the times in seconds at which it joins and leaves. Returns each node's sessions,
+ * earliest first.
+ */
 export function readTrace(path: string): Session[][] {
   const nodes = new Map<string, Session[]>()
   for (const [at, { number, cells }] of readCells(path).entries()) {

@@ -1,5 +1,5 @@
-// The round-trip times that simulated nodes estimate. Each node learns Vivaldi network coordinates from the replies that it gets, using the
-// same code as Halley's nodes.
+// Round-trip time estimates for the overlay simulation, with which nodes can prefer nearby contacts. Each node learns Vivaldi network
+// coordinates from the replies that it gets, using the same code as Halley's nodes.
 import { Coordinates } from '@halley/membership'
 import { type Coordinate, distance, type Prng } from '@halley/model'
 
@@ -8,8 +8,8 @@ const COMPARED = 64
 
 export class Estimates {
   readonly #prng: Prng
-  /** By node. */
-  readonly #learned: Coordinates[] = []
+  /** Each node's Vivaldi state, by node number. */
+  readonly #vivaldi: Coordinates[] = []
   readonly #coordinates: Coordinate[] = []
 
   constructor(prng: Prng) {
@@ -19,20 +19,20 @@ export class Estimates {
   /** Adds the next node. */
   add(): void {
     const begin = new Coordinates(this.#prng)
-    this.#learned.push(begin)
+    this.#vivaldi.push(begin)
     this.#coordinates.push(begin.own)
   }
 
   /** A node has measured a round trip. */
   learn(node: number, to: number, ms: number): void {
-    const learned = this.#learned[node] as Coordinates
+    const learned = this.#vivaldi[node] as Coordinates
     learned.sample(this.#coordinates[to] as Coordinate, ms)
     this.#coordinates[node] = learned.own
   }
 
   /** The milliseconds that a round trip is expected to take. Infinity: one of the nodes has measured nothing yet. */
   roundTrip(from: number, to: number): number {
-    const isKnown = [from, to].every((node) => (this.#learned[node] as Coordinates).samples > 0)
+    const isKnown = [from, to].every((node) => (this.#vivaldi[node] as Coordinates).samples > 0)
     return isKnown
       ? distance(this.#coordinates[from] as Coordinate, this.#coordinates[to] as Coordinate)
       : Number.POSITIVE_INFINITY

@@ -1,4 +1,4 @@
-// Latency models: round-trip times between nodes, either generated or from a measured matrix.
+// Latency models for experiments: round-trip times between nodes, either generated or from a measured matrix.
 //
 // The generated world resembles an academic network, with sites in four regions. A round trip is the direct distance between the sites,
 // times a detour factor for this pair of sites (log-normal, an eighth), plus each node's access link (exponential). Because of the detours
@@ -113,7 +113,7 @@ function meanOf({ size, rtt }: Matrix, prng: Prng): number {
   return sum / SAMPLES
 }
 
-/** The regions: their position in milliseconds of light in fibre, how wide they are, and the cumulative share of sites. */
+/** The regions: position and width, in milliseconds of light in fibre, and the cumulative share of sites. */
 const REGIONS = [
   { x: 0, y: 0, upTo: 0.4, width: 30 },
   { x: 95, y: 20, upTo: 0.75, width: 12 },

@@ -1,25 +1,28 @@
-// The state of a lookup in progress: its candidate nodes, nearest first, and the status of each. A lookup has one shortlist, or one for
-// each of its disjoint paths.
+// The state of one lookup in the overlay simulation; simulation.ts sends the requests. A shortlist holds the candidate nodes, nearest to
+// the key first, and whether each was asked, has answered or has failed. A lookup has one shortlist, or one for each of its disjoint paths
+// (as in S/Kademlia). A candidate is stored as its distance from the key, which identifies it.
 import { distanceBy, type Metric, positionBy } from './space.ts'
 
-/** A candidate's status, in the low bits of its mark. The other bits are its depth: the number of hops to it, including itself. */
+/**
+ * A candidate's mark packs two numbers. The low bits are its status. The others are its depth: the number of hops to it, including itself.
+ */
 const NEW = 0
 const ASKED = 1
 const ANSWERED = 2
 const FAILED = 3
 const STATE = 3
 
-/** Contacts that a Chord node and a recursive lookup take into account, since the best ones may be gone. */
+/** How many contacts a Chord node or a recursive lookup considers, because the best ones may have left. */
 export const ALTERNATIVES = 8
 
 export class Shortlist {
-  /** By distance, the nearest first. */
+  /** The candidates' distances from the key, nearest first. */
   readonly distances: Int32Array
   readonly marks: Int32Array
   size = 0
   /** Requests in flight. */
   running = 0
-  /** How many rounds of requests have had an answer: for `parallel: first`. */
+  /** How many rounds of requests have had an answer. Used by the setting `parallel: first`. */
   round = 0
   /** Whether the path is still active. */
   isOpen = true
@@ -140,7 +143,7 @@ export class Lookup {
   /** The distances of the farthest and the nearest node responsible for the key. */
   farthest = 0
   nearest = 0
-  /** For Chord: the node that owns the key; -1: that of the key itself is looked for, or its predecessor. */
+  /** For Chord: the node that owns the key, or -1 if the lookup targets the key's position itself or its predecessor. */
   owner = -1
   /** The smallest depth at which a responsible node has answered, or -1. */
   hops = -1
@@ -160,7 +163,7 @@ export class Lookup {
   readonly asked: number[] = []
   /** For Chord: the finger that is looked up. */
   finger = -1
-  /** For Chord: how many contacts an answer names, and whether the last one could have named more. */
+  /** For Chord: how many contacts an answer returns, and whether the last answer could have returned more. */
   contacts = 0
   hasMore = false
 

@@ -1,4 +1,4 @@
-// Models how a crawler that probes a node periodically measures its session length.
+// Models the measurement error of churn studies, in which a crawler probes a node periodically to find out how long it stays online.
 //
 // A node's neighbours always reach it, but an outside observer does not. Probes get lost, and a node behind NAT cannot be dialled at all:
 // the observer sees it only after the node has contacted it, until the NAT mapping expires. As a result, long sessions appear as several

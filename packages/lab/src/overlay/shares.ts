@@ -3,15 +3,16 @@
 import { BITS, before, firstFrom, SPACE } from './space.ts'
 
 /**
- * The share of all keys for which each position is among the `count` nearest by XOR.
- * @param list sorted, without duplicates
+ * For each position, the fraction of all keys for which it is among the `count` nearest by XOR.
+ * @param list the nodes' positions, sorted and without duplicates
  */
 export function sharesByXor(list: Int32Array, count: number): Float64Array {
   const shares = new Float64Array(list.length)
   const add = (from: number, to: number, weight: number): void => {
     for (let at = from; at < to; at++) shares[at] = (shares[at] as number) + weight
   }
-  // The keys of a subtree of the space have this weight. They need `wanted` of its nodes, which are [from, to).
+  // Divides the keys of one subtree of the key space. They make up `weight` of all keys, and need `wanted` of the subtree's nodes,
+  // list[from, to).
   const share = (from: number, to: number, bit: number, wanted: number, weight: number): void => {
     if (to - from <= wanted) return add(from, to, weight)
     const prefix = (list[from] as number) >>> (bit + 1)

@@ -1,7 +1,13 @@
-// A discrete-event simulation of the overlay alone: routing tables, lookups and table maintenance. docs/lab.md lists the limitations.
+// The lab's fastest runner: a discrete-event simulation of a DHT's routing alone, for Kademlia, kad-dht, Chord, Pastry and a
+// full-membership ring. It models routing tables, lookups, table maintenance, churn and adversaries, but runs none of Halley's cores.
+// docs/lab.md lists the limitations.
 //
 // Two simplifications make it fast. A reply reflects the sender's table at the time when it arrives, not half a round trip earlier. And
 // positions have only 30 bits.
+//
+// A node has a number, which indexes the arrays below, and a position in the key space (space.ts). Its contacts are the entries of its
+// routing table (tables.ts, chord.ts), and its siblings are the contacts nearest to it. A Sybil is an adversary that chooses its position.
+// The sections below are membership, workload, lookups, table maintenance and results.
 import { createPrng, type Prng } from '@halley/model'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createPopularity } from '../popularity.ts'
@@ -56,7 +62,7 @@ const PAUSE_MS = 60_000
 /** The delay before a failed join is retried. */
 const JOIN_AGAIN_MS = 10_000
 const NOTHING: { readonly contact?: number; readonly object?: number; readonly finger?: number } = {}
-/** For nodes that refresh nothing. */
+/** The refresh time of nodes that never refresh. */
 const NEVER = new Float64Array(0)
 /** The minimum capacity of a lookup's shortlist. */
 const CANDIDATES = 64
@@ -123,8 +129,8 @@ export class Simulation {
   readonly #isOnline: boolean[] = []
   /** Whether the node has completed its join. Until then it is responsible for no keys, and no other node uses it. */
   readonly #hasJoined: boolean[] = []
-  readonly #isHidden: boolean[] = []
-  readonly #isAdverse: boolean[] = []
+  readonly #isBehindNat: boolean[] = []
+  readonly #isAdversary: boolean[] = []
   readonly #leavesAt: number[] = []
   readonly #served: number[] = []
   readonly #sent: number[] = []
@@ -132,7 +138,10 @@ export class Simulation {
   readonly #stored: number[] = []
   /** When each node last looked something up in each of its buckets. */
   readonly #lastLookupAt: Float64Array[] = []
-  /** When each node next refreshes its buckets, asks its neighbours, and looks up its fingers. Queued events with other times are stale. */
+  /**
+   * When each node next refreshes its buckets, queries its neighbours, and looks up its fingers. A queued event with any other time was
+   * superseded.
+   */
   readonly #refreshAt: number[] = []
   readonly #stabilizeAt: number[] = []
   readonly #fingersAt: number[] = []
@@ -151,21 +160,21 @@ export class Simulation {
   readonly #found: Int32Array
   #phase: Phase
   #phaseBeganAt = 0
-  /** Requests of users in this phase. */
-  #worked = 0
+  /** The number of user requests issued in this phase. */
+  #issued = 0
   #hasMeasured = false
   #measuredSince = 0
   #isMeasuring = false
   #measured = 0
   /** Measured lookups that have not ended. */
-  #open = 0
+  #measuredInFlight = 0
   #session: Draw | undefined
   #absence: Draw | undefined
   #trace: readonly Session[][] | undefined
   /** For the ring: the bytes of membership gossip that each node has received and forwarded. */
   #gossip = 0
   /** Ring nodes that have left but are still in the membership list. */
-  #gone = 0
+  #departed = 0
   readonly #gossipBefore: number[] = []
   /** When each node came online, or when measuring began if that is later. */
   readonly #since: number[] = []
@@ -235,7 +244,7 @@ export class Simulation {
     const queue = this.#queue
     for (let count = 0; count < events; count++) {
       // Let measured lookups finish, even after the end of the run.
-      if (!queue.next() || (queue.now >= this.#endsAt && this.#open === 0)) {
+      if (!queue.next() || (queue.now >= this.#endsAt && this.#measuredInFlight === 0)) {
         this.#finish()
         return 1
       }
@@ -255,7 +264,7 @@ export class Simulation {
       case ARRIVE:
         return this.#arrive(argument)
       case WORK:
-        return this.#work(argument)
+        return this.#issueRequest(argument)
       case REFRESH:
         return this.#refresh(argument)
       case PHASE:
@@ -286,8 +295,8 @@ export class Simulation {
     this.#directory.set(position, node)
     this.#positions.push(position)
     this.#isOnline.push(false)
-    this.#isHidden.push(beside === undefined && ids.chance(this.#settings.nat.share))
-    this.#isAdverse.push(beside !== undefined || ids.chance(this.#settings.adversaries.share))
+    this.#isBehindNat.push(beside === undefined && ids.chance(this.#settings.nat.share))
+    this.#isAdversary.push(beside !== undefined || ids.chance(this.#settings.adversaries.share))
     this.#leavesAt.push(Number.POSITIVE_INFINITY)
     this.#refreshAt.push(-1)
     this.#stabilizeAt.push(-1)
@@ -307,7 +316,7 @@ export class Simulation {
     return node
   }
 
-  /** The nodes at the start: some online, and as many away as the distributions say. */
+  /** Creates the initial nodes, online and offline. */
   #populate(churn: Phase['churn']): void {
     const { churn: random } = this.#random
     this.#session = createSessions(churn, this.#settings.nodes)
@@ -330,7 +339,7 @@ export class Simulation {
     }
   }
 
-  /** Puts adversaries beside the keys of all objects. They never leave. Returns the number of the last one, or -1. */
+  /** Places adversaries next to the key of each object. They never leave. Returns the number of the last one, or -1. */
   #placeSybils(): number {
     const { beside } = this.#settings.adversaries
     let last = -1
@@ -360,7 +369,7 @@ export class Simulation {
       return begin
     }
     const listed = first
-      .filter((node) => nat.listed || !this.#isHidden[node])
+      .filter((node) => nat.listed || !this.#isBehindNat[node])
       .map((node) => this.#positions[node] as number)
     const all = new Positions()
     all.replace(Int32Array.from(listed).sort())
@@ -388,7 +397,7 @@ export class Simulation {
   }
 
   #answersForKeys(node: number): boolean {
-    return !this.#isHidden[node] && !this.#isAdverse[node]
+    return !this.#isBehindNat[node] && !this.#isAdversary[node]
   }
 
   #enter(node: number): void {
@@ -396,7 +405,7 @@ export class Simulation {
     this.#isOnline[node] = true
     this.#places[node] = this.#online.length
     this.#online.push(node)
-    if (this.#isAdverse[node] && !this.#isHidden[node]) this.#adversaries.add(position)
+    if (this.#isAdversary[node] && !this.#isBehindNat[node]) this.#adversaries.add(position)
     const leavesAt = this.#leavesAt[node] as number
     if (leavesAt < this.#endsAt) this.#queue.add(leavesAt, LEAVE, node)
   }
@@ -413,8 +422,8 @@ export class Simulation {
     if (next !== undefined) this.#leavesAt[node] = next.to
     else if (this.#leavesAt[node] === Number.POSITIVE_INFINITY && this.#session !== undefined)
       this.#leavesAt[node] = now + this.#session(this.#random.churn)
-    // The node is back before its departure has spread.
-    if (this.#isRing && this.#known.has(this.#positions[node] as number)) this.#gone--
+    // The node has rejoined before the news of its departure has spread.
+    if (this.#isRing && this.#known.has(this.#positions[node] as number)) this.#departed--
     this.#enter(node)
     this.#gossipBefore[node] = this.#gossip
     this.#since[node] = now
@@ -438,7 +447,7 @@ export class Simulation {
     this.#reachable.remove(position)
     this.#adversaries.remove(position)
     if (this.#isRing) {
-      if (this.#known.has(position)) this.#gone++
+      if (this.#known.has(position)) this.#departed++
       this.#queue.add(this.#queue.now + this.#settings.overlay.spread, KNOWN, node)
     }
     const isSame = this.#phase.churn.identity === 'same'
@@ -473,13 +482,13 @@ export class Simulation {
   /** A node's join or leave has reached all nodes of the ring. */
   #applyMembershipChange(node: number): void {
     const position = this.#positions[node] as number
-    const isListed = this.#settings.nat.listed || !this.#isHidden[node]
+    const isListed = this.#settings.nat.listed || !this.#isBehindNat[node]
     if (!isListed) return
     this.#gossip += this.#settings.messages.contact
     if (this.#isOnline[node]) this.#known.add(position)
     else if (this.#known.has(position)) {
       this.#known.remove(position)
-      this.#gone--
+      this.#departed--
     }
   }
 
@@ -490,7 +499,7 @@ export class Simulation {
     const { now } = this.#queue
     this.#phase = phase
     this.#phaseBeganAt = now
-    this.#worked = 0
+    this.#issued = 0
     if (phase.measured && !this.#hasMeasured) {
       this.#hasMeasured = true
       this.#measuredSince = now
@@ -510,7 +519,7 @@ export class Simulation {
     // Set after the failures, so that the failed nodes are reported only if the previous phase was measured.
     this.#isMeasuring = phase.measured
     this.#choose = createPopularity(this.#objects.length, phase.workload.popularity)
-    this.#planWork(number)
+    this.#scheduleRequest(number)
   }
 
   /** Online nodes start a new session now. */
@@ -528,14 +537,14 @@ export class Simulation {
 
   // Workload
 
-  #planWork(number: number): void {
+  #scheduleRequest(number: number): void {
     const { lookups, rate, every } = this.#phase.workload
     const { duration } = this.#phase
     const { now } = this.#queue
     const end = this.#phaseBeganAt + duration
     if (lookups !== undefined) {
-      if (this.#worked < lookups)
-        this.#queue.add(this.#phaseBeganAt + ((this.#worked + 0.5) * duration) / lookups, WORK, number)
+      if (this.#issued < lookups)
+        this.#queue.add(this.#phaseBeganAt + ((this.#issued + 0.5) * duration) / lookups, WORK, number)
       return
     }
     const perMs = rate === undefined ? Math.max(1, this.#online.length) / every : rate / 1_000
@@ -543,11 +552,11 @@ export class Simulation {
     if (next < end) this.#queue.add(next, WORK, number)
   }
 
-  #work(number: number): void {
+  #issueRequest(number: number): void {
     const { work } = this.#random
     const { workload, measured } = this.#phase
-    this.#worked++
-    this.#planWork(number)
+    this.#issued++
+    this.#scheduleRequest(number)
     if (this.#seen !== undefined) return this.#lookUp(this.#seen.from, this.#seen.key, 'measured')
     // Always draw the same random numbers, regardless of who is online, so that all variants get the same keys.
     const [who, where] = [work.next(), work.next()]
@@ -573,13 +582,13 @@ export class Simulation {
     if (from >= 0) this.#lookUp(from, (this.#objects[object] as { key: number }).key, 'put', { object })
   }
 
-  /** A node that is part of the overlay and no adversary; -1 if there is none. */
+  /** An honest node that has joined the overlay, or -1 if there is none. */
   #randomHonestNode(share: number): number {
     const size = this.#online.length
     const begin = Math.floor(share * size)
     for (let step = 0; step < size; step++) {
       const node = this.#online[(begin + step) % size] as number
-      if (!this.#isAdverse[node] && this.#hasJoined[node]) return node
+      if (!this.#isAdversary[node] && this.#hasJoined[node]) return node
     }
     return -1
   }
@@ -614,7 +623,7 @@ export class Simulation {
     this.#setTargets(lookup, isWork || this.#isCircle)
     if (purpose === 'measured') {
       lookup.number = this.#measured++
-      this.#open++
+      this.#measuredInFlight++
     }
     if (this.#hasAnswer(lookup, from, lookup.distanceOf(own))) {
       lookup.hops = 0
@@ -671,7 +680,7 @@ export class Simulation {
   /** For Chord: the first live successors, one per replica. The requester tries them in order. */
   #successorsOf(node: number): readonly number[] {
     const found: number[] = []
-    if (this.#chord === undefined || this.#isAdverse[node]) return found
+    if (this.#chord === undefined || this.#isAdversary[node]) return found
     for (const position of this.#chord.successors(node)) {
       const successor = this.#directory.find(position)
       if (this.#isOnline[successor] && this.#answersForKeys(successor)) found.push(successor)
@@ -749,11 +758,13 @@ export class Simulation {
     const { at, key, tried } = lookup
     const found = this.#found
     // Forged contacts never reply.
-    if (this.#isAdverse[at] && adversaries.answer === 'forged') return this.#end(lookup)
-    const isAdverse = this.#isAdverse[at] && adversaries.answer === 'adversaries'
+    if (this.#isAdversary[at] && adversaries.answer === 'forged') return this.#end(lookup)
+    const answersFalsely = this.#isAdversary[at] && adversaries.answer === 'adversaries'
     const isPastry = this.#metric === 'number'
     const count = Math.max(ALTERNATIVES, isPastry ? overlay.siblings : overlay.k) + tried.length
-    const size = isAdverse ? this.#nameAdversaries(key, count) : this.#tables.nearest(at, key, count, found)
+    const size = answersFalsely
+      ? this.#replyWithAdversaries(key, count)
+      : this.#tables.nearest(at, key, count, found)
     // Once the key is within a node's leaf set, routing goes by numeric distance. Until then, a longer shared prefix takes precedence.
     if (isPastry && this.#xor?.reaches(at, key)) lookup.isNear = true
     const { isNear } = lookup
@@ -795,7 +806,7 @@ export class Simulation {
     return (this.#estimates ?? this.#latency).roundTrip(from, this.#directory.find(position))
   }
 
-  #nameAdversaries(key: number, count: number): number {
+  #replyWithAdversaries(key: number, count: number): number {
     const { list, size } = this.#adversaries
     return this.#nearest(list, size, key, count, this.#found)
   }
@@ -844,13 +855,13 @@ export class Simulation {
     if (lookup !== undefined) lookup.requests++
     this.#sent[from] = (this.#sent[from] as number) + messages.header
     const isLost = loss > 0 && network.chance(loss)
-    const isSilent = this.#isAdverse[to] && adversaries.answer === 'nothing'
+    const isSilent = this.#isAdversary[to] && adversaries.answer === 'nothing'
     const timeoutMs = this.#timeoutFor(trips * usual)
-    if (!this.#isOnline[to] || this.#isHidden[to] || isLost || isSilent || ms > timeoutMs)
+    if (!this.#isOnline[to] || this.#isBehindNat[to] || isLost || isSilent || ms > timeoutMs)
       this.#queue.add(now + timeoutMs, TIMEOUT, number)
     // A recursive lookup continues from there, after half a round trip.
     else
-      this.#queue.add(now + (lookup !== undefined && this.#isPassedOn(lookup) ? ms / 2 : ms), ANSWER, number)
+      this.#queue.add(now + (lookup !== undefined && this.#isRecursive(lookup) ? ms / 2 : ms), ANSWER, number)
   }
 
   /** The request timeout. */
@@ -859,7 +870,7 @@ export class Simulation {
     return 'ms' in timeout ? timeout.ms : timeout.roundTrips * roundTrip
   }
 
-  #isPassedOn({ purpose }: Lookup): boolean {
+  #isRecursive({ purpose }: Lookup): boolean {
     return (
       this.#settings.overlay.routing === 'recursive' && (purpose === 'measured' || purpose === 'unmeasured')
     )
@@ -880,11 +891,11 @@ export class Simulation {
     this.#received[to] = (this.#received[to] as number) + messages.header
     const isRunning = lookup?.isRunning === true && lookup.generation === request.generation
     let size = 0
-    if (lookup !== undefined && !this.#isPassedOn(lookup)) {
+    if (lookup !== undefined && !this.#isRecursive(lookup)) {
       const many = lookup.purpose === 'put' ? overlay.returnedToPuts : overlay.returned
       const count = this.#isCircle ? lookup.contacts : many
-      size = this.#isAdverse[to]
-        ? this.#nameAdversaries(lookup.key, count)
+      size = this.#isAdversary[to]
+        ? this.#replyWithAdversaries(lookup.key, count)
         : this.#tables.nearest(to, lookup.key, count, this.#found)
       lookup.hasMore = this.#isCircle && size === count
     }
@@ -895,7 +906,7 @@ export class Simulation {
       if (this.#isOnline[lookup.from]) this.#takeAnswer(lookup, request, size)
       else this.#end(lookup)
     }
-    if (nat.listed || !this.#isHidden[from]) this.#noteContact(to, this.#positions[from] as number)
+    if (nat.listed || !this.#isBehindNat[from]) this.#noteContact(to, this.#positions[from] as number)
     if (this.#isOnline[from]) {
       this.#estimates?.learn(from, to, request.trip)
       this.#noteContact(from, position)
@@ -918,7 +929,7 @@ export class Simulation {
       lookup.answerer = to
     }
     if (lookup.object >= 0) lookup.asked.push(to)
-    if (this.#isPassedOn(lookup)) {
+    if (this.#isRecursive(lookup)) {
       this.#recordStep(lookup, to, now - sentAt, 0, 0)
       lookup.at = to
       lookup.depth = depth
@@ -948,7 +959,7 @@ export class Simulation {
     }
     this.#recordStep(lookup, to, now - sentAt, size, nearer)
     if (overlay.learn === 'heard') for (const named of found.slice(0, size)) this.#noteContact(from, named)
-    if (this.#isAdverse[to] && this.#settings.adversaries.answer === 'forged') this.#endPath(lookup, path)
+    if (this.#isAdversary[to] && this.#settings.adversaries.answer === 'forged') this.#endPath(lookup, path)
     else if (lookup.hops >= 0 && this.#endsWhenReached(lookup)) this.#end(lookup)
     else if (now - lookup.startedAt > this.#phase.workload.timeout) this.#end(lookup)
     else this.#continuePath(lookup, number, added)
@@ -973,7 +984,7 @@ export class Simulation {
     lookup.timeouts++
     this.#recordStep(lookup, to, undefined, 0, 0)
     const isLate = this.#queue.now - lookup.startedAt > this.#phase.workload.timeout
-    if (this.#isPassedOn(lookup)) {
+    if (this.#isRecursive(lookup)) {
       lookup.tried.push(position)
       if (isLate || !this.#settings.overlay.detours) this.#end(lookup)
       else this.#forward(lookup)
@@ -1008,7 +1019,7 @@ export class Simulation {
   #end(lookup: Lookup): void {
     lookup.isRunning = false
     const { purpose, from } = lookup
-    if (purpose === 'measured') this.#open--
+    if (purpose === 'measured') this.#measuredInFlight--
     // The result is discarded if the requester has left.
     if (this.#isOnline[from]) {
       if (purpose === 'measured') this.#record(lookup)
@@ -1023,7 +1034,7 @@ export class Simulation {
     this.#freeLookups.push(lookup)
   }
 
-  /** The nodes that a put has found hold the object from then on, besides those that had it. */
+  /** Adds the nodes that a put has found to the object's holders. */
   #store(lookup: Lookup): void {
     const object = this.#objects[lookup.object]
     if (object === undefined) return
@@ -1038,7 +1049,7 @@ export class Simulation {
       .map((distance) => this.#directory.find(lookup.positionAt(distance)))
     // Chord's lookups end before the key, and its objects are at the nodes after it.
     for (const node of this.#isCircle ? this.#successorsOf(near[0] ?? lookup.from) : near) {
-      if (this.#isAdverse[node]) continue
+      if (this.#isAdversary[node]) continue
       if (!holders.has(node)) this.#stored[node] = (this.#stored[node] as number) + 1
       holders.add(node)
     }
@@ -1048,8 +1059,8 @@ export class Simulation {
   #record(lookup: Lookup): void {
     const { workload } = this.#phase
     const { now } = this.#queue
-    const isPassedOn = this.#isPassedOn(lookup)
-    const isForOne = isPassedOn || this.#endsWhenReached(lookup)
+    const isRecursive = this.#isRecursive(lookup)
+    const isForOne = isRecursive || this.#endsWhenReached(lookup)
     let [found, wanted] = [lookup.hops >= 0 ? 1 : 0, 1]
     let hasNearest = found === 1
     if (!isForOne || this.#recorder.wanted !== undefined) {
@@ -1069,7 +1080,7 @@ export class Simulation {
         })
     }
     const isRight = { any: found > 0, nearest: hasNearest, all: found === wanted }[workload.success]
-    const ms = now - lookup.startedAt + this.#finalHopMs(lookup, isPassedOn)
+    const ms = now - lookup.startedAt + this.#finalHopMs(lookup, isRecursive)
     const ok = isRight && ms <= workload.timeout
     const error = ms > workload.timeout ? 'TIMEOUT' : lookup.requests === 0 ? 'NO_CONTACTS' : 'NOT_FOUND'
     this.#recorder.lookup({
@@ -1094,10 +1105,10 @@ export class Simulation {
    * The milliseconds to add after a lookup ends, depending on what the experiment measures. A recursive lookup ends at the destination,
    * which still has to reply. After an iterative lookup, the message still has to be sent.
    */
-  #finalHopMs({ at, from, answerer }: Lookup, isPassedOn: boolean): number {
-    const other = isPassedOn ? at : answerer
+  #finalHopMs({ at, from, answerer }: Lookup, isRecursive: boolean): number {
+    const other = isRecursive ? at : answerer
     const { until } = this.#phase.workload
-    const ways = isPassedOn ? { answer: 1, arrival: 0, reply: 1 } : { answer: 0, arrival: 1, reply: 2 }
+    const ways = isRecursive ? { answer: 1, arrival: 0, reply: 1 } : { answer: 0, arrival: 1, reply: 2 }
     return other < 0 || other === from ? 0 : (ways[until] * this.#latency.roundTrip(from, other)) / 2
   }
 
@@ -1269,7 +1280,7 @@ export class Simulation {
     const isThere = (position: number): boolean => this.#isOnline[this.#directory.find(position)] === true
     if (this.#chord !== undefined) {
       this.#chord.checkPredecessor(neighbour, isThere)
-      return this.#chord.stabilize(node, neighbour, this.#settings.nat.listed || !this.#isHidden[node])
+      return this.#chord.stabilize(node, neighbour, this.#settings.nat.listed || !this.#isBehindNat[node])
     }
     this.#takeContacts(node, neighbour, this.#positions[node] as number, this.#settings.overlay.siblings)
   }
@@ -1285,16 +1296,13 @@ export class Simulation {
 
   // Results
 
-  /**
-   * @param to until when the node was online, or measured
-   * @param more what is known only at the end of the run
-   */
+  /** Reports a node's row. @param to the end of its measured time online @param more columns that are known only at the end of the run */
   #report(node: number, to: number, more: Pick<NodeRow, 'known' | 'keys'> = {}): void {
     const entries: number[] = []
     const stale: number[] = []
     if (this.#isRing) {
       entries.push(this.#known.size)
-      stale.push(this.#gone)
+      stale.push(this.#departed)
     } else
       for (const position of this.#tables.contacts(node)) {
         const bucket = this.#tables.bucketOf(node, position)
@@ -1319,7 +1327,7 @@ export class Simulation {
         seen: observedSessions(
           { from, to },
           { from: this.#measuredSince, to: this.#endsAt },
-          this.#isHidden[node] === true,
+          this.#isBehindNat[node] === true,
           observe,
           this.#random.observer
         )

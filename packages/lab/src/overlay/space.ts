@@ -1,6 +1,6 @@
-// Positions of nodes and keys, in 30 bits, so that JavaScript keeps them as small integers. No two nodes share a position, and a million
-// nodes fill only a thousandth of the space. Lists of positions are sorted: nodes with a common prefix are neighbours in them, and the
-// nearest to a key are found by binary search.
+// The key space of the overlay simulation, and searches for the positions nearest to a key. A position has 30 bits, so that JavaScript
+// keeps it as a small integer. No two nodes share a position, and a million nodes fill only a thousandth of the space. Lists of positions
+// are sorted, so nodes with a common prefix are adjacent, and binary search finds the nearest to a key.
 
 export const BITS = 30
 export const SPACE = 2 ** BITS
@@ -112,8 +112,8 @@ function nearestByNumber(
 }
 
 /**
- * How far positions are from a key. `xor`: Kademlia. `before`: Chord, how far the position lies before the key. `number`: Pastry, the
- * difference in either direction. It is doubled, and odd for what lies after the key, so that no two positions have the same distance.
+ * The distance from a key. `xor`: Kademlia. `before`: Chord, how far the position lies before the key. `number`: Pastry, the difference in
+ * either direction. That difference is doubled, and made odd for positions after the key, so that no two positions have the same distance.
  */
 export type Metric = 'xor' | 'before' | 'number'
 

@@ -1,4 +1,5 @@
-// Prefix-based routing tables: those of Kademlia, kad-dht and Pastry.
+// The routing tables of Kademlia, kad-dht and Pastry for the overlay simulation (simulation.ts). All three group a node's contacts into
+// buckets by the prefix of their position in the key space (space.ts).
 //
 // A table is one sorted list of positions. Every kind of bucket is a range of positions, so no other structure is needed:
 // - Kademlia with b bits, and Pastry: contacts that share a prefix of digits with the node, followed by the same differing digit.
@@ -41,12 +42,12 @@ export class XorTables implements Tables {
   readonly #lists: Int32Array[] = []
   readonly #sizes: number[] = []
   /** When each contact was last heard from, in seconds. Kept only if full buckets replace contacts. */
-  readonly #heard: Int32Array[] | undefined
+  readonly #lastSeen: Int32Array[] | undefined
   /** Unanswered requests in a row, by node and contact. */
   readonly #failures = new Map<number, number>()
   readonly #k: number
   /** The capacities of the first buckets, where they differ from k. */
-  readonly #first: readonly number[]
+  readonly #firstCapacities: readonly number[]
   readonly #b: number
   /** For kad-dht: the bits that all nodes in a bucket share. */
   readonly #prefix: number | undefined
@@ -60,7 +61,7 @@ export class XorTables implements Tables {
 
   constructor(overlay: Settings['overlay'], roundTrip: RoundTripTo) {
     this.#k = overlay.k
-    this.#first = overlay.firstBuckets
+    this.#firstCapacities = overlay.firstBuckets
     this.#b = overlay.b
     this.#prefix = overlay.protocol === 'kad-dht' ? overlay.prefix : undefined
     this.#isPastry = overlay.protocol === 'pastry'
@@ -68,7 +69,7 @@ export class XorTables implements Tables {
     this.#siblings = overlay.siblings
     this.#attempts = overlay.attempts
     this.#replacement = overlay.replacement
-    this.#heard = overlay.replacement === 'keep' ? undefined : []
+    this.#lastSeen = overlay.replacement === 'keep' ? undefined : []
     this.#roundTrip =
       overlay.proximity === 'neighbours' || overlay.proximity === 'both' ? roundTrip : undefined
   }
@@ -77,13 +78,13 @@ export class XorTables implements Tables {
     this.#own[node] = position
     this.#lists[node] = NOBODY
     this.#sizes[node] = 0
-    if (this.#heard !== undefined) this.#heard[node] = NOBODY
+    if (this.#lastSeen !== undefined) this.#lastSeen[node] = NOBODY
   }
 
   drop(node: number): void {
     this.#lists[node] = NOBODY
     this.#sizes[node] = 0
-    if (this.#heard !== undefined) this.#heard[node] = NOBODY
+    if (this.#lastSeen !== undefined) this.#lastSeen[node] = NOBODY
   }
 
   nearest(node: number, key: number, count: number, found: Int32Array): number {
@@ -110,7 +111,7 @@ export class XorTables implements Tables {
     const list = this.#lists[node] as Int32Array
     const size = this.#sizes[node] as number
     const at = firstFrom(list, size, position)
-    const heard = this.#heard?.[node]
+    const heard = this.#lastSeen?.[node]
     if (at < size && list[at] === position) {
       if (heard !== undefined) heard[at] = now / 1_000
       if (this.#failures.size > 0) this.#failures.delete(this.#pair(node, position))
@@ -160,7 +161,7 @@ export class XorTables implements Tables {
       const to = firstFrom(all.list, all.size, (prefix + 1) * 2 ** shift)
       if (kind === 'hypercube') {
         const near = new Int32Array(Math.min(room, to - from))
-        // The rest of the digits is that of the node.
+        // The remaining digits are the node's own.
         const target = (prefix << shift) | (own & (2 ** shift - 1))
         nearestByXor(all.list.subarray(from, to), to - from, target, near.length, near)
         for (const one of near) chosen.push(one)
@@ -181,7 +182,7 @@ export class XorTables implements Tables {
         const width = length - (bits - this.#b)
         for (let other = 1; other < 2 ** width; other++) take(prefix ^ other, length)
         const rest = firstFrom(all.list, all.size, (prefix + 1) * 2 ** (BITS - length))
-        // Nobody but the node itself has this prefix.
+        // Only the node itself has this prefix.
         if (length === BITS || rest - firstFrom(all.list, all.size, prefix << (BITS - length)) <= 1) break
       }
     if (this.#siblings > 0 && this.#isPastry) {
@@ -203,7 +204,7 @@ export class XorTables implements Tables {
   set(node: number, list: Int32Array): void {
     this.#lists[node] = list
     this.#sizes[node] = list.length
-    if (this.#heard !== undefined) this.#heard[node] = new Int32Array(list.length)
+    if (this.#lastSeen !== undefined) this.#lastSeen[node] = new Int32Array(list.length)
   }
 
   /** Samples several times as many candidates as fit, and keeps those with the lowest latency. */
@@ -226,7 +227,7 @@ export class XorTables implements Tables {
 
   /** How many contacts a bucket holds. @param length of the prefix that they share */
   #capacityOf(length: number): number {
-    return this.#first[Math.ceil(length / this.#b) - 1] ?? this.#k
+    return this.#firstCapacities[Math.ceil(length / this.#b) - 1] ?? this.#k
   }
 
   /** How many leading bits the positions in a contact's bucket have in common. */
@@ -275,7 +276,7 @@ export class XorTables implements Tables {
       }
       return farthest
     }
-    const heard = this.#heard?.[node]
+    const heard = this.#lastSeen?.[node]
     if (heard === undefined) return -1
     let oldest = first
     for (let at = first + 1; at <= last; at++)
@@ -289,11 +290,11 @@ export class XorTables implements Tables {
     if (size === list.length) {
       list = enlarged(list)
       this.#lists[node] = list
-      if (this.#heard !== undefined) this.#heard[node] = enlarged(this.#heard[node] as Int32Array)
+      if (this.#lastSeen !== undefined) this.#lastSeen[node] = enlarged(this.#lastSeen[node] as Int32Array)
     }
     list.copyWithin(at + 1, at, size)
     list[at] = position
-    const heard = this.#heard?.[node]
+    const heard = this.#lastSeen?.[node]
     if (heard !== undefined) {
       heard.copyWithin(at + 1, at, size)
       heard[at] = now / 1_000
@@ -304,7 +305,7 @@ export class XorTables implements Tables {
   #remove(node: number, at: number): void {
     const size = this.#sizes[node] as number
     ;(this.#lists[node] as Int32Array).copyWithin(at, at + 1, size)
-    this.#heard?.[node]?.copyWithin(at, at + 1, size)
+    this.#lastSeen?.[node]?.copyWithin(at, at + 1, size)
     this.#sizes[node] = size - 1
   }
 

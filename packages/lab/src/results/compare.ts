@@ -1,4 +1,4 @@
-// Compares two result folders variant by variant, pairing the runs that have the same seed.
+// `halley lab compare`: compares two result folders variant by variant, pairing the runs that have the same seed.
 
 import { LabError } from '../errors.ts'
 import { type Manifest, readManifest } from './manifest.ts'
@@ -45,7 +45,7 @@ export async function compareFolders(before: string, after: string): Promise<Com
     )
   }
   const rows = pairs.map(([one, other]) => {
-    // Only seeds that both have say something about the difference.
+    // Only seeds that were run in both folders can be paired.
     const common = (ours: Runs, theirs: Runs) =>
       ours.filter(({ seed }) => theirs.some((run) => run.seed === seed))
     const [earlier, later] = [common(one.runs, other.runs), common(other.runs, one.runs)]

@@ -1,11 +1,12 @@
-// Chooses the plots for an experiment's report: the ones usual in DHT papers, skipping any that would show nothing.
+// Chooses the plots for an experiment's report: the ones usual in DHT papers, skipping any that would show nothing. A variant is one
+// configuration of the experiment, and a swept field is a setting that the variants vary. plot.ts draws the plots.
 import { readAny, readCount } from '../experiment/quantities.ts'
 import { readable, unitOf } from './metrics.ts'
 import type { Axis, Figure, Point, Series } from './plot.ts'
 import { estimate } from './statistics.ts'
 import { estimateOf, type Study, type Variant } from './summary.ts'
 
-/** With more lines, nobody can tell them apart. */
+/** More lines than this cannot be told apart. */
 const MAX_LINES = 8
 const MAX_BARS = 4
 
@@ -29,7 +30,7 @@ export function figuresOf({ experiment, variants }: Pick<Study, 'experiment' | '
   ]
 }
 
-/** A metric against the swept field with the most values, or by variant if no field has numbers. */
+/** Plots a metric against the swept field that has the most values, or by variant if no swept field is numeric. */
 function againstSweep(variants: readonly Variant[], metric: string): Figure[] {
   const isShare = unitOf(metric) === '%'
   const estimates = variants.map((variant) => estimateOf(variant, metric))

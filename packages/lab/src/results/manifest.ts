@@ -1,4 +1,5 @@
-// manifest.json: the index of a result folder, read by `compare`, `why` and other programs.
+// The format of manifest.json, the index of an experiment's result folder (folder.ts). `halley lab compare`, `halley lab why` and other
+// programs read it.
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
-// The metrics: what they are called in experiment files, summaries and comparisons, and how they are computed from the rows of one run.
+// The metrics of an experiment: their names in experiment files, summaries and comparisons, and how they are computed from the rows that a
+// run reports (../rows.ts). A name has one of these forms:
 //
 //   latency.p99          a quantity with a statistic: mean, min, max, sd, or a percentile such as p50 or p99.9
 //   hops.share3          the share of the lookups with 3 hops, and likewise for other counts
@@ -129,7 +130,7 @@ const STATISTIC = /^(?:mean|min|max|sd|p\d{1,2}(?:\.\d+)?|share\d{1,6})$/
 /** The quantities that are counts, and therefore support `shareN`. */
 const COUNTED = ['near', 'known', 'hops', 'requests', 'timeouts', 'holders', 'stored', 'entries', 'load']
 
-/** Every run has these in its summary. */
+/** The metrics that every run's summary has. */
 const ALWAYS = [
   COUNT,
   'success',
@@ -147,7 +148,7 @@ const ALWAYS = [
   'bytes.mean'
 ]
 
-/** If a run has several kinds of requests, each has these of its own. */
+/** The metrics that are also reported per kind of request, if a run has several kinds. */
 const BY_KIND = [COUNT, 'success', 'latency.p50', 'latency.p99']
 
 /** Rows for the manual: the name, the unit and a sentence. */
@@ -183,7 +184,7 @@ function parts(name: string) {
   return { kind, bare, quantity, statistic: rest.join('.') }
 }
 
-/** `622 ms`, `98.77 %`, `1.926 ± 0.004`. @param within the half width of its interval */
+/** Formats a value: `622 ms`, `98.77 %`, `1.926 ± 0.004`. @param within the half width of its confidence interval */
 export function shown(name: string, value: number, within = 0): string {
   const { unit, factor } = readable(name, value)
   const [figure, error] = [value * factor, within * factor]
@@ -339,7 +340,7 @@ export class Tally {
   }
 }
 
-/** The lookups of one kind, by columns: a million rows as objects would take ten times the memory. */
+/** The lookups of one kind, stored by column: a million rows as objects would take ten times the memory. */
 class LookupColumns {
   readonly numbers: Readonly<Record<string, number[]>> = Object.fromEntries(
     Object.keys(OF_LOOKUPS).map((name) => [name, []])

@@ -1,4 +1,5 @@
-// Draws one plot as SVG: lines, bars and points with confidence intervals, on linear, logarithmic or categorical axes.
+// Draws one plot of an experiment's report as SVG: lines, bars and points with confidence intervals, on linear, logarithmic or categorical
+// axes.
 //
 // Colours are set in attributes, so that any viewer can show the file. Classes let the report override them in dark mode. Each series also
 // has its own dash pattern or marker, for greyscale printing. The legend is above the plot.
@@ -61,7 +62,7 @@ const GRID = '#dddddd'
 
 export function draw(figure: Figure): string {
   const { x, y, kind } = figure
-  // A logarithmic axis has no place for zero.
+  // A logarithmic axis cannot show zero.
   const series = figure.series.map(({ name, points }) => ({
     name,
     points: points.filter((point) => (x.scale !== 'log' || point.x > 0) && (y.scale !== 'log' || point.y > 0))
@@ -161,7 +162,7 @@ function labelOf({ names, isShare }: Axis, tick: number): string {
   return tick.toLocaleString('en-US', { maximumFractionDigits: 6 })
 }
 
-/** Leaves out labels that would touch the one before them, and shortens names that are too long for their place. */
+/** Omits labels that would overlap the previous one, and shortens names that do not fit. */
 function thinned(axis: Axis, all: readonly number[], across: Placer) {
   const room = axis.names ? Math.max(4, Math.floor((across(1) - across(0)) / LETTER) - 1) : Infinity
   let free = -Infinity

@@ -1,4 +1,5 @@
-// The report: one self-contained HTML page that works offline, in light and dark mode, and in print. The plots need no script.
+// Writes an experiment's report.html: one self-contained HTML page that works offline, in light and dark mode, and in print. The plots need
+// no script.
 import { escaped } from '@halley/drawing'
 import { meansOf } from './figures.ts'
 import { shown } from './metrics.ts'

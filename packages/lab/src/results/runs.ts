@@ -1,4 +1,5 @@
-// Stores each run separately, so that an experiment can be resumed after an interruption, or extended later:
+// Executes one run of an experiment (one variant with one seed), and stores its results. Runs are stored separately, so that an experiment
+// can be resumed after an interruption, or extended later:
 //
 //   runs/ID.lookups.gz     its rows, as they appear in lookups.jsonl
 //   runs/ID.nodes.gz       the same for nodes.jsonl

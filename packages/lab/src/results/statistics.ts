@@ -1,4 +1,4 @@
-// Means, percentiles, and confidence intervals and significance tests for a few runs.
+// The statistics of the lab's reports: means, percentiles, and confidence intervals and significance tests for small samples.
 //
 // Intervals and comparisons are across runs with different seeds. The lookups of one run share a network, so they are not independent of
 // each other: their number would make every interval too narrow.

@@ -1,4 +1,5 @@
-// Aggregates the runs of an experiment: the table of all runs, each variant's means over its seeds, and the check of expectations.
+// Aggregates the runs of an experiment: the table of all runs, each variant's means over its seeds, and the check of expectations. A
+// variant is one configuration, and an expectation is a value that the experiment file predicts for a metric.
 import type { Place } from '../experiment/limits.ts'
 import type { Expectation, Experiment, ExperimentRun } from '../experiment/read.ts'
 import type { Settings } from '../experiment/settings.ts'

@@ -1,7 +1,7 @@
 // Detects clock skew: whether this node's wall clock is right, judged by the clocks of its peers.
 //
-// Each pong says what its sender's wall clock shows. The right time is the one that more than half of all nodes agree on, this node
-// included. Two nodes alone cannot tell which of them is wrong, and no single peer can make a node doubt its clock.
+// Each reply to a ping (a pong) carries its sender's wall clock. The right time is the one that more than half of all nodes agree on, this
+// node included. Two nodes alone cannot tell which of them is wrong, and no single peer can make a node doubt its clock.
 //
 // Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set back is noticed at once. If it jumps
 // forwards, the machine may have slept, while the monotonic clock was paused. Then all earlier samples are discarded.
@@ -12,44 +12,44 @@ const MAX_CLOCK_SKEW_MS = 60_000
 
 export class PeerClocks {
   /** For each peer: its wall clock minus this node's monotonic clock. */
-  readonly #ahead = new Map<NodeId, Millis>()
+  readonly #peerOffsets = new Map<NodeId, Millis>()
   /** The same for the clock that most nodes agree on. Undefined if there is none. */
-  #agreed: Millis | undefined
+  #agreedOffset: Millis | undefined
   /** The same for this node's own wall clock, when it was last read. */
-  #own = Number.POSITIVE_INFINITY
+  #ownOffset = Number.POSITIVE_INFINITY
 
   /** The peer's wall clock showed `peerWall` when this node's monotonic clock showed `now`. */
   heard(peer: NodeId, peerWall: Millis, now: Millis): void {
-    this.#ahead.set(peer, peerWall - now)
+    this.#peerOffsets.set(peer, peerWall - now)
     this.#agree()
   }
 
   lost(peer: NodeId): void {
-    if (this.#ahead.delete(peer)) this.#agree()
+    if (this.#peerOffsets.delete(peer)) this.#agree()
   }
 
   /** By how much the clock that most nodes agree on is ahead of this node's. 0 if that is less than a minute, or not known. */
   aheadBy(now: Millis, wall: Millis): Millis {
     const own = wall - now
-    if (own > this.#own + MAX_CLOCK_SKEW_MS) {
-      this.#ahead.clear()
-      this.#agreed = undefined
+    if (own > this.#ownOffset + MAX_CLOCK_SKEW_MS) {
+      this.#peerOffsets.clear()
+      this.#agreedOffset = undefined
     }
-    this.#own = own
-    if (this.#agreed === undefined) return 0
-    const ahead = Math.round(this.#agreed - own)
+    this.#ownOffset = own
+    if (this.#agreedOffset === undefined) return 0
+    const ahead = Math.round(this.#agreedOffset - own)
     return Math.abs(ahead) < MAX_CLOCK_SKEW_MS ? 0 : ahead
   }
 
   /** Takes the median of the largest group of peers whose clocks agree, if these are a majority of all nodes. */
   #agree(): void {
-    const sorted = [...this.#ahead.values()].sort((a, b) => a - b)
+    const sorted = [...this.#peerOffsets.values()].sort((a, b) => a - b)
     let [from, best] = [0, [0, 0]]
     for (const [to, ahead] of sorted.entries()) {
       while (ahead - (sorted[from] as Millis) > MAX_CLOCK_SKEW_MS) from++
       if (to + 1 - from > (best[1] as number) - (best[0] as number)) best = [from, to + 1]
     }
     const group = sorted.slice(...best)
-    this.#agreed = group.length > (sorted.length + 1) / 2 ? group[group.length >> 1] : undefined
+    this.#agreedOffset = group.length > (sorted.length + 1) / 2 ? group[group.length >> 1] : undefined
   }
 }

@@ -7,11 +7,12 @@
 //                                       ▼         │
 //                                    dormant ─────┘ as soon as it is missed
 //
-// A peer is missed when an operation has to do without it: as a home, as a coordinator, or as the home that a hint is for. A peer that
-// nobody misses is not probed. Of all the nodes that were ever peers, most are permanently gone, and their cost must not grow with their
-// number.
+// A peer is "missed" when an operation needed it and had to skip it: as a replica, as a coordinator, or as the target of a hinted handoff.
+// A peer that is not missed is dormant, and is not probed. Of all the nodes that were ever peers, most are permanently gone, and their cost
+// must not grow with their number.
 //
-// A wrong suspicion costs little: a hinted copy, which is handed over a moment later. A late one costs every request its timeout.
+// A wrong suspicion costs little: another node takes the peer's copy, and hands it over a moment later. A late one costs every request its
+// timeout.
 import { type Cancel, Counts, type Deadline, Deadlines, type Millis, type NodeId } from '@halley/model'
 import { LIVENESS_COUNTS } from '../counts.ts'
 

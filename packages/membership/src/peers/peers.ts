@@ -1,6 +1,6 @@
 // What a node knows of the peers that it talks to: which are up (liveness.ts), how far away they are (round-trips.ts), what their clocks
-// show (clocks.ts), and which version they run (versions.ts). The first three use pings. A ping with the id 0 only probes whether the peer
-// is up.
+// show (clocks.ts), and which version they run (versions.ts). This class combines the four. The first three use pings, whose replies are
+// called pongs. A ping with the id 0 only probes whether the peer is up.
 import {
   createPrng,
   type Deadline,

@@ -4,11 +4,11 @@
 //   A ── ping 17 ──► B
 //   A ◄── pong 17, B's coordinate ── B        A learns from this; B measures for itself
 //
-// Half of the pings go to the nearest peers measured so far, the others to any peer. Near peers alone would tell nothing about the world,
-// far peers alone nothing about the neighbourhood (the Vivaldi paper, section 4.2). A new node measures more often.
+// Half of the pings go to the nearest peers measured so far, the others to any peer. With only near peers, long distances would be wrong;
+// with only far ones, short distances (the Vivaldi paper, section 4.2). A new node measures more often.
 //
-// A busy process or a queue on the way makes a sample too long, but nothing makes it too short. So the lowest of a peer's last samples
-// counts.
+// A busy process or a queue on the way makes a sample too long, but nothing makes it too short. So the minimum of a peer's recent samples
+// is used.
 import {
   COORDINATE_MS,
   type Coordinate,

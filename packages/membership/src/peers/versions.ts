@@ -1,6 +1,6 @@
-// The version that each peer announced when it was last connected (see model/src/peer-version.ts). Some forms (protocol levels) of messages
-// and records are read only by later versions. Before this node sends or stores one, it checks here that all nodes that will see it can
-// read it.
+// Records which version of Halley each peer announced when it was last connected (model/src/peer-version.ts). Newer versions add message
+// and record formats, numbered as protocol levels called forms. Before this node sends or stores such a format, it checks here that every
+// node that will see it can read it.
 import { FIRST_RELEASE, LruMap, type NodeId, type PeerVersion } from '@halley/model'
 
 /** Nodes remembered: twice as many as a ring may have members, so that other nodes rarely evict a member. */
@@ -24,8 +24,8 @@ export class PeerVersions {
   }
 
   /**
-   * Whether the node is known not to read the form. This is for forms that are harmless to a node that cannot read them. With `formsOf`, a
-   * node that was not met since the start, perhaps because it is down, would keep the others from using them.
+   * Whether the node is known not to read the form. Use this for forms that are harmless to a node that cannot read them. With `formsOf`,
+   * one node that has not connected since the start, perhaps because it is down, would disable them for all.
    */
   lacks(node: NodeId, form: number): boolean {
     return (this.of(node)?.forms ?? form) < form

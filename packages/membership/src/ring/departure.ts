@@ -1,10 +1,11 @@
-// The state machine of a node that leaves the ring permanently. Each step waits for the one before.
+// The state machine of a node that permanently leaves the ring, the cluster's explicit membership list (membership.ts). Each step waits for
+// the one before.
 //
 //   storing ──► telling ──► moving ──► gone
 //
 //   storing   The node records on its disk that it is leaving.
 //   telling   Another member learns of it, and the node records that, too.
-//   moving    The node hands its copies over to their homes.
+//   moving    The node hands its copies over to the nodes that are now responsible for them.
 //   gone      It holds nothing any more.
 //
 // An operator starts this, here or at another node. It also starts when a node finds on its disk that it was leaving, or has left and still
@@ -14,9 +15,9 @@ import type { Deadline, Failure, Millis } from '@halley/model'
 export type DeparturePhase = 'storing' | 'telling' | 'moving' | 'gone'
 
 export type DepartureEffect =
-  /** Another member has to hear of it. */
+  /** Spread the departure: another member has to learn of it. */
   | { readonly type: 'tell' }
-  /** How many copies are left? Repeated until `vacated` says that there are none. */
+  /** Count the copies that are left. Repeated until `vacated` reports none. */
   | { readonly type: 'vacate' }
   /** Answers the operator's request with this id. */
   | { readonly type: 'membership.departed'; readonly id: number; readonly failure?: Failure }

@@ -5,10 +5,11 @@
 //   A ◄─ gossiped: B's 64 hashes, and B's members of the groups that differ ── B     (usually none)
 //   A ── members: A's members of the groups that still differ ────────────────► B     (usually not sent)
 //
-// With n members, news reaches all of them in O(log n) rounds. Each round draws its partner: usually a member that is up, sometimes one
-// that is down, in case it is back, and sometimes an outsider. An outsider is a seed or a connected node that has not joined, as far as is
-// known. Through outsiders, two rings that formed separately find each other (section 4.8.2). Nodes that start together may form such
-// rings, so each outsider is asked as soon as there is a channel to it.
+// The members are divided into 64 groups, each with a hash (members.ts). With n members, news reaches all of them in O(log n) rounds. Each
+// round draws its partner: usually a member that is up, sometimes one that is down, in case it is back, and sometimes an outsider. An
+// outsider is a seed (a bootstrap node) or a connected node that is not known to be a member. Through outsiders, two rings that formed
+// separately find each other (section 4.8.2). Nodes that start together may form such rings, so each outsider is asked as soon as it is
+// connected.
 import {
   type Deadline,
   GOSSIP_MEMBERS,

@@ -1,4 +1,6 @@
-// Ring membership at one node. The node joins, learns of other members by gossip, stores their records, and leaves (departure.ts).
+// The membership of a cluster with ring placement, at one node. With a ring, nodes join and leave explicitly, and each knows all members;
+// ring.ts assigns keys to them. This state machine joins, learns of other members by gossip, stores their records, and leaves
+// (departure.ts).
 //
 //   started ──► own record durable ──► gossip ──► members change ──► stored, and the ring is rebuilt ──► `moved`
 //
@@ -44,14 +46,14 @@ export interface RingStart {
   readonly rejoin: boolean
 }
 
-/** Effects with a dot in their names are for the world outside. The others are for the replication core. */
+/** The driver performs the effects with a dot in their names. The others are for the replication core. */
 export type MembershipEffect =
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
   /** Writes the membership to the disk, one at a time. Answered by `stored` or `unstored`. */
   | { readonly type: 'membership.store'; readonly membership: Stored }
   /** Where a member can be reached. */
   | { readonly type: 'peer.addresses'; readonly peer: NodeId; readonly addresses: readonly string[] }
-  /** The ring has changed, and with it preference lists and ranges. */
+  /** The ring has changed, so keys may have other replicas. */
   | { readonly type: 'moved' }
   /** This node has left the ring, and everything it holds must go to its homes. Repeated until `vacated` says that nothing is left. */
   | { readonly type: 'vacate' }

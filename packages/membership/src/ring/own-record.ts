@@ -1,11 +1,12 @@
-// A node's own member record, and how it changes. A node joins and leaves by an explicit act. A restart is neither:
+// A node's own entry in the ring's membership list, and how it changes. Joining and leaving are explicit, and a restart is neither. At a
+// start:
 //
 //   the disk is empty    it joins
 //   it has joined        it is still a member
 //   it is leaving        it continues leaving
 //   it has left          it joins again only if an operator says so
 //
-// A node is leaving until another member knows that it has left. Until then the others rely on it.
+// A node counts as leaving until another member knows that it has left. Until then the others rely on it.
 import type { Failure, Member, Membership, NodeId } from '@halley/model'
 
 export type RingStatus = 'new' | 'joined' | 'leaving' | 'left'

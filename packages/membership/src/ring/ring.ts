@@ -6,8 +6,8 @@
 // Each member makes a bid for each partition (tokens.ts). So the list depends only on which members have joined. Two nodes that know the
 // same members have the same ring, and there is no table to reconcile.
 //
-// Zones. The list begins with the best node of each zone, then comes the second best of each, and so on. So the N homes of an object lie in
-// N different zones, or in all zones if there are fewer.
+// Zones. The list begins with the best node of each zone, then comes the second best of each, and so on. So the N homes of an object (the
+// first N nodes of the list, which store it) lie in N different zones, or in all zones if there are fewer.
 import {
   type Key,
   type NodeId,

@@ -1,5 +1,5 @@
-// Assigns partitions to nodes. Each node makes a bid for each partition, and the lowest bids win. This is weighted rendezvous hashing
-// (Thaler and Ravishankar 1998; the weights are by Schindelhauer and Schomaker 2005).
+// Assigns the ring's partitions (ring.ts) to nodes. This replaces Dynamo's stored tokens. Each node makes a bid for each partition, and the
+// lowest bids win. This is weighted rendezvous hashing (Thaler and Ravishankar 1998; the weights are by Schindelhauer and Schomaker 2005).
 //
 //   bid = -ln(u) / weight        u lies between 0 and 1, and is computed from the node's id and the partition
 //

@@ -1,4 +1,4 @@
-// A priority queue of deadlines. Each core has one, and its driver sleeps until `next`.
+// A priority queue of deadlines. The node's state machines use it instead of timers, and the code that drives them sleeps until `next`.
 //
 // Most deadlines are cancelled before they are due, and most are set with one of a few delays, such as 1 s and 5 s. So the deadlines are
 // kept in sorted lists (runs). A new deadline is appended to a run whose last deadline is not later. In effect there is a run for each

@@ -1,4 +1,5 @@
-// Checks that a record is not too large. A larger record could be written, but not be read again, so this is checked before one is stored.
+// Checks that a record (all concurrent versions of an object, see record.ts) is within the size limits. A larger record could be written,
+// but not be read again, so this is checked before one is stored.
 import {
   LARGE_RECORD_BYTES,
   RECORD_BYTES,

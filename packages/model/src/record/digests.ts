@@ -1,6 +1,6 @@
 // Two digests of a record, with which replicas compare their copies without sending them.
 //
-//   digestOf        equal if both copies have the same versions and know the same events
+//   digestOf        equal if both copies have the same versions and know the same writes
 //   contentDigest   equal if a reader sees the same in both copies
 import { createHash } from 'node:crypto'
 import type { Key } from '../key.ts'

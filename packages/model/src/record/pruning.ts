@@ -1,5 +1,5 @@
-// Version vector pruning. Over the years an object is written by more and more databases, and each adds an entry to its
-// vector. Most of these entries are about events that all replicas have long known.
+// Version vector pruning. Over the years an object is written by more and more writers (actors), and each adds an entry to its vector
+// (version.ts). Most of these entries are about writes (events) that all replicas have long known.
 //
 // Each entry has a time: when its actor last wrote a version, or when one of its versions was last superseded. An entry is removed if all
 // of this holds:

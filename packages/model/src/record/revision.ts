@@ -1,5 +1,6 @@
-// The revision of an ordered object: the one counter of its context. It grows with the index of its group's log, and is odd while the object
-// is absent. So a put's context tells whether the client saw an object that has gone since, although a deleted object leaves nothing behind.
+// The revision of an ordered object: its version number, which clients get as the single counter in their context. It grows with the index
+// of the Raft log, and is odd while the object does not exist. A deleted ordered object leaves no tombstone, so this is how a put's context
+// tells whether its client saw an object that has since been deleted.
 import type { VersionVector } from './version.ts'
 
 export function revisionAt(index: number, exists: boolean): number {

@@ -1,12 +1,13 @@
-// The index of copies: for each copy the database has one small entry, in the order of positions. So a node knows which copies it has in a
-// region without reading the records.
+// The stored format of the index of copies. For each object that a node holds, its database has one small entry, ordered by the hash of the
+// key (its position). So the node can list its copies in a part of the key space without reading the records.
 //
 //   stored key     n (1 byte) · first 8 bytes of the position · the bytes of the object's key
 //   stored value   digest (8 bytes) · epoch (4 bytes) · when the last version was deleted or expires, in seconds (4 bytes), or 0
 //                  · 1 if versions wait for the object's onMerge (1 byte) · for each owner: its mark (8 bytes), and the bytes it holds (4
 //                  bytes)
 //
-// `n` comes first, because objects with different N have different homes, so replicas compare them separately.
+// `n`, the object's number of replicas, comes first. Objects with different N are on different sets of nodes, so anti-entropy compares them
+// separately.
 import { type Key, keyBytes, keyFromBytes } from '../key.ts'
 import { type Bits64, positionOf, type Region, regionBits, regionStart } from '../positions.ts'
 import type { OwnerBytes } from './owner-bytes.ts'

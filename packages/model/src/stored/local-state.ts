@@ -1,5 +1,5 @@
-// The stored form of replica-local state (`local` in handlers). It includes the incarnation of the object that the state belongs to,
-// and which timer ticks this replica has run.
+// The stored format of replica-local state (`local` in handlers), which is not replicated. It includes the object's incarnation, an id that
+// changes when the object is deleted and created again, and which runs of timers (ticks) this replica has done.
 //
 //   incarnation (16 hex digits) · number of timers (1 byte) · for each: length of its name (1 byte), name, and when the last tick that has run
 //   was due (8 bytes) · the encoded state, or nothing if no handler has set one

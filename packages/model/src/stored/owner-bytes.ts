@@ -1,6 +1,6 @@
-// Storage accounting: how much disk space a copy takes, and who is charged for it. Each version is charged to its owner. Replica-local
-// state is charged to the owner of the latest version. An owner is written as a short hash (its mark) instead of a name, so that the
-// entries of the index stay small.
+// Storage accounting: how much disk space a copy takes, and who is charged for it. Each version is charged to its owner, the node through
+// which it was put. Replica-local state is charged to the owner of the latest version. An owner is written as a short hash (its mark)
+// instead of a name, so that the entries of the index stay small.
 import { hashBits } from '../positions.ts'
 import { siblingBytes } from '../record/capacity.ts'
 import type { ObjectRecord } from '../record/record.ts'

@@ -1,4 +1,5 @@
-// Wire encoding of the parts that records, requests and messages share: keys, dots, vectors, quorums, timers and coordinates.
+// Wire encoding of the parts that records, requests and messages share: keys, dots (the ids of writes), version vectors, quorums, timers
+// and network coordinates.
 import type { Coordinate } from '../coordinate.ts'
 import { type Key, parseKey } from '../key.ts'
 import {

@@ -9,8 +9,8 @@
 // All other streams wait until both sides have agreed. If the peer is refused, they fail and the connection is closed. Only libp2p's
 // identify protocol is open to everybody. Pings wait too, because the overlay adds any peer that answers one to its routing table.
 //
-// Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe (`enrol`,
-// votes.ts).
+// Admission only opens the streams. A peer influences this node's cluster id and settings only after it has answered the probe, a test read
+// that shows that it stores objects (`enrol`, ../peers/probe.ts, votes.ts).
 //
 // Nodes of the first release have no handshake. They are admitted unless this node requires a secret.
 //
@@ -211,8 +211,8 @@ export class Gate {
   }
 
   /**
-   * Generates a cluster id if this node has none. A node that joins others waits for their id. If all of them are new, they elect the one
-   * with the smallest peer id to generate it, because two nodes that did so would found two clusters.
+   * Generates a cluster id if this node has none. A node that joins others waits for their id. If all of them are new, the one with the
+   * smallest peer id generates it, because two ids would mean two clusters.
    * @param hasTriedAll whether every bootstrap node was dialled once; undefined if there are none
    */
   expectId(hasTriedAll?: () => boolean): void {
@@ -296,7 +296,7 @@ export class Gate {
       peerState.knowsSecret = knowsSecret
       if (comparison.is === 'waiting') return this.#wait(other.founder)
       peerState.decide(true)
-      // A node that joins cannot wait for the probe: without an id it would admit the nodes of two clusters meanwhile.
+      // A joining node cannot wait for the probe: until it has an id, it would admit nodes of two different clusters.
       if (comparison.adoptsId && !isOwnCluster) this.#adoptId(other, peerState)
       else if (peerState.isParticipant) this.#agreeOnId(connection, other)
       this.#checkExclusion()
@@ -412,8 +412,8 @@ export class Gate {
   }
 
   /**
-   * The maker (the node that generated the cluster id) may create the groups of ordered objects. A node never learns from a peer that it is
-   * the maker itself: if it has forgotten that, it may also have forgotten that it created the groups.
+   * Only the maker (the node that generated the cluster id) may create the Raft groups of ordered objects. A node never learns from a peer
+   * that it is the maker itself: if it has forgotten that, it may also have forgotten that it created the groups.
    */
   #makerIn({ maker }: Greeting): Pick<StoredCluster, 'maker'> {
     return maker === undefined || maker === this.#self ? {} : { maker }

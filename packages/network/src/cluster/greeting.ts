@@ -1,5 +1,6 @@
-// Decides whether two nodes belong to one cluster, from the greetings of their handshake (gate.ts). Both nodes compare the same two
-// greetings, so they come to the same result.
+// The greeting, in which a node describes its cluster during the handshake (gate.ts), and the rule that decides from two greetings whether
+// their nodes belong to one cluster. Each cluster has a random id. Both nodes compare the same two greetings, so they reach the same
+// result.
 //
 //   their ids                                              result
 //   equal, or one is an earlier id of the other's          one cluster
@@ -69,9 +70,9 @@ export interface Greeting {
   readonly quorum?: QuorumSettings
   /** Whether the node knows a secret, and what it expects of others. */
   readonly secret?: 'optional' | 'required'
-  /** Without an id: the smallest peer id of all nodes that wait for one together, as far as the node knows. */
+  /** For a node without a cluster id: the smallest peer id among the nodes that are waiting for one, as far as it knows. */
   readonly founder?: string
-  /** With an id: the node that generated it, if that is known. */
+  /** For a node with a cluster id: the node that generated it, if known. */
   readonly maker?: string
   /** A random nonce, so that a proof cannot be replayed in another handshake. */
   readonly nonce: string

@@ -1,10 +1,10 @@
-// Decides whether a node is outvoted on the quorum settings (N, R, W and strictness), which each peer announces in the handshake (gate.ts).
-// An outvoted node leaves requests to the others, because they would not see what it writes. So a vote can take a node out of service, and
-// three rules limit it:
+// Decides whether a node is outvoted on the quorum settings (N copies, R for a read, W for a write, and whether only a key's own replicas
+// count), which each peer announces in the handshake (gate.ts). An outvoted node stops coordinating requests, because the others might not
+// see what it writes. So a vote can take a node out of service, and three rules limit it:
 //
 //   1. Only nodes that have answered the probe (peers/probe.ts) vote.
 //   2. A quorum counts only if there are enough nodes to meet it. Otherwise nobody would serve.
-//   3. A node that needs no other one (R = W = 1) yields only to a majority that includes a trusted node.
+//   3. A node that can serve alone (R = W = 1) yields only to a majority that includes a trusted node.
 import type { NodeId } from '../port.ts'
 import type { QuorumSettings } from './greeting.ts'
 

@@ -1,4 +1,5 @@
-// The cryptographic primitives for Noise, implemented with Node's crypto module, which is faster than the library's own JavaScript.
+// The cryptographic primitives for Noise, the protocol that encrypts libp2p's connections. They are implemented with Node's crypto module,
+// which is faster than the library's own JavaScript.
 //
 // Key cache. Node turns the bytes of a key into a key object before it encrypts, and that takes four times as long as encrypting a small
 // message. A connection uses the same keys for as long as it lasts, so each key object is made once.

@@ -1,5 +1,6 @@
-// Makes encrypted connections cheaper for small frames. For these the overhead of each message costs more than its contents: a system call
-// here, a wake-up at the other node, and an encryption of its own.
+// Makes encrypted connections cheaper for small frames, by patching libp2p's encryption (Noise) and stream multiplexer (yamux). For a small
+// frame, the overhead of each message costs more than its contents: a system call here, a wake-up at the other node, and a separate
+// encryption.
 //
 //   - One write for each message. Noise writes an encrypted message in several pieces: length, contents, tag.
 //   - Fewer window updates. After every chunk that it receives, yamux tells the sender that there is room for more. Updates of one stream

@@ -1,7 +1,8 @@
-// The libp2p host that Halley runs on: which modules it consists of, and every setting that differs from libp2p's defaults.
+// Configures and starts the libp2p instance (the host) that Halley runs on: its modules, and every setting that differs from libp2p's
+// defaults.
 //
-// A host contacts nobody on its own: there are no public bootstrap nodes and relays. It dials only the addresses that the operator names
-// and those of the nodes that it meets there, and uses mDNS only if the operator asks for it.
+// There are no built-in bootstrap nodes or relays. The host dials only the addresses that the operator names and those of the nodes that it
+// meets there, and uses mDNS only if the operator asks for it.
 import { noise } from '@chainsafe/libp2p-noise'
 import { bootstrap } from '@libp2p/bootstrap'
 import { type Identify, type IdentifyPush, identify, identifyPush } from '@libp2p/identify'

@@ -1,10 +1,10 @@
-// Limits the resources of inbound connections by address. libp2p has only overall limits, which one address could use up.
+// Limits what inbound connections from one IP address can use. libp2p has only global limits, which one address could exhaust.
 //
 //   accepted ──► pending (encryption, identify, cluster handshake) ──► admitted or refused (cluster/gate.ts)
 //
-// A pending connection has little time and few bytes. If its address has no share of the pending slots left, it replaces the oldest
-// pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its share
-// of all connections (shares.ts).
+// A pending connection has a short timeout and a small byte limit. If its address has no share of the pending slots left, it replaces the
+// oldest pending connection of that address, so idle sockets do not keep out a node on the same machine. Each address also has only its
+// share of all connections (shares.ts).
 import type { Connection, ConnectionGater, Libp2p, MultiaddrConnection } from '@libp2p/interface'
 import { limitBytes } from '../faults.ts'
 import type { NetworkTuning } from '../options.ts'
@@ -41,7 +41,7 @@ export class Inbound {
       return false
     },
     denyInboundUpgradedConnection: (remotePeer, socket) => {
-      // Not earlier: between the steps of the handshake, a listener would take the bytes of the next step.
+      // The byte limit cannot start earlier: between the steps of the handshake, its listener would consume the bytes of the next step.
       this.#pending.get(socket.timeline)?.ends.push(limitBytes(socket, PENDING_BYTES))
       return !this.#connections.hasRoomFor(holdersOf({ remotePeer, remoteAddr: socket.remoteAddr }))
     }

@@ -1,4 +1,4 @@
-// Length-prefixed framing: a four-byte big-endian length, then that many bytes.
+// Splits the byte stream between two nodes into messages, called frames. A frame is a four-byte big-endian length, then that many bytes.
 //
 //     00 00 00 05 68 65 6c 6c 6f        the frame "hello"
 //
@@ -11,10 +11,10 @@ import { NetworkError } from '../errors.ts'
 
 export const HEADER_BYTES = 4
 
-/** Frames up to this size are copied into one piece of memory. Larger ones are written from where they are. In bytes. */
+/** Frames up to this many bytes are copied into one buffer. Larger ones are written without copying. */
 const COPY_BELOW = 8192
 
-/** A frame, whose bytes may be in several pieces of memory if it is large. */
+/** A frame. A large one may consist of several buffers. */
 export type Frame = Uint8Array | Uint8ArrayList
 
 /** Many frames as one write, in order. */

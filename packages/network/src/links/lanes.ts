@@ -1,8 +1,8 @@
-// Avoids head-of-line blocking with two links to each peer over the same connection: one for large frames, and one for all others. A large
-// frame is written in pieces, and only when no small frame waits. So the small ones do not wait until it has been sent, and may overtake
-// it.
+// Avoids head-of-line blocking with two links (send queues, see link.ts) to each peer over the same connection: one for large messages, or
+// frames, and one for all others. A large frame is written in pieces, and only when no small frame waits. So the small ones do not wait
+// until it has been sent, and may overtake it.
 //
-// Nodes of earlier versions have one link. They get everything there.
+// Nodes of earlier versions have one link. It carries all their frames.
 import type { Connection, Stream } from '@libp2p/interface'
 import { Uint8ArrayList } from 'uint8arraylist'
 import type { NodeId } from '../port.ts'

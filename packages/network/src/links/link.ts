@@ -1,4 +1,4 @@
-// A link connects this node with one peer: a queue of frames, and the stream through which they are sent.
+// A link connects this node with one peer: a queue of outgoing messages (frames), and the libp2p stream through which they are sent.
 //
 // Frames that are sent in one turn of the event loop go out together, in pieces of at most PIECE_BYTES. While the stream is congested,
 // frames wait in the queue. It holds up to `maxQueuedBytes`; further frames are refused, because a slow peer must not fill our memory.

@@ -1,6 +1,6 @@
-// Extends kad-dht with what Halley needs: a single RPC to one node, control of the routing table, validation of messages, and refusal of
-// records. This is the only file that reaches into private parts of the library. Tests check each of these parts with the real library,
-// whose version is pinned.
+// Extends kad-dht, libp2p's Kademlia implementation, with what Halley needs: a single RPC to one node, control of the routing table,
+// validation of messages, and refusal of records. This is the only file that reaches into private parts of the library. Tests check each of
+// these parts with the real library, whose version is pinned.
 import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface'
 import type { KadDHT } from '@libp2p/kad-dht'
 import { peerIdFromString } from '@libp2p/peer-id'

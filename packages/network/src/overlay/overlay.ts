@@ -1,4 +1,4 @@
-// Finds the nodes that are nearest to a key.
+// The overlay: finds the nodes that are nearest to a key by Kademlia's XOR distance. Those nodes store the key's object.
 //
 // Usually no message is needed. The answer comes from the roster, the list of known nodes (peers/roster.ts). It is exact if this node
 // knows every node in a region of the key space around the key (regions.ts):
@@ -141,7 +141,7 @@ export class Overlay {
     )
   }
 
-  // Makes lookups near the key until the nearest nodes are known. Usually one is enough: that of the key itself.
+  // Runs lookups near the key until its nearest nodes are known. Usually the lookup of the key itself is enough.
   async #lookupUntilKnown(key: string, position: Uint8Array, exact: number): Promise<void> {
     for (let left = LOOKUPS_PER_CALL; left > 0; left--) {
       const wasFresh = this.#regions.isFresh(position, this.#nowMs())
@@ -150,7 +150,8 @@ export class Overlay {
     }
   }
 
-  // Looks up the key; or, if the region around the key is known but too small, something in the gap beside it.
+  // Looks up the key. If the region around the key is known but has too few nodes, looks up a position in the unknown part next to it
+  // instead.
   #lookupNear(key: string, position: Uint8Array, exact: number): Promise<boolean> {
     const now = this.#nowMs()
     const target = this.#regions.gap(position, now) ?? { bytes: Buffer.from(key, 'utf8'), position }
@@ -214,8 +215,8 @@ export class Overlay {
     }
   }
 
-  // Whether the nodes nearest to the position know of no node near it that this node does not know. Then the region is as
-  // well known as after a lookup. A new node makes itself known to all nodes of its region, so one of those asked has to be in the region.
+  // Asks the nodes nearest to the position whether they know any node there that this node does not. If not, the region is as well known as
+  // after a lookup. A new node announces itself to all nodes of its region, so at least one of those asked has to be in the region.
   async #isUnchanged(key: Uint8Array, position: Uint8Array, signal: AbortSignal): Promise<boolean> {
     const { self } = this.#roster
     const near = this.#roster.nearest(position, BUCKET_SIZE + 1).filter((id) => id !== self)
@@ -274,7 +275,7 @@ export class Overlay {
       await this.#contact.reach(peer, { signal })
       return true
     } catch {
-      // Other nodes may remember a node that is gone. The roster has its own rule when to forget one.
+      // Other nodes may still return a node that has left. The roster has its own rule for forgetting it.
       return false
     }
   }

@@ -1,4 +1,5 @@
-// Remembers in which regions of the key space this node knows every other node. There it can tell who is nearest to a key without a lookup.
+// Remembers in which regions of the key space this node knows every other node. Within them it can find the nodes nearest to a key without
+// a Kademlia lookup.
 //
 // A region is the set of all positions that begin with the same bits. A lookup for a position finds the k nodes nearest to it. If the
 // farthest of them shares b bits with the position, then the lookup has found every node that shares more than b bits: the region with a
@@ -192,7 +193,7 @@ interface Region {
   readonly prefix: number
 }
 
-/** How many numbers of 32 bits begin with a prefix of this length. */
+/** How many 32-bit numbers begin with a given prefix of this length. */
 function sizeOf(length: number): number {
   return 2 ** (MAX_BITS - length)
 }

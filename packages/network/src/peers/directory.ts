@@ -1,8 +1,8 @@
 // The addresses of peers. libp2p's peer store keeps them; this file decides what goes into the store, and which peers are dropped from it.
 //
 // Addresses come from other nodes (`learn`) and from the peers themselves (libp2p's identify protocol). They do not expire, because a
-// member of a ring may be away for days, and because libp2p measures ages by the wall clock, which may jump. Instead the number of peers is
-// limited.
+// member of a cluster with fixed membership (a ring) may be offline for days, and because libp2p measures ages by the wall clock, which may
+// jump. Instead the number of peers is limited.
 import type { IdentifyResult, Libp2p, Peer, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { PEER_ADDRESSES, parseAddress, usable } from '../addresses.ts'

@@ -1,8 +1,8 @@
 // Keeps track of which peers are connected and which of them speak Halley, and tells the other parts when that changes.
 //
 // A new peer counts as connected when it has reported its protocols and addresses (libp2p's identify protocol), belongs to the same cluster
-// (cluster/gate.ts), and has answered the probe (probe.ts). A peer without addresses can send and receive frames, but it does not enter the
-// roster (roster.ts), the list of nodes that may store objects, because nobody could dial it.
+// (cluster/gate.ts), and has answered a test read (probe.ts). A peer without addresses can send and receive frames, but it does not enter
+// the roster (roster.ts), the list of nodes that may store objects, because nobody could dial it.
 //
 // A lost peer is redialled by both nodes: at once by the node with the smaller id, and a moment later by the other one. So a short
 // interruption does not lead to two connections.
@@ -199,7 +199,7 @@ export class Presence {
     return undefined
   }
 
-  /** @param agent the node's agent string; undefined if the peer is not a Halley node */
+  /** Handles a peer's completed identification. @param agent the node's agent string; undefined if the peer is not a Halley node */
   #onIdentified(connection: Connection, agent: string | undefined): void {
     // The connection may have closed before the answer was handled. `#onLost` has run then, and does not run again.
     if (this.#stopped || connection.status !== 'open') return

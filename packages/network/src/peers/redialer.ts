@@ -1,8 +1,8 @@
 // Redials bootstrap addresses and lost peers until they answer.
 //
 // Bootstrap addresses are dialled forever. A lost peer is dialled for `abandonAfterMs`, and longer while no peer is connected, because any
-// of them may be the way back into the network. Redialling continues after the roster has forgotten the peer. So two halves of
-// a network that were separated for an hour find each other again, even without a bootstrap node.
+// of them may be the way back into the network. Redialling continues after the peer was dropped from the list of known nodes (roster.ts).
+// So two halves of a network that were separated for an hour find each other again, even without a bootstrap node.
 //
 // Backoff: the pause after a failed dial doubles from `redialFirstMs` to `redialMaxMs`. It varies by a quarter at random, so that a node
 // that restarts is not dialled by all others at the same moment.

@@ -3,7 +3,7 @@
 // A node that restarts must stay in the roster, otherwise its objects would move to other nodes and back. A node that is gone for good must
 // be forgotten. These are the rules:
 //
-//   1. A node enters when it is connected, has answered the probe, and has reported where it can be dialled.
+//   1. A node enters when it is connected, has answered a test read (probe.ts), and has reported where it can be dialled.
 //   2. A lost connection alone changes nothing: libp2p also closes connections because there are too many.
 //   3. A node is forgotten when its dials have failed for `forgetAfterMs`, counted from the first failure. A dial that succeeds resets
 //      this.

@@ -1,5 +1,5 @@
-// Replaces relayed connections with direct ones. A node dials its peer directly if the peer is publicly reachable or in the same local
-// network. Otherwise the two nodes try hole punching (punch.ts).
+// Replaces connections that go through a relay node (relay.ts) with direct ones. A node dials its peer directly if the peer is publicly
+// reachable or in the same local network. Otherwise the two nodes try hole punching (punch.ts).
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Connection } from '@libp2p/interface'
 import type { Multiaddr } from '@multiformats/multiaddr'

@@ -1,5 +1,6 @@
-// A short exchange of JSON messages at the start of a stream, after which the stream may carry other bytes. No message is read without a
-// parser (messages.ts). An invalid one aborts the stream as a fault of the peer (faults.ts).
+// The transport of the NAT traversal protocols in this folder: a short exchange of JSON messages at the start of a stream, after which the
+// stream may carry other bytes. No message is read without a parser (messages.ts). An invalid one aborts the stream as a fault of the peer
+// (faults.ts).
 import type { Stream } from '@libp2p/interface'
 import { type LengthPrefixedStream, lpStream } from '@libp2p/utils'
 import { messageOf } from '../errors.ts'

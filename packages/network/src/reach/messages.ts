@@ -1,5 +1,5 @@
-// Parsers for every message of dial-back, relay and hole punching (docs/wire.md). Unknown fields are ignored, because a later version may
-// add some.
+// Validating parsers for the messages of NAT traversal: dial-back, relay and hole punching (docs/wire.md). Unknown fields are ignored,
+// because a later version may add some.
 import { isIP } from 'node:net'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr } from '@multiformats/multiaddr'
@@ -34,7 +34,7 @@ export const PUNCH_ADDRESSES = 4
 /** A message without content. */
 export function readSignal(): void {}
 
-/** The reason for a refusal, or undefined for yes. */
+/** Returns the reason for a refusal, or undefined if the peer agrees. */
 export function readRefusal({ refusal }: Fields): string | undefined {
   if (refusal === undefined || (typeof refusal === 'string' && /^[ -~]{0,200}$/.test(refusal))) return refusal
   throw invalid('refusal', 'a short text')

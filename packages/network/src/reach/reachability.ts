@@ -1,4 +1,5 @@
-// Determines whether this node is reachable, and finds relays for it if not.
+// Determines whether other nodes can dial this one. If they cannot, as behind NAT, it finds reachable nodes that relay connections to it
+// (relay.ts).
 //
 //   1. An inbound connection proves reachability. A few peers are also asked to dial back (dial-back.ts). If there are peers in other
 //      networks, only they count, because a neighbour behind the same router can always connect.
@@ -23,7 +24,9 @@ import { behindRelay, isRelayed } from './relayed-transport.ts'
 /** The number of peers asked to dial back, and of relays used. With three, one may be gone and another may lie. */
 const PEERS = 3
 const RELAYS = 3
-/** How long an answer counts. A node that cannot be dialled asks again sooner, because its operator may be forwarding a port. */
+/**
+ * How long a dial-back result stays valid. An unreachable node asks again sooner, because its operator may be setting up port forwarding.
+ */
 const OPEN_MS = 600_000
 const CLOSED_MS = 60_000
 const CHECK_MS = 5_000

@@ -14,8 +14,8 @@
 // Between nodes that are far apart every request is slow, and fewer at a time would not be faster. So the target is at least three times
 // the latency of an uncontended request.
 //
-// When the limit is reached, an origin that has less than an equal share is still admitted. So the origins that have more make room for it:
-// they are refused until the total is below the limit again.
+// When the limit is reached, an origin (the node that a request comes from) that has less than an equal share is still admitted. So the
+// origins that have more make room for it: they are refused until the total is below the limit again.
 import { type ClientResponse, type Failure, type Millis, TransitMap } from '@halley/model'
 
 export interface AdmissionOptions {

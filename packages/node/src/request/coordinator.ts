@@ -1,5 +1,5 @@
-// A request at the node that serves it: its coordinator, or its origin on the direct way. Each request gets a turn, which is one event of
-// one object in the objects core.
+// A request at the node that serves it: its coordinator or, on the `direct` way, the node that the client asked (its origin). plan.ts
+// explains these roles. Each request gets a turn: one event of one object in the objects core, which runs the handlers.
 //
 //   arrived ──► refused: a bad proof, a node that may not coordinate, or no room
 //      └──► answered from memory, if it is a retry (repeats.ts)

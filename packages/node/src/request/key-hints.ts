@@ -1,5 +1,6 @@
-// What earlier requests have shown about a key's handlers. A hint only saves a wasted attempt or a round trip: if it is wrong or has been
-// evicted, the request is slower, and its result is the same.
+// A cache of what earlier requests have shown about a key's handlers, such as that they have side effects. plan.ts uses it to choose a
+// request's way. A hint only saves a wasted attempt or a round trip: if it is wrong or has been evicted, the request is slower, and its
+// result is the same.
 import { type ClientRequest, type Key, LruMap } from '@halley/model'
 
 /** A bit for each hint. */

@@ -1,4 +1,5 @@
-// Permission to write: the origin grants it once per request, and the coordinator asks for it before a write that must not happen twice.
+// Permission to write. The origin (the node that the client asked) grants it once per request, and the coordinator (the node that carries
+// the request out) asks for it before a write that must not happen twice.
 //
 // An origin that gets no answer asks the next coordinator, so two coordinators may work on the same request. For a plain put that is
 // harmless: it makes two equal versions, which readers see as one. That is the price of staying writable. Other writes would be harmful if

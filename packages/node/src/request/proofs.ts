@@ -1,5 +1,6 @@
-// Checks the proofs of signed requests. A user has an Ed25519 key and signs each request, so that no node on its way can forge it, change
-// it, or send it to another object. The origin checks the proof, and so does the coordinator.
+// Verifies signed requests. The signature, with its claims, is called a proof. A user has an Ed25519 key and signs each request, so that no
+// node on its way can forge it, change it, or send it to another object. The node that the client asked checks the proof, and so does the
+// node that runs the handlers.
 //
 //   proof       a JWT: header, claims and signature in base64url, with dots between them
 //   header      {"alg":"EdDSA"}, perhaps with "typ":"JWT"

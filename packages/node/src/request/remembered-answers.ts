@@ -1,7 +1,8 @@
-// The answers that a coordinator keeps for retries (repeats.ts), in bounded memory.
+// The answers that a node keeps so that a retried request gets the same answer and does not run again (repeats.ts). Their memory is
+// bounded.
 //
-// When the memory is full, the sources that use most of it lose their oldest answers. So a client that floods the node evicts its own
-// answers, and not those of others.
+// When the memory is full, the sources (client addresses) that use most of it lose their oldest answers. So a client that floods the node
+// evicts its own answers, and not those of others.
 import { type ClientResponse, decodeMessage, encodeMessage, type Message, type Millis } from '@halley/model'
 
 /** Answers are kept for this long. A signature is accepted for as long: from five minutes before its time to five minutes after. */

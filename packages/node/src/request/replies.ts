@@ -1,5 +1,6 @@
-// Clients that wait for a later reply. A get may carry a capability, which is the right to answer this client once. The object may keep it.
-// If the get's handler returns nothing, the client waits until the object replies in a later event, at any of its replicas.
+// Long polling: this node's clients that wait for a later reply from an object. A get may carry a capability, which is the right to answer
+// this client once. The object may keep it. If the get's handler returns nothing, the client waits until the object replies in a later
+// event, at any of its replicas.
 //
 //   asked ──► the response has a value ──► answered at once
 //     └─────► the response is empty ───► waiting ──► the first reply ──► answered

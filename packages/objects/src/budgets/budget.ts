@@ -1,4 +1,5 @@
-// A budget: a token bucket that refills at a constant rate and may be spent in one burst. Emptying it repeatedly earns a penalty.
+// The rate limit on an object's or owner's use of CPU or traffic (spending.ts). A budget is a token bucket that refills at a constant rate
+// and may be spent in one burst. Emptying it ("running dry") repeatedly earns a penalty.
 //
 //   full ──spend──► … ──spend──► dry (the last charge may overdraw it) ──refills──► usable again
 //                                 └── dry again within PENALTY_DECAY_MS: it refills half as fast, down to a 16th; at most one such step a minute

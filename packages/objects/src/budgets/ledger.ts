@@ -1,4 +1,4 @@
-// Ledger: one budget for each of many names (objects or owners), in bounded memory.
+// A ledger holds one rate-limit budget (budget.ts) for each of many names, which are objects or owners, in bounded memory.
 //
 // An unknown name has a full budget. So evicting a name is harmless unless it has a debt: a budget that is overdrawn or under a penalty.
 // Names with a debt are kept in a separate LRU map, so nobody can evict them by using many other names. Changed debts are recorded so that

@@ -1,4 +1,5 @@
-// Cache of refusals: an event that was refused because of a budget is refused again for a second without reading the object.
+// Cache of refusals: a request that was refused because its object's CPU or traffic budget is used up (spending.ts) is refused again for a
+// second without reading the object.
 //
 // Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The cache lasts for one second only, because
 // another coordinator may have changed the object meanwhile. A change at this node clears it at once.

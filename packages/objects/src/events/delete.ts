@@ -1,6 +1,8 @@
-// The delete event. Each live version that the client's context covers (without a context: each live version) may refuse in its onDelete.
-// Then a tombstone supersedes them, and is kept until every replica has it. Equal versions, which two coordinators may write for one put,
-// are deleted together.
+// Decides a delete. Each live version that the client has seen, according to its context, may refuse in its onDelete; without a context,
+// each live version may. A tombstone then supersedes them, and is kept until every replica has it. Equal versions, which two coordinators
+// may write for one put, are deleted together.
+//
+// `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
 import { covers, type DeleteRequest, type Sibling } from '@halley/model'
 import {
   type Answer,

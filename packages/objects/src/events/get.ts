@@ -1,4 +1,5 @@
-// The get event. Each live version answers for itself: with its onGet or, without one, with its state.
+// Decides a get. An object may have several concurrent versions. Each live one (neither deleted nor expired) answers for itself: with its
+// onGet or, without one, with its state.
 //
 // If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
 // A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.

@@ -1,5 +1,6 @@
-// The put event. If there is no object, the new object's onPut decides. Otherwise the old object decides: each live version that defines
-// onUpdate, for itself (as in Comet). The client's context says which of the other versions are superseded.
+// Decides a put. If there is no object, the new object's onPut decides. Otherwise the old object does: each live version (neither deleted
+// nor expired) runs its own onUpdate, as in Comet. The client's context, the versions that it has seen, says which of the other versions
+// are superseded.
 //
 //   no live version:  [put]                    ──► store, or refuse. A put with `update` fails here
 //   live versions:    [load] [update] [update] ──► the new object supersedes those that accepted it

@@ -1,8 +1,8 @@
 // The restore event: a put of versions from an export. They replace whatever is there, and keep their state, code, timers, lifetimes and
 // owners. No handler runs, because onPut already ran when the object was first put, and might reset the state.
 //
-// The object gets a new incarnation id, so the `local` of an earlier one is not seen. The versions count as written now. With their
-// old times they would look like copies that have missed a deletion.
+// The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
+// versions count as written now. With their old times they would look like copies that have missed a deletion.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
 import { contextAfter, type EventContext, newIncarnation, type Step, siblingsFull } from '../step.ts'
 import { SELECT_HANDLER } from './timers.ts'

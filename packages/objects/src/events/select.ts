@@ -1,5 +1,5 @@
-// selectReplicas: the object chooses the nodes that hold copies besides its homes. The handler runs after a put has created or replaced it,
-// and with each tick of its timer `replicas`, at the first of its nodes that is up.
+// selectReplicas: the object chooses the nodes that hold copies besides its N regular replicas. The handler runs after a put has created or
+// replaced it, and each time that its timer `replicas` fires, at the first of the key's nodes that is up.
 //
 //   put, tick of `replicas` ──► select ──► [refreshing] ──► selectReplicas(neighbors) ──► place: leases and copies
 //

@@ -1,4 +1,5 @@
-// A tick: a timer of the object is due. If several are due, this event runs the one that is most overdue; the others get their own events.
+// Runs a timer of an object that is due. One such run is called a tick. If several timers are due, this event runs the most overdue one;
+// the others get their own events. A timer runs either once for the object (`primary`) or at each of its replicas (homes):
 //
 //   primary   The object is read from a quorum. If the timer is still due, onTimer runs on the latest version that has it. Its changes and the
 //             timer's next due time are one write. So a committed tick never runs again, and another home runs a tick that was not

@@ -1,5 +1,5 @@
-// Timers of an object's versions: setting them as handlers ask, and their next due times after a tick. Timers are part of the version, so
-// they are replicated, superseded and deleted with it.
+// Timers of an object's versions: setting them as handlers ask, and their next due times after a tick (one run of a timer, see tick.ts).
+// Timers are part of the version, so they are replicated, superseded and deleted with it.
 import {
   type Content,
   type Failure,

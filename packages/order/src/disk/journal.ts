@@ -1,4 +1,4 @@
-// The disk of all groups at this node: a sorted map that is read synchronously, and a queue of changes to it.
+// The storage of all Raft groups at this node: a sorted map that is read synchronously, and a queue of changes to it.
 //
 // One write is in flight at a time, and carries whatever has queued up, so all groups share one sync. The queue may be cut anywhere. Callers
 // therefore order their changes so that every prefix is a valid state to restart from.

@@ -1,5 +1,5 @@
-// Serves the objects of a group for one term of its leader. The objects core runs the events, as it does for all objects; this file gives
-// it the object to read and takes its changes.
+// Serves the ordered objects of a Raft group for one term of its leader. packages/objects runs their handlers, as it does for all objects;
+// this file gives it the object to read and takes its changes.
 //
 //   request ──► has a receipt ──────────────────────────────────────────────► held ──► answered
 //      └──► waits for an earlier attempt                                       ▲
@@ -7,7 +7,8 @@
 //                              └──► nothing to write ──────────────────────────┘ until a majority has confirmed the leader
 //
 // The event ends as soon as its entry is in the log, so the object's next event does not wait for the commit. Its answer and its later
-// replies do wait. If the term ends before, they are dropped, and the origin asks the next leader.
+// replies do wait. If the term ends before, they are dropped, and the client's node asks the next leader. A receipt is the stored answer to
+// a request, for its retries (receipts.ts).
 import {
   type Caller,
   type ClientRequest,

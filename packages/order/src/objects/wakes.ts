@@ -1,5 +1,5 @@
-// Wakes the objects of a group whose timers are due or whose lifetimes have ended. Only the leader does this, and a tick's changes and its
-// timer's next due time are one entry. So a tick commits once.
+// Wakes the ordered objects of a Raft group whose timers are due or whose lifetimes have ended. Only the leader does this, and the changes
+// of a timer's run (a tick) and its next due time are one log entry. So a tick commits once.
 //
 // The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at
 // the end of the pass, and is tried again a little later without holding up the others.

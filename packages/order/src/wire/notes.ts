@@ -1,4 +1,5 @@
-// Notes as bytes: the body of the message `ordered`. Fields are written in the order in which notes.ts lists them.
+// Wire encoding of notes, the messages about Raft groups. They travel in the body of the message `ordered`. Fields are written in the order
+// in which ../notes.ts lists them.
 import {
   bareKey,
   KEY_BYTES,

@@ -1,5 +1,6 @@
 // Deferred replication for objects whose onGet handler changes them often. An object that counts its gets, say, may change a hundred times
-// a second. Its coordinator writes each version to only W of the N homes, and soon afterwards sends the latest one to the others.
+// a second. Its coordinator (the node that runs its handlers) writes each version to only a write quorum, W of the N replicas (homes), and
+// soon afterwards sends the latest one to the others.
 //
 //   changed again within LATE_MS ──► a version goes to W homes ──► acknowledged ──► after LATE_MS the others get the latest version
 //                                          └── one of them is late, or fails ──► the others get this version at once, as usual
@@ -45,7 +46,7 @@ const KEYS = 10_000
 export class LateCopies {
   readonly #init: LateCopiesInit
   readonly #changedAt = new LruMap<Key, Millis>(KEYS)
-  readonly #behind = new TransitMap<Key, LaggingHomes>()
+  readonly #lagging = new TransitMap<Key, LaggingHomes>()
   readonly #deadlines = new Deadlines<Key>()
 
   constructor(init: LateCopiesInit) {
@@ -62,10 +63,10 @@ export class LateCopies {
 
   /** The version is durable at enough homes, and is still owed to `homes`. */
   owe(key: Key, record: ObjectRecord, homes: readonly NodeId[]): void {
-    const behind = this.#behind.get(key)
+    const behind = this.#lagging.get(key)
     this.#init.counts.add('copiesPostponed', homes.length)
     if (behind === undefined) {
-      this.#behind.set(key, { record, homes })
+      this.#lagging.set(key, { record, homes })
       const now = this.#init.now()
       this.#deadlines.set(now + LATE_MS - (now % BATCH_MS), 'homes get the latest version', key)
     } else {
@@ -74,19 +75,19 @@ export class LateCopies {
     }
   }
 
-  /** All homes were sent a later version. */
+  /** Nothing is owed any more, because all homes were sent a later version. */
   settle(key: Key): void {
-    this.#behind.delete(key)
+    this.#lagging.delete(key)
   }
 
   /** Homes that lack the latest version. */
   of(key: Key): readonly NodeId[] {
-    return this.#behind.get(key)?.homes ?? NONE
+    return this.#lagging.get(key)?.homes ?? NONE
   }
 
   /** Objects of which some home lacks the latest version. */
   get size(): number {
-    return this.#behind.size
+    return this.#lagging.size
   }
 
   deadline(): Deadline | undefined {
@@ -95,9 +96,9 @@ export class LateCopies {
 
   tick(now: Millis): void {
     for (const key of this.#deadlines.due(now)) {
-      const behind = this.#behind.get(key)
+      const behind = this.#lagging.get(key)
       if (behind === undefined) continue
-      this.#behind.delete(key)
+      this.#lagging.delete(key)
       for (const home of behind.homes) this.#send(home, key, behind.record)
     }
   }

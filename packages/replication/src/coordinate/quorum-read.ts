@@ -1,4 +1,5 @@
-// Decides which nodes one read asks and when it has enough answers (Dynamo, section 4.5). It sends nothing itself: reads.ts does.
+// Decides which nodes one read asks and when it has enough answers (Dynamo, section 4.5). It sends nothing itself: reads.ts does. A key's
+// homes are its N replicas, and fallbacks are the next nodes of its preference list, which stand in for homes that are down.
 //
 //   reading ──► R answered ──► settling ──► all answered, or given up ──► settled: the stale homes are repaired
 //      │

@@ -1,5 +1,5 @@
 // Decides which nodes get a copy of one write and when it is durable enough (Dynamo, sections 4.5 and 4.6). It sends nothing itself:
-// writes.ts does.
+// writes.ts does. A key's homes are its N replicas, and fallbacks are the next nodes of its preference list.
 //
 //   replicating ──► W durable, and this node's own ──► acknowledged ──► N copies, or no node left ──► done
 //        └──► no node is left to ask ──► unmet

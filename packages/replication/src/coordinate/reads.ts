@@ -1,5 +1,6 @@
-// The quorum reads that this node coordinates: asks the replicas, hands the merged record to the objects core, repairs stale homes.
-// Which nodes are asked, and when the answers suffice, is decided in quorum-read.ts.
+// Carries out the quorum reads that this node coordinates: asks the key's replicas (its homes), hands the merged record to the objects
+// core, which runs handlers, and repairs stale homes (read repair). quorum-read.ts decides which nodes are asked, and when the answers
+// suffice.
 //
 // When a get is forwarded, its origin (the client's node) sends its own versions of the object along. If this node has them all, the
 // origin's copy would add nothing, so it counts as read.

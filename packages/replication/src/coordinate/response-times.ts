@@ -21,7 +21,7 @@ export class Hedging {
   readonly #recent: Millis[] = []
   #answers = 0
   #p95: Millis | undefined
-  #allowance = HEDGE_BURST
+  #hedgeTokens = HEDGE_BURST
 
   /** @param minMs an answer that takes no longer than this is never late */
   constructor(minMs: Millis) {
@@ -39,14 +39,14 @@ export class Hedging {
 
   /** A request begins. Returns the delay after which to hedge it, or undefined until there are enough answers to estimate one. */
   begin(): Millis | undefined {
-    this.#allowance = Math.min(HEDGE_BURST, this.#allowance + 1 / REQUESTS_PER_HEDGE)
+    this.#hedgeTokens = Math.min(HEDGE_BURST, this.#hedgeTokens + 1 / REQUESTS_PER_HEDGE)
     return this.#p95 === undefined ? undefined : Math.max(this.#minMs, this.#p95)
   }
 
   /** Whether one more request may be hedged now. If so, the hedge is charged to the rate limit. */
   hedge(): boolean {
-    if (this.#allowance < 1) return false
-    this.#allowance--
+    if (this.#hedgeTokens < 1) return false
+    this.#hedgeTokens--
     return true
   }
 }
@@ -60,8 +60,8 @@ const NOISE_MS = 8
 const NODES_REMEMBERED = 1_024
 
 /**
- * The smoothed response time of each node. A read that asks only some of the homes asks the fastest. Without this, one replica
- * that is far away or busy would slow down two gets of three.
+ * The smoothed response time of each node. A read that asks only some of the replicas asks the fastest. Otherwise one distant or busy
+ * replica would slow down two gets in three.
  */
 export class ResponseTimes {
   readonly #smoothed = new LruMap<NodeId, Millis>(NODES_REMEMBERED)

@@ -1,5 +1,6 @@
-// The quorum writes that this node coordinates: stores its own copy, sends copies to the other replicas at the same time, and tells the
-// objects core when enough of them are durable. Which nodes get a copy is decided in quorum-write.ts.
+// Carries out the quorum writes that this node coordinates: stores its own copy, sends copies to the key's other replicas (its homes) at
+// the same time, and tells the objects core, which runs handlers, when enough of them are durable. quorum-write.ts decides which nodes get
+// a copy.
 //
 // If this node's disk refuses the copy, the write fails here, although other nodes may have stored theirs. As after a crash of the
 // coordinator, the write may then become visible anyway.

@@ -1,5 +1,6 @@
 // Merges concurrent versions in the background. Such versions can end up in one copy ("meet") without a client request: through hinted
-// handoff, read repair or anti-entropy. If the object has an onMerge handler for them, one home runs it as a separate event.
+// handoff, read repair or anti-entropy. If the object has an onMerge handler for them, one of the key's replicas (homes) runs it as a
+// separate event.
 //
 //   versions met ──► waiting ──► due ──► still unmerged? ──► this home acts? ──► merging ──► merged
 //                     ▲   ▲                                         │                 │

@@ -1,5 +1,6 @@
-// Decides which home runs a background event. Merges and timers should run once for an object, but all homes notice them at about the same
-// time. An election would cost messages, so there is an order of precedence instead:
+// Decides which of an object's replicas (its homes) runs a background event. Merges and timers should run once for an object, but all homes
+// notice them at about the same time. An election would cost messages, so there is a fixed order of precedence, that of the key's
+// preference list:
 //
 //   The first home that is up acts at once. Each other home waits a while for every home before it, then checks its own copy again, and
 //   takes over if there is still something to do.

@@ -6,7 +6,7 @@
 //                                      │   └── not yet: waits until then ◄───┘                 │
 //                                      └────── the object was not written: tries again ◄───────┘
 //
-// There are two kinds of timers:
+// An object's homes are its N replicas. There are two kinds of timers:
 //   primary   runs once for the object, at the first home that is up (precedence.ts). The event writes the next due time, which is
 //             replicated to all homes. Each other home waits `timerPatienceMs` for every home before it, and takes over if its own copy
 //             still shows the timer as due.
@@ -40,7 +40,7 @@ import { countHomesBefore, type PrecedenceInit } from './precedence.ts'
 export interface TimersOptions {
   /** Timers that run at a time at this node. */
   readonly timersAtOnce: number
-  /** Milliseconds that a home gives each home before it to run a timer of the object. Then it steps in. */
+  /** Milliseconds that a home waits for each home before it to run a timer of the object, before it takes over. */
   readonly timerPatienceMs: number
 }
 

@@ -1,4 +1,6 @@
-// Hinted handoff (Dynamo, section 4.6): reads each kept copy, sends it to its home, and drops the hint once the copy is durable there.
+// Hinted handoff (Dynamo, section 4.6). When one of a key's replicas (its homes) is down, another node, a fallback, keeps the copy with a
+// hint that names that home. This file delivers such copies: it reads each one, sends it to its home, and drops the hint once the copy is
+// durable there.
 //
 //   kept ──► the home is up ──► sent ──► durable there ──► the hint is dropped
 //     ▲                          └──► refused, lost ──┐

@@ -1,5 +1,6 @@
-// The table of hints: which copies this node keeps for homes that were down, and which of them are being sent. A hint says: "this copy is
-// kept for that home" (hinted handoff: Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the copies.
+// The table of hints: which copies this node keeps for a key's replicas (homes) that were down, and which of them are being sent. A hint
+// says: "this copy is kept for that home" (hinted handoff: Dynamo, section 4.6). This is bookkeeping only; handoff.ts reads and sends the
+// copies.
 //
 // The number of hints is limited, in total and for each home. So a home that never comes back cannot crowd out the others.
 import type { Key, Millis, NodeId } from '@halley/model'

@@ -1,5 +1,6 @@
-// Extra copies: copies of an object at nodes that its handlers name, besides those at its homes. This file requests the leases for them;
-// leases.ts grants them. The named nodes can also be asked to answer from their own copies.
+// Extra copies: copies of an object at nodes that its handlers name, besides those at its N regular replicas (homes). Each is kept under a
+// lease, a promise for a limited time. This file requests the leases; leases.ts grants them. The named nodes can also be asked to answer
+// from their own copies.
 //
 //   give     asks each node for a lease. The answer has a digest of the node's copy (model/record/digests.ts).
 //   spread   once the object's event is durable: sends the object to the nodes whose copy differs

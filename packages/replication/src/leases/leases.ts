@@ -1,5 +1,5 @@
 // Grants leases on extra copies: copies that this node keeps because the object's handlers chose it, although it is not one of the object's
-// homes. extra-copies.ts requests them. When a lease expires, its copy becomes a leftover, which is garbage-collected
+// N regular replicas (homes). extra-copies.ts requests them. When a lease expires, its copy becomes a leftover, which is garbage-collected
 // (repair/leftovers.ts). Otherwise a leased copy is a normal copy: writes are merged into it, and reads are answered from it.
 //
 //   asked ──► leased ──► asked again ──► … ──► leaseMs without renewal ──► a leftover
@@ -48,9 +48,7 @@ interface Lease {
   readonly caller: NodeId
   readonly until: Millis
   readonly bytes: number
-  /**
-   * When the requester last sent the object, the copy had versions that the requester lacked, and not all homes have confirmed them since.
-   */
+  /** The copy has versions that the requester lacked when it last sent the object, and not all homes have confirmed them since. */
   readonly isAhead: boolean
   /** The copy is that of a deleted or expired object. */
   readonly isDead: boolean

@@ -1,9 +1,9 @@
 // Counts the copies that are missing, for operators. Anti-entropy repairs such copies one by one, but does not know how many there are.
 //
-// The key space is divided into 4,096 cells. For each cell, the hash tree of each home has a sum: the number of copies there, and a hash of
-// them (replica/hash-tree.ts). The home with the highest count is assumed to have all objects of the cell, and each other home is missing
-// the difference. A home that is down lacks everything. If two homes have equal counts but different hashes, at least one copy is out of
-// date, and counts as missing.
+// The key space is divided into 4,096 cells. For each cell, the hash tree of each replica (home) has a sum: the number of copies there, and
+// a hash of them (replica/hash-tree.ts). The home with the highest count is assumed to have all objects of the cell, and each other home is
+// missing the difference. A home that is down lacks everything. If two homes have equal counts but different hashes, at least one copy is
+// out of date, and counts as missing.
 //
 //   cell 0x6a3    A: 12 copies    B: 12 copies    C: 9 copies    ──► 3 objects lack one copy
 //
@@ -25,7 +25,7 @@ import type { Rpcs } from '../rpc.ts'
 export interface CopyCount {
   /** The number of objects, including those deleted in the last few days. */
   readonly objects: number
-  /** How many objects lack one copy, how many two, and so on. */
+  /** How many objects are short of one copy, how many of two, and so on. */
   readonly short: readonly number[]
   /** The share of the keys whose homes could not be compared, from 0 to 1. */
   readonly unknown: number

@@ -1,5 +1,6 @@
-// Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with every other home, in all regions of the
-// key space that both are homes of, for each replication factor N in use. A plan describes one such exchange. Urgent exchanges come first.
+// Schedules anti-entropy exchanges (exchange.ts). In one round, this node compares its copies with every other replica, in all regions of
+// the key space that both store (are homes of), for each replication factor N in use. A plan describes one such exchange. Urgent exchanges
+// come first.
 //
 // A peer that keeps showing differences, but never has anything new, is lying or broken. After MAX_FRUITLESS such exchanges in a row, it is
 // backed off exponentially.

@@ -1,5 +1,5 @@
-// Anti-entropy: one exchange with one other home (Dynamo, section 4.7). The two homes compare their Merkle trees to find the keys whose
-// copies differ, and then each gives the other what it lacks.
+// Anti-entropy: one exchange with another home, that is, another replica of the same keys (Dynamo, section 4.7). The two compare their
+// Merkle trees to find the keys whose copies differ, and then each gives the other what it lacks.
 //
 //   compare   the sums of regions, descending into those that differ until few keys are left
 //   list      the keys in those regions, with the digests of their copies, on both sides
@@ -247,7 +247,7 @@ interface ComparedPages {
  * Compares one page of each side, both of the same regions. A page that is not the last says nothing about the keys after its end. So the
  * pages are compared up to where the shorter one ends, and the next pages begin there.
  *
- * Returns undefined if the peer's page is not what was asked for: such a peer is not worth talking to.
+ * Returns undefined if the peer's page is not what was asked for, which ends the exchange.
  */
 function comparePages(
   here: Page,

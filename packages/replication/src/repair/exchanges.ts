@@ -1,4 +1,5 @@
-// Runs anti-entropy: starts exchanges with the other homes (exchange.ts), and turns their steps into messages. One exchange runs at a time.
+// Runs anti-entropy: starts exchanges (exchange.ts) with the other homes, the nodes that store the same keys as this one, and turns their
+// steps into messages. One exchange runs at a time.
 //
 //   every exchangeEveryMs, on average ──► the next one of the queue ──► over ──► …
 //   the ranges changed, a home is back, one exchange could not move everything ──► urgent ones, in quick succession
@@ -73,7 +74,7 @@ export class Exchanges {
   #planned: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
   #nextAt: Millis | undefined
-  /** Whether no exchange of this round broke. */
+  /** Whether no exchange of this round has failed. */
   #isUnbroken = false
 
   constructor(init: ExchangesInit) {

@@ -1,5 +1,6 @@
-// Computes the key ranges that this node is a home of, for XOR placement. No node knows the whole placement, so each computes its ranges
-// from the nodes that it knows, in three steps:
+// Computes the key ranges that this node is a home of, that is, for which it is one of the N replicas. This is for XOR placement, in which
+// those are the nodes nearest to the key. No node knows the whole placement, so each computes its ranges from the nodes that it knows, in
+// three steps:
 //
 //   HomeRanges    which neighbours count at the moment (one that has been down for a while is skipped)
 //   XorRanges     the ranges of keys of which this node is one of the N nearest, and the other homes of each
@@ -29,7 +30,7 @@ export interface Neighbour {
 }
 
 export interface HomeRangesOptions {
-  /** Milliseconds for which a home is down until the node behind it counts as a home instead. */
+  /** Milliseconds for which a home has to be down before the next node counts as a home instead. */
   readonly standInAfterMs: number
 }
 

@@ -1,10 +1,11 @@
-// Garbage collection: slowly finds and drops the copies that this node no longer needs. There are two kinds:
+// Garbage collection: slowly finds and drops the copies that this node no longer needs. There are two kinds (a key's homes are the N nodes
+// that should store it):
 //
 //   leftovers   copies of keys that this node is not (or no longer) a home of: a nearer node joined, or this node stood in for a home
 //               and has handed the copy over
 //   purgeable   copies of objects that were deleted, or expired, longer ago than the grace time (replica/grace.ts)
 //
-// Each copy is checked by itself, in this order:
+// Each copy is checked separately, in this order:
 //   1. Does a hint or a lease protect it? Then it stays.
 //   2. Which nodes are its homes, and are all of them up?
 //   3. Does each of them vouch for it, that is, confirm that it durably knows all that the copy knows (vouching.ts)?

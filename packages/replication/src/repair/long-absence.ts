@@ -2,7 +2,7 @@
 // (replica/grace.ts), so a node that was away for longer may hold objects whose deletion no other node remembers.
 //
 // A node is away while it does not run, and while it hears from no other node. `Absence` detects that the node was away. Its copies are
-// then "in doubt", and `Quarantine` checks each of them with the other homes before it is used.
+// then "in doubt", and `Quarantine` checks each of them with the key's other replicas (homes) before it is used.
 import {
   type Deadline,
   endOfLife,

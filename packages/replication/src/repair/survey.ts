@@ -1,6 +1,6 @@
-// Finds out whether an old copy belongs to an object that was deleted, after all homes have purged the tombstone. It asks the key's homes
-// what they know of the copy. This is needed after a long absence of this node (long-absence.ts), and when it has kept a copy for longer
-// than tombstones are kept, which is the grace time (vouching.ts).
+// Finds out whether an old copy belongs to an object that was deleted, when the tombstone has already been purged everywhere. It asks the
+// key's replicas (its homes) what they know of the copy. This is needed after a long absence of this node (long-absence.ts), and when it
+// has kept a copy for longer than tombstones are kept, which is the grace time (vouching.ts).
 //
 // A home that knows none of the copy's versions is a witness that the object was deleted, but only under two conditions:
 //   - The home was already present when the copy was written, or when this node went away if that was later. A home that came after that

@@ -1,6 +1,6 @@
-// Decides whether this node may drop its copy of a key. It may only if every other home vouches for it: the home confirms that it durably
-// knows all that the copy knows, *as a home*. A node that does not consider itself a home may be about to drop its own copy, and then two
-// nodes would each rely on the other.
+// Decides whether this node may drop its copy of a key. The key's homes are the N nodes that should store it. The copy may go only if every
+// other home vouches for it: the home confirms that it durably knows all that the copy knows, *as a home*. A node that does not consider
+// itself a home may be about to drop its own copy, and then two nodes would each rely on the other.
 //
 // A home that misses versions receives the copy, and is asked again. If it still does not vouch, it has pruned entries of the version
 // vector that this copy still has. This node then merges that home's copy and prunes the same entries, so that the next attempt succeeds.

@@ -1,4 +1,5 @@
-// The types of the replica: a copy of an object, a change to it, and the disk write (a store) that makes changes durable.
+// The types of replica.ts, which reads and writes this node's own data: a copy of an object, a change to it, and the disk write (a store)
+// that makes changes durable. A record holds an object's versions, and a dot is the id of one version.
 import type {
   Dot,
   Edit,
@@ -35,9 +36,9 @@ export interface Change {
   /** New versions on top of `record`. They get this node's dots. */
   readonly edits?: readonly Edit[]
   readonly local?: EncodedValue | null
-  /** From now on the copy is kept for that home. */
+  /** Adds a hint: the copy is kept for this unreachable replica, until hinted handoff delivers it. */
   readonly hint?: NodeId
-  /** That home has the copy now: its hint is dropped. */
+  /** Drops the hint for this replica, which has the copy now. */
   readonly unhint?: NodeId
   /** Drop the copy, if its record is still this one and no other write is in flight. It is never combined with the other fields. */
   readonly forget?: ObjectRecord
@@ -68,7 +69,7 @@ export interface Store extends TimerChange {
   readonly epoch?: number
 }
 
-/** The disk can never read the copy again. */
+/** A copy that the disk can never read again. */
 export interface Damage {
   /** What the index says of the copy, if it says anything. */
   readonly mark?: IndexMark

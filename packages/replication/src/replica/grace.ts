@@ -1,8 +1,8 @@
 // The grace time: the minimum time for which a tombstone is kept.
 //
 // A deleted object leaves a tombstone behind, because a copy that missed the deletion would otherwise bring the object back. The tombstone
-// may only be purged when no such copy is expected any more, which is after `graceMs`. Two questions follow, and are asked all over this
-// package: may this record be purged, and is this record so old that its deletion may have been purged?
+// may only be purged when no such copy is expected any more, which is after `graceMs`. This file has the two tests that follow from that:
+// whether a record may be purged, and whether a record is so old that a tombstone for it may already have been purged.
 import { endOfLife, type Millis, type ObjectRecord } from '@halley/model'
 
 /**

@@ -1,4 +1,5 @@
-// Asks the disk's index which keys this node holds in some regions, a page at a time.
+// Queries the disk's index for the keys that this node holds in some regions of the key space, a page at a time. Anti-entropy, garbage
+// collection and exports use it.
 import { type Message, unpackBits64 } from '@halley/model'
 import type { ListedKey, Listing, Page, ReplicationEffect } from '../effects.ts'
 

@@ -1,5 +1,5 @@
 // Serves other nodes' RPCs about this node's copies. An RPC that a request waits for is answered at once. Background RPCs wait in a queue
-// (throttle.ts). No state is kept between two RPCs.
+// (throttle.ts). No state is kept between two RPCs. A node is a home of a key if it is one of the key's N replicas.
 import {
   contentDigest,
   type Failure,

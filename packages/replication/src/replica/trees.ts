@@ -1,5 +1,5 @@
-// The hash trees (hash-tree.ts) over this node's durable copies: one tree for each N in use. In anti-entropy, homes compare them to find
-// where their copies differ.
+// The hash trees (hash-tree.ts) over this node's durable copies: one tree for each N in use. N is an object's number of replicas. In
+// anti-entropy, the replicas compare their trees to find where their copies differ.
 //
 // A copy counts once it is durable. The replica reports each store twice: when it is issued (`storing`), and when it is written (`stored`).
 //

@@ -1,4 +1,5 @@
-// Subscribes to the homes of the keys that this node's clients watch, and tracks which versions the homes report.
+// For the keys that this node's clients watch: subscribes to each key's replicas (its homes), and tracks which versions they report.
+// subscribers.ts is the other end.
 //
 //   follow ──► every home is asked to report its versions, and each change ──► asked again every RENEW_MS ──► … ──► unfollow
 //

@@ -1,13 +1,13 @@
-// Checks that no acknowledged write is lost.
+// Checks, in the trace of a simulated run, that no acknowledged write is lost.
 //
 // Each simulated put writes a unique text, its tag (tags.ts). A put is safe if, at the end of the run, its tag can be read or a safe write
 // has superseded it. Only two kinds of writes may supersede it, since a client that never saw a version cannot have meant to replace it:
 //
-// - a put or delete whose context covers it;
+// - a put or delete whose context (the versions that its client had seen) covers it;
 // - a delete without a context that had not finished when the put began. That includes a first attempt which its retry has overtaken.
 //
-// A loss is excused if W of the nodes that held the write have died or lost their copies. With W = 1, it is also excused if its only holder
-// was away for longer than tombstones are kept (sleepers.ts).
+// A loss is excused if W (the write quorum) of the nodes that held the write have died or lost their copies. With W = 1, it is also excused
+// if its only holder was away for longer than tombstones are kept (sleepers.ts).
 import type { Dot, VersionVector } from '@halley/model'
 import { type Plan, quorumOf } from '../plan/plan.ts'
 import { COLLECTING } from '../world/programs.ts'

@@ -1,5 +1,5 @@
-// Checks the answers to clients: each request gets exactly one, no request fails without a cause, and every value was written by a client.
-// Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
+// Checks the answers to clients in a simulated run: each request gets exactly one, no request fails without a cause, and every value was
+// written by a client. Values are recognised by their tags: each simulated put writes a unique text (tags.ts).
 
 import type { Dot } from '@halley/model'
 import { HEDGE_DECLINED, VALUE_BYTES } from '@halley/model'
@@ -60,7 +60,7 @@ export const genuine: Checker = ({ operations, stores }) => {
   return violations
 }
 
-/** Errors that blame the network or the disk. All others are the choice of an object or a limit. */
+/** Errors that blame the network or the disk. All others come from an object's decision or from a limit. */
 const NETWORK_ERRORS: ReadonlySet<string> = new Set([
   'TIMEOUT',
   'NO_REPLICA',

@@ -1,4 +1,5 @@
-// Checks that handlers stay within the CPU budgets of their object and of their node.
+// Checks, in the trace of a simulated run, that handlers stay within the CPU budgets of their object and of their node. A budget is a token
+// bucket; it is overdrawn if a handler has cost more than was left.
 //
 // 1. When the first handler of an event begins, neither budget is exhausted.
 // 2. A crash does not clear an overdraft that an object has had for a while.

@@ -1,12 +1,13 @@
-// Checks that what was deleted stays deleted. After an acknowledged delete, the final read (the "last look" of run/run.ts) does not show
-// any version that the tombstone superseded.
+// Checks that deleted objects stay deleted in a simulated run. After an acknowledged delete, the final read (the "last look" of run/run.ts)
+// must not show any version that the delete's tombstone superseded.
 //
 // There are three exceptions:
 //
 // - W of the nodes that held the tombstone have died or lost their copies.
 // - Version vectors were pruned while a fault lasted (mayResurrect in versions.ts).
-// - A node was away for longer than tombstones are kept (the grace time), and fewer than two homes stayed up throughout to tell it about
-//   the deletion; or it was running but cut off, and the object has W = 1. The rules are in replication/src/repair/long-absence.ts.
+// - A node was away for longer than tombstones are kept (the grace time), and fewer than two of the key's replicas (homes) stayed up
+//   throughout to tell it about the deletion; or it was running but cut off, and the object has W = 1. The rules are in
+//   replication/src/repair/long-absence.ts.
 import type { Dot, Key, ObjectRecord } from '@halley/model'
 import { quorumOf } from '../plan/plan.ts'
 import { Holders } from './holders.ts'

@@ -1,4 +1,5 @@
-// Checks that a put supersedes what its context covers. Wherever the put is known, the versions that its client had read before are gone.
+// Checks causality in a simulated run: a put supersedes the versions that its client had read, which its context names. No record may
+// contain both the put and one of those versions.
 //
 // This does not hold if version vectors are pruned while a fault lasts (mayResurrect in versions.ts).
 import type { Dot, Key, VersionVector } from '@halley/model'

@@ -1,5 +1,5 @@
-// The list of all checkers. Each reads the trace of a simulated run (story.ts) and tests one of Halley's guarantees. It has the name under
-// which its violations are reported.
+// The list of the checkers for simulated runs with always-writable objects. Each reads the trace of a run (story.ts) and tests one of
+// Halley's guarantees. Its name here is the one under which its violations are reported.
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
 import { acknowledged } from './acknowledged.ts'

@@ -1,4 +1,5 @@
-// Checks that replicas converge: in the end, all homes of a key hold the same record, and objects with an onMerge have a single version.
+// Checks eventual consistency in a simulated run: in the end, all homes of a key (its N replicas) hold the same record, and objects with an
+// onMerge handler have a single version.
 //
 // A run ends with a healing phase, in which all faults are over and clients are idle. Then every key is read.
 import type { Key, NodeId, ObjectRecord } from '@halley/model'
@@ -38,7 +39,7 @@ export const healing: Checker = (story, plan) => {
   const live = liveNodes(story)
   const promised = promisedWhenHealed(story, plan)
   const healedAt = story.events.find((event) => event.type === 'phase' && event.name === 'reading')?.at ?? 0
-  // A copy whose lease has ended is dropped by the second sweep.
+  // A copy whose lease has ended is dropped by the second background sweep after that.
   const sweptMs = 3 * plan.world.node.sweepEveryMs + SWEEP_MS
   return plan.keys.flatMap(({ key }): Violation[] => {
     // A damaged copy is repaired when the key is next read or written.

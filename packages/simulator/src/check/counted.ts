@@ -1,4 +1,5 @@
-// Checks that the side effect of a get happens at most once: an object that counts its gets never counts more than clients have sent.
+// Checks that the side effect of a get happens at most once in a simulated run: an object that counts its gets never counts more gets than
+// clients have sent.
 import { decodeValue } from '@halley/model'
 import { VISITS } from '../plan/draw/counting.ts'
 import { overtaken } from './once.ts'

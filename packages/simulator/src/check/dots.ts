@@ -1,5 +1,5 @@
-// Checks that a dot, the id of a write, always names the same version. On all disks and in all messages, before and after every crash, it
-// has the same content.
+// Checks that no two writes of a simulated run share an id (a dot: writer and counter). A dot must have the same content on all disks and
+// in all messages, before and after every crash.
 import type { Key, ObjectRecord, Sibling } from '@halley/model'
 import type { TraceEvent } from '../world/trace.ts'
 import type { Checker, Violation } from './story.ts'

@@ -1,10 +1,11 @@
-// Checks that no get returns a value that had expired before the get began, by the clock of the coordinator.
+// Checks that no get of a simulated run returns a value that had expired before the get began, by the clock of the node that coordinated
+// it.
 import type { Key, Millis, NodeId } from '@halley/model'
 import { type ClockOptions, readingOf } from '../world/clock.ts'
 import type { Checker, Violation } from './story.ts'
 import { tagOf, tagsIn } from './tags.ts'
 
-/** How the clock of a node was set, and since when. */
+/** A node's clock setting, and the time from which it applies. */
 interface Setting {
   readonly at: Millis
   readonly clock: ClockOptions

@@ -1,9 +1,9 @@
-// Checks that reads are as fresh as overlapping quorums make them.
+// Checks that the reads of a simulated run are as fresh as overlapping quorums make them.
 //
 // When a get begins, the version vector of each replica covers certain writes ("events"). The coordinator reads at least R replicas, and
-// its own copy. So the answer must cover every write that any R of those replicas would have reported. If quorums overlap and no fallback
-// stood in, this implies what clients rely on: read-your-writes and monotonic reads. If the client's node sends its versions along with the
-// get, it counts as a replica that was read.
+// its own copy. So the answer must cover every write that any R of those replicas would have reported. If quorums overlap and no other node
+// stood in for a replica, this implies what clients rely on: read-your-writes and monotonic reads. If the client's node sends its versions
+// along with the get, it counts as a replica that was read.
 //
 // A copy does not count if its node has since been away for longer than tombstones are kept (sleepers.ts).
 import type { Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'
@@ -21,7 +21,7 @@ export const fresh: Checker = (story, plan) => {
   const { only, byCall } = story
   const absences = new Absences(story, plan)
   const disks = new Map<Key, Map<NodeId, VersionVector>>()
-  /** For each open get, what the replicas covered when it began. */
+  /** For each get in flight, the writes that the replicas covered when it began. */
   const before = new Map<number, Disks>()
   /** The latest record on each disk, by `node key`. */
   const latest = new Map<string, ObjectRecord>()

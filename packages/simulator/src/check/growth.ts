@@ -1,13 +1,13 @@
-// Checks that the copy on a disk grows monotonically. Its version vector covers all writes that it covered before, also after a crash,
-// and superseded versions do not come back.
+// Checks that the copy of an object on a simulated disk never goes back in time. Its version vector covers all writes that it covered
+// before, even after a crash, and superseded versions do not come back.
 //
 // There are three exceptions:
 //
 // - The copy was damaged.
 // - Version vectors are pruned. An entry may be dropped if it is old, the vector has enough others, and its writer (actor) has no version
 //   in the record.
-// - After an absence longer than the grace time, a node discards a copy of which the homes know no version. The same store may contain the
-//   copy that they have instead.
+// - After an absence longer than tombstones are kept, a node discards a copy of which the key's replicas know no version. The same store
+//   may contain the copy that they have instead.
 import type { ObjectRecord, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'

@@ -1,4 +1,5 @@
-// Checks hinted handoff. A hint says that a node keeps a copy for a home that could not be reached.
+// Checks hinted handoff in a simulated run. A key's homes are its N replicas. A hint records that another node keeps a copy for a home that
+// could not be reached, and has to deliver it later.
 //
 // 1. A hint is dropped only when its copy is durable at the home. If that node is no longer a home, the copy has to be durable at
 //    all current homes instead.

@@ -1,5 +1,6 @@
-// A helper for checkers: finds out which nodes held a write (an "event", named by its dot), and which of them lost it through no fault of
-// their own, because they died, their copy was damaged, or they were away for longer than the grace time.
+// A helper for checkers: finds out which nodes held a write, and which of them lost it for an excusable reason: they died, their copy was
+// damaged, or they were away for longer than tombstones are kept (the grace time). A write is called an event here, as in the literature on
+// version vectors, and its id is a dot.
 import type { Dot, Key, NodeId, VersionVector } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import { Absences } from './sleepers.ts'

@@ -1,5 +1,5 @@
-// A helper for checkers: finds out which nodes are the homes of a key at the end of a run: the nearest ones in the overlay, or those that
-// the ring names.
+// A helper for checkers: finds a key's homes, the N nodes that should store it at the end of a simulated run. They are the nodes nearest to
+// the key in the Kademlia overlay or, with ring placement, those that the ring assigns.
 import type { Key, Millis, NodeId } from '@halley/model'
 import { Ring } from '@halley/node'
 import { type Plan, quorumOf } from '../plan/plan.ts'

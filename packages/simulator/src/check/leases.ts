@@ -1,6 +1,6 @@
-// Checks leases, by which a node that is not a home promises to keep an extra copy (replication/src/leases/leases.ts). It must keep the copy
-// until the lease ends, unless the object is deleted or the node leaves the ring. The check `healing` (convergence.ts) makes sure that the
-// copy is dropped afterwards.
+// Checks leases in a simulated run. By a lease, a node that is not one of a key's N replicas (homes) promises to keep an extra copy
+// (replication/src/leases/leases.ts). It must keep the copy until the lease ends, unless the object is deleted or the node leaves the ring.
+// The check `healing` (convergence.ts) makes sure that the copy is dropped afterwards.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import type { Plan } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'

@@ -1,4 +1,5 @@
-// Checks that a node that is not a home of a key drops its copy (a leftover) only if all homes know every write in it.
+// Checks, in a simulated run, that a node drops a leftover copy only if all homes know every write in it. A key's homes are its N replicas,
+// and a leftover is a copy at any other node.
 //
 // There are three exceptions, all about the grace time, for which tombstones are kept:
 //

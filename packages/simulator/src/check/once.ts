@@ -1,4 +1,5 @@
-// Checks that a call with an id has at most one effect, however often it is retried (docs/client.md, "Retries").
+// Checks that a simulated client's call with an idempotency key has at most one effect, however often it is retried (docs/client.md,
+// "Retries").
 //
 // The test object is the ledger (world/programs.ts). It counts how often each call has changed it, and names the call that made each
 // version. As the manual says, a call may still run twice in two cases: two coordinators do not see each other's write, or a retry

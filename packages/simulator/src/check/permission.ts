@@ -1,5 +1,6 @@
-// Checks that the events of an object do not interfere: only one coordinator has permission to write (`permission`), a paused
-// node does not execute an obsolete put (`late`), and one handler runs at a time (`serial`).
+// Three checks that the requests for one object do not interfere in a simulated run: only one coordinator (the node that carries a request
+// out) gets permission to write from the client's node (`permission`), a paused node does not execute an obsolete put when it resumes
+// (`late`), and one handler runs at a time (`serial`).
 import type { ClientRequest, Key, Millis, NodeId } from '@halley/model'
 import { WAITS } from '../world/sandbox.ts'
 import { type Checker, type Operation, successOf, type Violation } from './story.ts'
@@ -70,7 +71,7 @@ export const late: Checker = ({ only, operations, byCall }, plan) => {
       answeredAt.set(`${request.key} ${tag}`, answers[0].at)
   }
   const resumesAt = new Map<NodeId, Millis>()
-  /** When the node that was paused resumed, by `node key tag` of each put that had reached it by then. */
+  /** For each put that was waiting at a paused node, by `node key tag`: when that node resumed. */
   const piledUp = new Map<string, Millis>()
   const makers = new VersionAuthors()
   const made = new Set<string>()

@@ -1,4 +1,5 @@
-// Checks the storage quotas: that of each owner, and that of all objects together.
+// Checks the storage quotas in a simulated run: that of each owner (the node through which an object was put), and that of all objects
+// together. "Room" means space under a quota.
 //
 // A coordinator that has been over a quota for FULL_FOR_MS does not write a version that takes more room than the versions it replaces.
 // Deleting is always possible, and copies that other coordinators have written are always accepted. The checker computes the sizes from the

@@ -1,5 +1,6 @@
-// Checks the two ways of a get that save a round trip, `checked` and `with-copy` (packages/node/src/request/plan.ts). They must still read
-// as many copies as a forwarded get does. Also checks `old-hedge`, a get that a node of version 0.1 sends to a second coordinator.
+// Checks the optimized gets of a simulated run (packages/node/src/request/plan.ts). The ways `checked` and `with-copy` save a round trip,
+// and must still read as many copies as an ordinary forwarded get. An `old-hedge` is a get that a node of version 0.1 sends to a second
+// coordinator, and must not run a handler.
 import type { Key, Reply, VersionVector } from '@halley/model'
 import { isCalm } from '../plan/plan.ts'
 import type { TraceEvent } from '../world/trace.ts'
@@ -32,7 +33,10 @@ export const checked: Checker = ({ only }) => {
   return violations
 }
 
-/** The versions that an origin sends along with a get are those on its disk. Faults are left out, because they can make it disown a copy. */
+/**
+ * The versions that the client's node sends along with a get are those on its disk. Runs with faults are skipped, because a fault can make
+ * a node discard its copy.
+ */
 export const withCopy: Checker = ({ only }, plan) => {
   if (!isCalm(plan)) return []
   const latest = new Map<string, TraceEvent & { type: 'stored' }>()

@@ -1,7 +1,6 @@
-// A helper for checkers: finds the nodes that were away for longer than the grace time, for which tombstones are kept. They were
-// either asleep ("sleepers") or cut off. Their old copies
-// may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy if the homes that stayed
-// up know none of its versions. The rules are in replication/src/repair/long-absence.ts.
+// A helper for checkers: finds the nodes that were away for longer than tombstones are kept (the grace time), either asleep ("sleepers") or
+// cut off. Their old copies may belong to objects that were deleted since, and whose tombstones were purged. So such a node discards a copy
+// if the key's replicas (homes) that stayed up know none of its versions. The rules are in replication/src/repair/long-absence.ts.
 import type { Key, Millis, NodeId, ObjectRecord } from '@halley/model'
 import { FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import { readingOf } from '../world/clock.ts'
@@ -52,7 +51,7 @@ export class Absences {
   }
 }
 
-/** Founders whose clocks are so far ahead of a sleeper's that they seem to have joined after it fell asleep. */
+/** Initial nodes whose clocks are so far ahead of a sleeper's that they seem to have joined after it fell asleep. */
 function seemingNewcomers({ nodes, clocks, faults }: Plan): NodeId[] {
   const readingAt = (node: NodeId, at: Millis): Millis =>
     readingOf(clocks[nodes.indexOf(node)] ?? { offsetMs: 0, drift: 0 }, at)

@@ -1,4 +1,4 @@
-// The input of every checker: the Story, which is the trace of a run, indexed by request, node and key.
+// The input of every checker: the Story, which is the trace of a simulated run, indexed by request, node and key.
 //
 // A checker does not trust the nodes. It knows what clients asked and were answered, which messages passed, and what the disks hold. The
 // only thing taken from a node's own report is its work in flight.
@@ -10,7 +10,7 @@ import type { Phase, TraceEvent } from '../world/trace.ts'
 /** Returns the violations in a run. The plan says how the world was configured. */
 export type Checker = (story: Story, plan: Plan) => Violation[]
 
-/** Something happened that must never happen. */
+/** A broken guarantee. */
 export interface Violation {
   /** The name of the check. */
   readonly check: string

@@ -1,5 +1,6 @@
-// Checks strict quorums, in which only homes count and fallbacks do not. In a ring with this option, a get sees every write that was
-// acknowledged before it began, whatever fails and however the network is partitioned.
+// Checks strict quorums in a simulated run. With this option of ring placement, only a key's own replicas (homes) count towards a quorum,
+// and no fallback nodes. A get then sees every write that was acknowledged before it began, whatever fails and however the network is
+// partitioned.
 //
 // This holds once all members know each other, while they stay the same, no copy is damaged, and quorums overlap.
 import { type Plan, quorumOf } from '../plan/plan.ts'

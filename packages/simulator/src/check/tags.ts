@@ -1,4 +1,4 @@
-// Tags: each put of a simulated client writes a text that no other put writes. The checkers recognise the put by this tag, however an
+// A helper for checkers. Each put of a simulated client writes a unique text, its tag. The checkers follow the put by this tag, however an
 // object transforms the value.
 import {
   type ClientRequest,
@@ -53,7 +53,7 @@ export class TagHistory {
   /** When a client first saw a tag, by `client key tag`. */
   readonly #seen = new Map<string, Millis>()
   /** The contexts of all tombstones of a key. */
-  readonly #buried = new Map<Key, VersionVector[]>()
+  readonly #tombstones = new Map<Key, VersionVector[]>()
 
   constructor({ operations, stores, held }: Story) {
     for (const operation of operations) this.#noteSeen(operation)
@@ -86,9 +86,9 @@ export class TagHistory {
     return (this.#seen.get(`${client} ${key} ${tag}`) ?? Number.POSITIVE_INFINITY) <= at
   }
 
-  /** Whether a tombstone that covers the event was ever stored. */
+  /** Whether a tombstone that supersedes this write was ever stored. */
   wasBuried(key: Key, dot: Dot): boolean {
-    return (this.#buried.get(key) ?? []).some((vector) => knows(vector, dot))
+    return (this.#tombstones.get(key) ?? []).some((vector) => knows(vector, dot))
   }
 
   #noteSeen(operation: Operation): void {
@@ -113,8 +113,8 @@ export class TagHistory {
   #noteRecord(key: Key, { context, siblings }: ObjectRecord): void {
     for (const { dot, kind, state } of siblings) {
       if (kind === 'tombstone') {
-        const buried = this.#buried.get(key)
-        if (buried === undefined) this.#buried.set(key, [context])
+        const buried = this.#tombstones.get(key)
+        if (buried === undefined) this.#tombstones.set(key, [context])
         else buried.push(context)
       }
       for (const tag of tagsIn(state)) {

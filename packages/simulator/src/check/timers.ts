@@ -1,4 +1,4 @@
-// Checks that timer events run when they should.
+// Checks that the timers of objects fire when they should in a simulated run. A timer belongs either to the object or to each replica.
 //
 // 1. An event of the object (on: 'primary') takes effect even if its node crashes. In a run without faults it runs once, at one node.
 // 2. An event of a replica (on: 'replica') does not run again once its result is durable.

@@ -1,5 +1,5 @@
-// Checks the network traffic: a request takes a bounded number of messages, an idle network becomes quiet, and nodes stop probing dead
-// peers.
+// Checks the network traffic of a simulated run: a request takes a bounded number of messages, an idle network becomes quiet, and nodes
+// stop probing dead peers.
 import type { Millis } from '@halley/model'
 import { isGossip } from '@halley/node'
 import { isCalm, quorumOf } from '../plan/plan.ts'
@@ -46,17 +46,18 @@ export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   }
   const n = Math.max(...plan.keys.map(({ key }) => quorumOf(plan, key).n))
   const live = nodes.size - gone.size
-  const choosing = plan.keys.filter(
+  const selectingKeys = plan.keys.filter(
     ({ program }) => program !== undefined && PROGRAMS[program]?.selectReplicas !== undefined
   )
   // Objects that choose their nodes renew a lease at each of them: one RPC.
-  const leasing = (2 * choosing.length * (live - 1)) / plan.world.node.selectEveryMs
+  const leaseRate = (2 * selectingKeys.length * (live - 1)) / plan.world.node.selectEveryMs
   // A watched key is checked with one RPC for each home. After a write, each watcher causes a get and notifications.
-  const watching = (2 * n * plan.watchers.length) / WATCH_EVERY_MS
+  const watchRate = (2 * n * plan.watchers.length) / WATCH_EVERY_MS
   const asked = byCall.size * (1 + plan.watchers.length)
-  // In a run without faults: 2 for forwarding, 2 for permission, 4N for a read that is widened, 2N for a write, and 2N for repairs.
+  // In a run without faults, with N replicas: 2 messages for forwarding, 2 for permission to write, 4N for a read that also asks the next
+  // nodes, 2N for a write, and 2N for repairs.
   const allowed = isCalm(plan)
-    ? 200 + asked * (4 + 8 * n) + (leasing + watching) * (events.at(-1)?.at ?? 0)
+    ? 200 + asked * (4 + 8 * n) + (leaseRate + watchRate) * (events.at(-1)?.at ?? 0)
     : BACKGROUND_MESSAGES + asked * MESSAGES_PER_REQUEST
   if (messages > allowed)
     report(`${messages} messages for ${byCall.size} requests; ${allowed.toFixed()} are allowed`)
@@ -64,7 +65,7 @@ export const traffic: Checker = ({ events, byCall, nodes, gone }, plan) => {
   if (probes > Math.max(gone.size, 2 + PROBES_PER_DEAD_PEER * live * gone.size))
     report(`${probes} probes of ${gone.size} nodes that are gone, in ${QUIET_MS} ms`)
   const rate = IDLE_RATE / 1_000 + MESSAGES_PER_EXCHANGE / plan.world.node.exchangeEveryMs
-  const quiet = (live * rate + leasing + watching) * QUIET_MS
+  const quiet = (live * rate + leaseRate + watchRate) * QUIET_MS
   if (idle > quiet) report(`${idle} messages in ${QUIET_MS} ms in which nothing was asked`)
   return violations
 }

@@ -1,4 +1,4 @@
-// Checks that nodes do not malfunction: they do not throw, others can decode their messages, and their deadlines advance.
+// Checks that simulated nodes do not malfunction: they do not throw, others can decode their messages, and their deadlines advance.
 import { MALFORMED } from '../world/trace.ts'
 import type { Story, Violation } from './story.ts'
 

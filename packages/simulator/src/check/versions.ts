@@ -1,5 +1,5 @@
-// The checkers' own implementation of version vectors, and what the checkers may still expect when a run prunes them. An "event" of a
-// vector is one write, named by its dot.
+// The checkers' own implementation of version vectors, and what the checkers may still expect when a run prunes them. A vector maps each
+// writer (actor) to a counter. An "event" is one write, and its id (a writer and a counter) is a dot.
 //
 // The packages under test have the same functions. The checkers do not use those, because a fault there would then hide itself.
 import type { Actor, Dot, Key, Millis, NodeId, ObjectRecord, VersionVector } from '@halley/model'

@@ -1,6 +1,6 @@
-// Checks that watchers (clients that follow an object's changes) do not miss the last state. Some time after all faults are over, each has
-// been shown the object as its homes have it. In a run without faults, they are also shown each write that is not immediately followed by
-// another.
+// Checks that watchers (clients that follow an object's changes) do not miss the last state. Some time after all faults are over, each
+// simulated watcher has been shown the object as its replicas have it. In a run without faults, they are also shown each write that is not
+// immediately followed by another.
 import { covers, distinctSiblings, liveSiblings, type Millis, type ObjectRecord } from '@halley/model'
 import { isCalm, isScarce } from '../plan/plan.ts'
 import { homesOf, liveNodes } from './homes.ts'

@@ -1,4 +1,4 @@
-// Runs many seeds on several threads. Each thread asks for a few seeds at a time.
+// Runs the simulations of many seeds on several worker threads. Each thread asks for a few seeds at a time.
 import { Worker } from 'node:worker_threads'
 import { type Mode, type Report, reportSeed } from './report.ts'
 

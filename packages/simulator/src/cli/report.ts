@@ -1,4 +1,4 @@
-// What the command line prints about runs: a summary of one run, or the failures and the totals of many.
+// What the simulator's command line prints: a summary of one run, or the failures and the totals of many.
 import type { NodeId } from '@halley/model'
 import type { Way } from '@halley/node'
 import { ORDERED_WAYS } from '../ordered/ways.ts'

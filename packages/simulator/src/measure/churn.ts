@@ -1,5 +1,5 @@
-// Measures how well readers find objects under churn, while nodes come and go. Are the nodes that a reader asks the ones that hold the
-// object? In Kad, 18 % of the replicas were where lookups searched.
+// A simulated measurement of how well readers find objects under churn, while nodes come and go: are the nodes that a reader asks the ones
+// that hold the object? For comparison, in Kad (eMule's DHT) 18 % of the replicas were where lookups searched.
 //
 // Each node stays for a random time, an hour on average. Then it dies, and a new one joins. The objects are put once, at the beginning.
 import { encodeValue, type Key, type Millis, type NodeId } from '@halley/model'
@@ -76,7 +76,7 @@ class Watch {
   world: LargeWorld | undefined
   #reads = 0
   #found = 0
-  #blank = 0
+  #notFound = 0
   #failed = 0
   #broken = 0
   #searched = 0
@@ -114,7 +114,7 @@ class Watch {
       if (!event.response.ok) this.#failed++
       else if (event.response.op === 'get') {
         if (event.response.replies.length > 0) this.#found++
-        else this.#blank++
+        else this.#notFound++
         this.#compare(event.response.coordinator, key)
       }
     }
@@ -152,7 +152,7 @@ class Watch {
       readsAnswered: this.#reads,
       readsWhoseNodeLeft: this.#broken,
       found: this.#found / this.#reads,
-      notFound: this.#blank,
+      notFound: this.#notFound,
       failed: this.#failed,
       searchedInVain: this.#gone / (this.#gone + this.#searched),
       readsThatAskedMore: this.#widened / this.#reads,

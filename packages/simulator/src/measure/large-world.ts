@@ -1,4 +1,5 @@
-// A world with many nodes, for measurements. It keeps no trace: events are passed to a listener.
+// A simulated network with many nodes, for the measurements in this folder. It keeps no trace, which would not fit in memory: events are
+// passed to a listener.
 import { createPrng, type Key, type NodeId, type ObjectRecord, type Prng } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/node'
 import { exactly } from '../world/latency.ts'

@@ -1,5 +1,5 @@
-// Measures how many requests succeed while many nodes are behind NAT, and the nodes that relay for them restart one at a time. Chance
-// decides which nodes are asked, so most requests need a relayed or a hole-punched link.
+// Simulates how many requests succeed while many nodes are behind NAT, and the nodes that relay for them restart one at a time. Clients ask
+// random nodes, so most requests need a relayed or a hole-punched link.
 //
 // It also counts the round trips of gets while nothing fails: without NAT, and through relays that no direct link replaces.
 import {
@@ -40,8 +40,8 @@ export const NAT_DEFAULTS: NatOptions = {
 const REQUEST_EVERY_MS: Millis = 50
 const DOWN_MS: Millis = 10_000
 const KEYS = 20
-/** Much longer than a node takes, and short enough for every timeout. */
-const WAY_MS: Millis = 20
+/** The one-way latency of a message: much longer than a node's own work, and short enough for every timeout. */
+const ONE_WAY_MS: Millis = 20
 
 export function measureNat(options: NatOptions): Results {
   const { nodes, behind, connects, punches, requests, restartSeconds, seed } = options
@@ -116,7 +116,7 @@ function roundTrips({ nodes, seed }: NatOptions, behind: number): readonly numbe
     seed,
     reach: 'all',
     relays,
-    links: { between: () => WAY_MS },
+    links: { between: () => ONE_WAY_MS },
     listen: () => {}
   })
   const pass = (ms: Millis): void => world.agenda.run(world.agenda.now + ms)
@@ -141,7 +141,7 @@ function roundTrips({ nodes, seed }: NatOptions, behind: number): readonly numbe
       // The first get finds out which nodes hold the object.
       ask(node, { op: 'get', key }, () => {})
       ask(node, { op: 'get', key }, (tookMs) => {
-        const trips = Math.round(tookMs / (2 * WAY_MS))
+        const trips = Math.round(tookMs / (2 * ONE_WAY_MS))
         while (counts.length <= trips) counts.push(0)
         counts[trips]!++
       })

@@ -1,5 +1,5 @@
-// Measures what it costs to keep an object on the twenty nodes nearest to its key, over a day without changes. It counts the messages and
-// bytes of all copies, for three strategies:
+// Measures, in a simulation, what it costs to keep an object on the twenty nodes nearest to its key, over a day without changes. It counts
+// the messages and bytes of all copies, for three strategies:
 //
 // - mirror: the object puts itself there in its onTimer.
 // - chooser: the object names the nodes in its selectReplicas.

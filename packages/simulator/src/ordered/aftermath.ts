@@ -117,7 +117,7 @@ export class Aftermath {
     return call && `${call.id} at ${call.step.node}: ${outcome}`
   }
 
-  /** One damaged value is made good by another member. */
+  /** Whether values may be lost. A single damaged value is repaired from another member. */
   get #mayLoseValues(): boolean {
     const { founders, world } = this.#plan
     return (

@@ -1,5 +1,5 @@
-// Targeted faults, which wait for a leader to be at its most vulnerable: just elected, changing the members, or sending a snapshot. Faults
-// at random times would hit these few milliseconds too rarely.
+// Targeted faults ("aims") for simulated runs with ordered objects. They wait for a Raft leader to be at its most vulnerable: just elected,
+// changing the members, or sending a snapshot. Faults at random times would hit these few milliseconds too rarely.
 import { createPrng, type NodeId, type Prng } from '@halley/model'
 import { type Aim, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Faults } from '../run/faults.ts'
@@ -17,7 +17,7 @@ export class Aims {
   readonly #faults: Faults
   readonly #prng: Prng
   readonly #read: Read
-  /** How often each has yet to strike. */
+  /** How many more times each aim may strike. */
   readonly #left: Map<Aim, number>
 
   constructor({ seed, faults: steps }: Plan, world: World, faults: Faults, read: Read) {
@@ -46,7 +46,7 @@ export class Aims {
       case 'crash':
         return faults.strike({ ...time, do: blow, node: leader })
       case 'stall':
-        // A leader that is also cut off finds reads when it resumes, and no news of its successor.
+        // A paused leader that is also cut off finds reads waiting when it resumes, and has not heard of its successor.
         this.#read(leader, forMs - 1)
         if (this.#prng.chance(0.7)) faults.strike({ ...time, do: 'partition', from: [leader] })
         return faults.strike({ ...time, do: blow, node: leader })
@@ -61,7 +61,7 @@ export class Aims {
     }
   }
 
-  /** A follower forgets entries that only the leader shares with it, and the leader is cut off. */
+  /** Makes a follower lose entries that only it and the leader have, and cuts off the leader. */
   #forget(blow: 'wipe' | 'restore', leader: NodeId, followers: readonly NodeId[], forMs: number): void {
     const faults = this.#faults
     const node = this.#prng.pick(followers)

@@ -1,5 +1,5 @@
-// The clients of ordered worlds, and the history that they record: for each call, when it began and ended, and what its client knows.
-// A client retries with the same id through the next node, as packages/client does.
+// The simulated clients of ordered (linearizable) objects, and the history that they record for history.ts: when each call began and ended,
+// and what its client learned. A client retries with the same id through the next node, as packages/client does.
 import {
   bareKey,
   type ClientRequest,
@@ -30,7 +30,7 @@ import type { World } from '../world/world.ts'
 export interface Call {
   readonly id: string
   readonly step: ClientStep
-  /** For a conditional write: the tag of the version whose context it carries. Empty if there was no object then. */
+  /** For a conditional write: the unique text (tag) of the version that it expects. Empty if it expects no object. */
   readonly expected?: string | undefined
   readonly start: Millis
   /** Infinite while the client does not know the outcome. */
@@ -44,7 +44,7 @@ export interface Call {
 }
 
 /** How long a client waits for the answer to one attempt. */
-const PATIENCE_MS = 7_000
+const ATTEMPT_TIMEOUT_MS = 7_000
 const BACKOFF_MS = 200
 
 export class OrderedClient {
@@ -136,7 +136,7 @@ export class OrderedClient {
     }
     const requestOptions = { caller, ...(waitMs === undefined ? {} : { waitMs }) }
     if (!world.ask(node, name, request, { answered, broken: over }, requestOptions)) over(undefined, false)
-    else world.agenda.after(isLost ? lostMs : PATIENCE_MS, over)
+    else world.agenda.after(isLost ? lostMs : ATTEMPT_TIMEOUT_MS, over)
   }
 
   #done(call: Call): void {

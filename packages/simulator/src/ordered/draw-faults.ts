@@ -1,4 +1,5 @@
-// Generates the faults of a world with ordered objects. Nothing limits how many strike at once, so some worlds lose a majority for good.
+// Generates ("draws") the random faults of a simulated run with ordered objects. Nothing limits how many strike at once, so in some runs a
+// Raft group permanently loses its majority.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import type { Aim, FaultStep } from '../plan/plan.ts'
 
@@ -22,7 +23,7 @@ export function drawFaults(prng: Prng, wishes: FaultOptions): FaultStep[] {
   // Each world has only some kinds of fault, so that each kind is frequent somewhere.
   const kinds = KINDS.filter(() => prng.chance(0.3))
   const faults = Array.from({ length: fair ? 0 : 1 + prng.below(8) }, (): FaultStep => {
-    // The first request founds the groups.
+    // The first request creates (founds) the groups.
     const atMs = prng.below(prng.chance(0.1) ? 300 : spanMs)
     const forMs = 1 + prng.below(prng.pick([300, 3_000, 6_000]))
     const draw = kinds.length === 0 || prng.chance(0.25) ? drawAim : prng.pick(kinds)
@@ -75,7 +76,7 @@ const KINDS: readonly Kind[] = [
   ({ node, forMs }) => ({ do: 'restore', node, forMs }),
   ({ node }) => ({ do: 'wipe', node }),
   ({ prng, node }) => ({ do: 'damage', node, which: prng.below(1_000) }),
-  // Two nodes stay, because a node that has had company does not form a group by itself.
+  // At least two nodes stay, because a node that has had peers does not form a group by itself.
   ({ prng, nodes, node, isRing, forMs }) =>
     nodes.indexOf(node) >= nodes.length - 2
       ? { do: 'crash', node, forMs }

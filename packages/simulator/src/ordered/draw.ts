@@ -1,5 +1,5 @@
-// Generates the plan of a world with ordered objects. These worlds are a family of their own, with their own seeds: short, with few groups,
-// and with limits so small that snapshots and changes of members happen within seconds.
+// Generates ("draws") the plan of a simulated run with ordered objects from a seed: nodes, keys, clients and faults. These runs have their
+// own seeds. They are short, with few Raft groups, and with limits so small that snapshots and membership changes happen within seconds.
 import { createPrng, type Millis, type NodeId, orderedKey, type Prng, VALUE_BYTES } from '@halley/model'
 import type { NodeOptions } from '@halley/node'
 import { withOddKeys } from '../plan/draw/extremes.ts'
@@ -55,13 +55,14 @@ function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): 
     orderedGroups: prng.pick([1, 1, 1, 2, 2, 3]),
     replaceAfterMs,
     ringReplaceAfterMs: replaceAfterMs,
-    // Longer than any message can be delayed: one that arrives after its receipt has gone is run again.
+    // Longer than any message can be delayed. A request that arrives after its receipt (the record that it ran) has expired would run
+    // again.
     receiptMs: prng.chance(0.1) ? 20_000 : SIMULATED_DEFAULTS.receiptMs,
     logEntries: prng.pick([0, 3, 20, 1_000]),
     pieceBytes: prng.pick([1, 300, 2_000, SIMULATED_DEFAULTS.pieceBytes]),
     restMs: prng.pick([500, 1_000, 3_000, SIMULATED_DEFAULTS.restMs])
   }
-  // Round trips stay well below the timeout of elections, as they have to.
+  // Round trips have to stay well below the election timeout.
   const latency = { ...world.links.latency, spreadMs: Math.min(world.links.latency.spreadMs, 30) }
   return { ...world, node, links: { ...world.links, latency, farthest: Math.min(world.links.farthest, 3) } }
 }
@@ -126,7 +127,7 @@ function drawListStep(prng: Prng, tag: string): Action {
   return { op: 'get', tag, ...(prng.chance(0.2) ? { waitMs: 200 + prng.below(1_500) } : {}) }
 }
 
-/** Makes all keys ordered but those that stay always writable. */
+/** Marks the keys as ordered, except those that stay always-writable. */
 function withMarks(plan: Plan, unmarked: readonly KeyPlan[]): Plan {
   const mark = <T extends { readonly key: string }>(part: T): T =>
     unmarked.some(({ key }) => key === part.key) ? part : { ...part, key: orderedKey(part.key) }

@@ -1,12 +1,13 @@
-// Reads the Raft messages ("notes") that nodes send each other, and checks Raft's own guarantees (dissertation, figure 3.2) from these
-// alone. A broken one shows here long before a client could see it. It also tells aims.ts what the leaders are doing.
+// Reads the Raft messages ("notes") that simulated nodes send each other, and checks Raft's safety properties from these alone (Ongaro's
+// dissertation, figure 3.2). A violation shows here long before a client could see it. It also tells aims.ts what the leaders are doing, so
+// that faults can be timed.
 import type { Millis, NodeId } from '@halley/model'
 import { decodePacket, type Note, nodeOf } from '@halley/order'
 import type { Violation } from '../check/story.ts'
 import type { Aim } from '../plan/plan.ts'
 import type { OrderedWay } from './ways.ts'
 
-/** A leader has just sent something. */
+/** A message that a leader has just sent, as a trigger for a fault. */
 export interface Moment {
   readonly is: Aim['on']
   readonly leader: NodeId
@@ -18,8 +19,8 @@ export interface Moment {
 type RaftNote = Note & { readonly type: 'raft' }
 type Append = RaftNote['message'] & { readonly type: 'append' }
 
-/** What the leader of one term has shown. */
-interface Reign {
+/** What the messages of one term's leader have revealed. */
+interface LeaderTerm {
   readonly seat: string
   /** The term of each entry that it has not declared committed. */
   readonly open: Map<number, number>
@@ -28,9 +29,9 @@ interface Reign {
   firstCommit?: number
 }
 
-/** One era of one group. */
-interface Story {
-  readonly reigns: Map<number, Reign>
+/** What is known about one group in one era. A forced recovery begins a new era. */
+interface GroupHistory {
+  readonly terms: Map<number, LeaderTerm>
   /** For each index: the term of the entry, and the term in which it was first declared committed. */
   readonly committed: Map<number, { readonly term: number; readonly inTerm: number }>
   /** The candidate of each voter in each term. */
@@ -42,7 +43,7 @@ interface Story {
 export class Eavesdropper {
   readonly violations: Violation[] = []
   readonly ways = new Set<OrderedWay>()
-  readonly #stories = new Map<string, Story>()
+  readonly #histories = new Map<string, GroupHistory>()
   readonly #notice: (moment: Moment) => void
   #at: Millis = 0
 
@@ -57,70 +58,85 @@ export class Eavesdropper {
     for (const note of packet.notes) {
       if (note.type === 'ask' && note.origin !== from) this.ways.add('relay')
       if (note.type === 'raft')
-        this.#raft(this.#story(`${packet.founding?.id} ${note.group} ${note.era}`), note)
+        this.#raft(this.#historyOf(`${packet.founding?.id} ${note.group} ${note.era}`), note)
     }
   }
 
-  #raft(story: Story, { from, to, group, message }: RaftNote): void {
+  #raft(history: GroupHistory, { from, to, group, message }: RaftNote): void {
     const { term } = message
     if (message.type === 'campaign') this.ways.add('handover')
     if (message.type === 'rouse') this.ways.add('rouse')
     if (message.type === 'append' && message.pace === 'resting') this.ways.add('rest')
     if (message.type === 'voted' && message.isGranted && message.ballot !== 'pre') {
-      if ((story.votes.get(`${from} ${term}`) ?? to) !== to)
+      if ((history.votes.get(`${from} ${term}`) ?? to) !== to)
         this.#violated('one vote', `${nodeOf(from)} voted twice in term ${term} of group ${group}`)
-      story.votes.set(`${from} ${term}`, to)
+      history.votes.set(`${from} ${term}`, to)
     }
     if (message.type !== 'append' && message.type !== 'snapshot') return
-    const known = story.reigns.get(term)
-    const reign = known ?? { seat: from, open: new Map(), lastIndex: 0 }
-    story.reigns.set(term, reign)
-    if (reign.seat !== from)
+    const known = history.terms.get(term)
+    const leaderTerm = known ?? { seat: from, open: new Map(), lastIndex: 0 }
+    history.terms.set(term, leaderTerm)
+    if (leaderTerm.seat !== from)
       this.#violated(
         'one leader',
-        `${nodeOf(reign.seat)} and ${nodeOf(from)} led term ${term} of group ${group}`
+        `${nodeOf(leaderTerm.seat)} and ${nodeOf(from)} led term ${term} of group ${group}`
       )
     if (message.type === 'snapshot') this.ways.add('snapshot')
-    const is = message.type === 'snapshot' ? 'snapshot' : this.#append(story, reign, message)
-    const { voters, newcomers } = story
+    const is = message.type === 'snapshot' ? 'snapshot' : this.#append(history, leaderTerm, message)
+    const { voters, newcomers } = history
     this.#notice({ is: known === undefined ? 'election' : is, leader: nodeOf(from), voters, newcomers })
   }
 
-  #append(story: Story, reign: Reign, { term, previous, entries, commit }: Append): Moment['is'] {
+  #append(
+    history: GroupHistory,
+    leaderTerm: LeaderTerm,
+    { term, previous, entries, commit }: Append
+  ): Moment['is'] {
     let is: Moment['is'] = 'heartbeat'
-    reign.firstCommit ??= commit
+    leaderTerm.firstCommit ??= commit
     // Section 3.6.2. A later leader could overwrite such an entry, but only after a sequence of faults that is rarely drawn.
-    if (commit > reign.firstCommit && commit === previous.index && previous.term > 0 && previous.term < term)
+    if (
+      commit > leaderTerm.firstCommit &&
+      commit === previous.index &&
+      previous.term > 0 &&
+      previous.term < term
+    )
       this.#violated(
         'own term',
         `the leader of term ${term} committed entry ${commit} of term ${previous.term} by itself`
       )
     // Term 0 stands for an entry that the leader has dropped.
-    if (previous.term > 0) this.#shown(story, reign, term, previous.index, previous.term)
+    if (previous.term > 0) this.#checkCompleteness(history, leaderTerm, term, previous.index, previous.term)
     for (const [at, { members, term: entryTerm }] of entries.entries()) {
       const index = previous.index + 1 + at
-      this.#shown(story, reign, term, index, entryTerm)
-      if (index <= reign.lastIndex || entryTerm !== term) continue
-      reign.lastIndex = index
+      this.#checkCompleteness(history, leaderTerm, term, index, entryTerm)
+      if (index <= leaderTerm.lastIndex || entryTerm !== term) continue
+      leaderTerm.lastIndex = index
       if (is !== 'change') is = members === undefined ? 'entry' : 'change'
       if (members === undefined) continue
       if (members.outgoing !== undefined) this.ways.add('joint change')
       const voters = members.voters.map(nodeOf)
-      const newcomers = voters.filter((node) => !story.voters.includes(node))
-      Object.assign(story, { voters }, newcomers.length > 0 ? { newcomers } : {})
+      const newcomers = voters.filter((node) => !history.voters.includes(node))
+      Object.assign(history, { voters }, newcomers.length > 0 ? { newcomers } : {})
     }
-    for (const [index, entryTerm] of reign.open) {
+    for (const [index, entryTerm] of leaderTerm.open) {
       if (index > commit) continue
-      reign.open.delete(index)
-      this.#commit(story, index, entryTerm, term)
+      leaderTerm.open.delete(index)
+      this.#commit(history, index, entryTerm, term)
     }
     return is
   }
 
-  /** A leader has all entries that were committed in earlier terms. */
-  #shown({ committed }: Story, reign: Reign, inTerm: number, index: number, term: number): void {
+  /** Checks leader completeness: a leader has all entries that were committed in earlier terms. */
+  #checkCompleteness(
+    { committed }: GroupHistory,
+    leaderTerm: LeaderTerm,
+    inTerm: number,
+    index: number,
+    term: number
+  ): void {
     const known = committed.get(index)
-    if (known === undefined || known.inTerm > inTerm) reign.open.set(index, term)
+    if (known === undefined || known.inTerm > inTerm) leaderTerm.open.set(index, term)
     else if (known.term !== term)
       this.#violated(
         'committed',
@@ -128,7 +144,7 @@ export class Eavesdropper {
       )
   }
 
-  #commit({ committed }: Story, index: number, term: number, inTerm: number): void {
+  #commit({ committed }: GroupHistory, index: number, term: number, inTerm: number): void {
     const known = committed.get(index)
     if (known === undefined) committed.set(index, { term, inTerm })
     else if (known.term !== term)
@@ -138,16 +154,16 @@ export class Eavesdropper {
       )
   }
 
-  #story(name: string): Story {
-    const story = this.#stories.get(name) ?? {
-      reigns: new Map(),
+  #historyOf(name: string): GroupHistory {
+    const history = this.#histories.get(name) ?? {
+      terms: new Map(),
       committed: new Map(),
       votes: new Map(),
       voters: [],
       newcomers: []
     }
-    this.#stories.set(name, story)
-    return story
+    this.#histories.set(name, history)
+    return history
   }
 
   #violated(check: string, message: string): void {

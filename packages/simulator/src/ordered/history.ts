@@ -1,4 +1,6 @@
-// Checks what the clients of an ordered world have seen, object by object.
+// Checks that the history which the simulated clients of ordered objects have recorded is linearizable, object by object. Each call is
+// turned into an operation on a sequential model, and linearizable.ts searches for a valid order. Further checks cover revisions, retries
+// and failures.
 import { bareKey, type ClientResponse, encodeMessage, isOrdered, type Millis } from '@halley/model'
 import type { Violation } from '../check/story.ts'
 import type { KeyPlan, Plan } from '../plan/plan.ts'
@@ -140,7 +142,10 @@ function checkRevisions(calls: readonly Call[]): string | undefined {
   return undefined
 }
 
-/** All lists that begin alike continue alike, ticks included, and no tick occurs twice. So nothing of a discarded run was seen. */
+/**
+ * Lists with the same beginning agree on what follows, timer events included, and no timer event occurs twice. So no client saw the result
+ * of a handler run that was discarded.
+ */
 function checkLists(calls: readonly Call[]): string | undefined {
   const longest = new Map<string | undefined, readonly string[]>()
   for (const { id, response } of calls) {

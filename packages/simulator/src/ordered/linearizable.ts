@@ -1,11 +1,11 @@
-// Searches for an order of one object's operations that respects real time, and in which each has the result that its client saw (Wing and
-// Gong's algorithm, with Lowe's cache). It knows nothing of logs or revisions.
+// A linearizability checker. It searches for an order of one object's operations that respects real time, and in which each has the result
+// that its client saw (Wing and Gong's algorithm, with Lowe's cache). It knows nothing of logs or revisions.
 import type { Millis } from '@halley/model'
 
-/** An object. `undefined` stands for none. */
+/** The state of an object. `undefined` means that it does not exist. */
 export interface State {
   readonly items: readonly string[]
-  /** If it has a lifetime: it is there until the first time, and gone after the second. */
+  /** If it has a lifetime: it certainly exists until the first time, and is certainly gone after the second. */
   readonly expires?: readonly [earliest: Millis, latest: Millis] | undefined
 }
 
@@ -16,7 +16,7 @@ export interface Operation {
   readonly start: Millis
   /** Infinite if its client never learned the outcome. */
   readonly end: Millis
-  /** Nobody has seen an effect of it, so it may never have run. */
+  /** No client has seen an effect of it, so it may never have run. */
   readonly isOptional: boolean
   /** The state after it, or IMPOSSIBLE if it would have had another result in this state. */
   readonly apply: (state: State | undefined) => State | undefined | typeof IMPOSSIBLE

@@ -1,15 +1,15 @@
-// The programs of ordered worlds. Each change appends a text that occurs nowhere else, and answers with the whole list. So every answer
-// tells the order of all earlier changes.
+// The test objects for simulated runs with ordered objects. Each holds a list. A change appends a unique text and answers with the whole
+// list, so every answer reveals the order of all earlier changes.
 import { encodeValue, type Value } from '@halley/model'
 import type { Handlers, Properties } from '../world/programs.ts'
 
-/** The item of a timer event is this, and the time at which it was due. */
+/** A timer event appends this prefix, followed by the time at which it was due. */
 const TICK = '@'
 
 /** Timer events of a `ticking-list`. */
 export const TICKS = 5
 
-/** A get with a capability is not answered at once, but by the next put. */
+/** A get that waits for a later reply (it has a capability) is answered by the next put. */
 const LIST: Handlers = {
   onPut: ({ state }) => ({ reply: state }),
   onUpdate: ({ state, incoming }) => {

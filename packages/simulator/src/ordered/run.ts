@@ -1,5 +1,5 @@
-// Runs the plan of an ordered world: clients work while faults strike, the faults heal, and the groups have to recover (aftermath.ts).
-// Then the history is checked.
+// Runs one simulation with ordered objects: clients work while faults strike, the faults heal, and the Raft groups have to recover
+// (aftermath.ts). Then the clients' history is checked for linearizability (history.ts).
 import { type ClientResponse, isOrdered, type Millis } from '@halley/model'
 import { groupOf } from '@halley/node'
 import type { Violation } from '../check/story.ts'
@@ -61,7 +61,7 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
-  // A link stays blocked by a message that was delayed before, and a leader needs a moment to notice a lost seat.
+  // A link stays blocked by a message that was delayed earlier, and a leader needs a moment to notice that a member has lost its disk.
   agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
   agenda.run(Number.POSITIVE_INFINITY, areDone)
   const unwell = new Aftermath(plan, world, faults, history).run(() => {
@@ -110,7 +110,7 @@ function checkFencing(
   return plan.keys.flatMap(({ key }) => {
     const recoveries = recoveriesOf(key)
     const [first] = recoveries
-    // A new founding has a new actor, so no context of the old one matches.
+    // Groups that were created again write under a new name, so no old context matches.
     if (!isOrdered(key) || first === undefined || recoveries.some(({ groups }) => groups === 'all')) return []
     const calls = history.filter(({ step }) => step.key === key)
     const last =
@@ -147,7 +147,7 @@ function checkAvailable({ faults, founders, world, nodes }: Plan, history: reado
   return call === undefined ? [] : [{ check: 'available', message, at: call.start }]
 }
 
-/** Whether the fault leaves the node running, and in touch with the majority. */
+/** Whether the node keeps running during the fault, and stays connected to the majority. */
 function isSpared(id: string, fault: Plan['faults'][number]): boolean {
   switch (fault.do) {
     case 'crash':

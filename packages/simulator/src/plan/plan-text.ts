@@ -1,5 +1,5 @@
-// Writes and parses a plan as text. People can read and change it, and a failure can be kept in a file and run again. Reading the text
-// gives the same plan.
+// Writes and parses the plan of a simulated run (plan.ts) as text. People can read and change it, and a failure can be kept in a file and
+// run again. Parsing the text gives the same plan.
 //
 //   seed 3782
 //   nodes n0 n1 n2 n3, the last 1 joining
@@ -49,20 +49,20 @@ export function planText(plan: Plan): string {
 
 /** @throws Error that names the line that cannot be read */
 export function readPlan(text: string): Plan {
-  const reading = new Reading()
+  const parser = new PlanParser()
   text.split('\n').forEach((line, at) => {
     const bare = line.replace(/(^|\s)#.*$/, '').trim()
     if (bare === '') return
     try {
-      reading.take(bare)
+      parser.take(bare)
     } catch (error) {
       throw new Error(`line ${at + 1}, "${bare.slice(0, 80)}": ${(error as Error).message}`)
     }
   })
-  return reading.plan()
+  return parser.plan()
 }
 
-class Reading {
+class PlanParser {
   #seed = ''
   #nodes: string[] = []
   #joining = 0
@@ -81,7 +81,7 @@ class Reading {
     else if (head.startsWith('@')) this.#fault(Number(head.slice(1)), words)
     else if (head === 'seed') this.#seed = rest
     else if (head === 'nodes') this.#nodesLine(rest)
-    else if (head === 'behind-nat') this.#hide(words)
+    else if (head === 'behind-nat') this.#behindNatLine(words)
     else if (head === 'clock') this.#clocks.set(words[0] ?? '', JSON.parse(words.slice(1).join(' ')))
     else if (head === 'key') this.#key(words)
     else if (head === 'watcher')
@@ -116,7 +116,7 @@ class Reading {
     this.#joining = joining === undefined ? 0 : Number.parseInt(joining, 10)
   }
 
-  #hide(nodes: readonly string[]): void {
+  #behindNatLine(nodes: readonly string[]): void {
     const unknown = nodes.find((node) => !this.#nodes.includes(node))
     if (unknown !== undefined) throw new Error(`the nodes are ${this.#nodes.join(' ')}, not ${unknown}`)
     this.#behindNat = nodes

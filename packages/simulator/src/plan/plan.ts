@@ -1,4 +1,4 @@
-// A plan: everything that is decided before a run begins, down to each request and each fault.
+// A plan: everything that is decided before a simulated run begins, down to each request and each fault.
 //
 // A seed draws a plan (draw/plan.ts), and the plan determines the run. A plan without some of its requests or faults is still a plan. So a
 // failing one can be shrunk (shrink.ts) and kept as text (plan-text.ts).
@@ -151,7 +151,10 @@ export type FaultStep =
   | (At & { readonly do: 'recover'; readonly node: NodeId })
   | Aim
 
-/** From `atMs` on, a blow follows `afterMs` after some leader has sent a message of this kind, up to `times` times (ordered/aims.ts). */
+/**
+ * A targeted fault: from `atMs` on, it strikes `afterMs` after some leader has sent a message of this kind, up to `times` times
+ * (ordered/aims.ts).
+ */
 export interface Aim extends Lasting {
   readonly do: 'aim'
   readonly on: 'heartbeat' | 'entry' | 'election' | 'change' | 'snapshot'

@@ -1,5 +1,5 @@
-// Shrinks a failing plan: it removes faults, clients, requests, keys and sources of trouble, as long as the plan still fails. What is
-// left explains the failure.
+// Shrinks the plan of a failing simulation: it removes faults, clients, requests, keys and sources of trouble, as long as the plan still
+// fails. What is left explains the failure.
 //
 // It tries to remove halves first, then quarters, and so on, which is Zeller's delta debugging.
 
@@ -53,7 +53,7 @@ function fewer<T>(items: readonly T[], attempt: (fewer: readonly T[]) => boolean
   }
 }
 
-/** Each removes one source of trouble from a world. */
+/** Each function removes one source of trouble, such as message loss, from a world. */
 const CALMER: readonly ((world: WorldOptions) => WorldOptions)[] = [
   (world) => ({ ...world, links: { ...world.links, loss: 0 } }),
   (world) => ({ ...world, links: { ...world.links, duplication: 0 } }),

@@ -82,7 +82,7 @@ export class Client {
     const known = knowing ? this.#contexts.get(key) : undefined
     const context = known === undefined ? {} : { context: known }
     if (op === 'put') return { ...this.#put(step), ...context }
-    // A client that knows the object also knows the password of `veto`.
+    // A client that knows the object also knows the password that the test object `veto` requires for a delete (../world/programs.ts).
     return { op, key, ...context, ...(knowing ? { payload: encodeValue(PASSWORD) } : {}) }
   }
 

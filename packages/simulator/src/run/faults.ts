@@ -1,4 +1,4 @@
-// Injects the faults of a plan, and ends them all when the clients are done.
+// Injects the faults of a simulation's plan (../plan/plan.ts) at their times, and ends them all when the clients are done.
 import type { Millis, NodeId } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type Plan } from '../plan/plan.ts'
 import type { Host } from '../world/host.ts'
@@ -124,7 +124,7 @@ export class Faults {
       case 'damage':
         return this.#at(step.node)?.disk.order.damage(step.which)
       case 'recover':
-        // At a node that knows of no groups, this would found a second set, which nothing makes good.
+        // At a node that knows of no groups, this would create a second set of groups, which cannot be repaired.
         return this.#at(step.node)?.groups === undefined ? undefined : this.recover(step.node)
       case 'aim':
         return

@@ -1,5 +1,5 @@
-// A call with an id, retried as packages/client does it (docs/client.md, "Retries"): after a lost answer or a transient failure, the client
-// sends the request to the next node, with the same id and the time since the first attempt.
+// A simulated client's call with an idempotency key, retried as packages/client does it (docs/client.md, "Retries"): after a lost answer or
+// a transient failure, the client sends the request to the next node, with the same id and the time since the first attempt.
 import type { ClientRequest, ClientResponse, Failure, Millis, NodeId } from '@halley/model'
 import type { ClientStep } from '../plan/plan.ts'
 import type { Caller, World } from '../world/world.ts'

@@ -1,10 +1,10 @@
-// Runs a plan from beginning to end, and has the checkers read the trace.
+// Runs one simulation from its plan (../plan/plan.ts), and has the checkers read the trace.
 //
 //   safety ──► healed ──► reading ──► last look ──► end
 //
 // - safety: the clients work while faults happen.
 // - healed: all faults are over, and the nodes repair their copies.
-// - reading: every key is read three times through several nodes, so that old preference lists are renewed.
+// - reading: every key is read three times through several nodes, so that the nodes refresh their cached lists of replicas.
 // - last look: every key is read once more. These answers have to be right.
 // - end: all copies, hints and open work go into the trace.
 import { createPrng, isOrdered, type Millis, type NodeId } from '@halley/model'

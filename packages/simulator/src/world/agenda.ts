@@ -1,4 +1,5 @@
-// Virtual time: a queue of actions, each with the moment when it is due. The clock jumps from one moment to the next, so nothing waits.
+// The simulator's virtual time: a queue of actions, each with the moment when it is due. The clock jumps from one moment to the next, so no
+// real time passes.
 //
 // Actions that are due at the same moment run in the order in which they were added. The queue is a binary heap, because adding and
 // removing actions is most of what a simulation does.

@@ -1,5 +1,6 @@
-// The two indexes that a simulated disk keeps beside its copies, in the order in which packages/storage keeps them: the keys by N and
-// position, and the timers by the time when they are due. A node reads both in pages. Each entry is encoded and decoded as on a real disk.
+// The two indexes that a simulated disk keeps beside its copies, in the order in which packages/storage keeps them: the keys by replica
+// count (N) and position in the key space, for anti-entropy, and the timers by the time when they are due. A node reads both in pages. Each
+// entry is encoded and decoded as on a real disk.
 import {
   compareBits64,
   compareWakes,

@@ -1,4 +1,4 @@
-// The part of a simulated disk that holds the groups of ordered objects: a sorted map of what is durable.
+// The part of a simulated disk that holds the Raft logs and states of ordered objects: a sorted map of what is durable.
 import type { OrderChange, OrderDisk } from '@halley/node'
 
 export class OrderMap implements OrderDisk {

@@ -1,4 +1,5 @@
-// The programs that simulated objects run. Each has a few handlers, which exercise something that the cores could easily get wrong.
+// The code ("programs") of simulated objects, as plain functions that sandbox.ts runs. Each program has a few handlers, which exercise
+// something that a node could easily get wrong. An object's source only names its program:
 //
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
 import { decodeValue, encodeValue, type NodeId, REPLICAS, type Tick, type Value } from '@halley/model'

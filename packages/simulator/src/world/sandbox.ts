@@ -1,7 +1,7 @@
-// Stand-in for the sandbox. The code of an object is JSON that names one of the programs in programs.ts.
+// The simulator's stand-in for the sandbox. The code of an object is JSON that names one of the programs in programs.ts.
 //
-// The simulator tests what the cores do around a handler, not the JavaScript engine. So a program runs in no time, and the world then
-// waits as long as a handler would take. packages/testing puts the real sandbox in its place.
+// The simulator tests what a node does around a handler, not the JavaScript engine. So a program runs in no time, and the world then waits
+// as long as a handler would take. packages/testing puts the real sandbox in its place.
 import {
   decodeValue,
   type EncodedValue,

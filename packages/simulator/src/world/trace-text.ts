@@ -1,4 +1,4 @@
-// The trace as text, one line per event: time, node, and what happened.
+// Formats the trace of a simulated run as text, one line per event: time, node, and what happened.
 //
 //      12.402  n1  → n3 write#7 greeting {1f:1}[1f:1 "c2.4"]
 import { createHash } from 'node:crypto'

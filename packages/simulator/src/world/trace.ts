@@ -1,4 +1,5 @@
-// The trace: everything that happened in a run, in order. The checkers know nothing else of the run. trace-text.ts writes it as text.
+// The trace: everything that happened in a simulated run, in order. The checkers know nothing else of the run. trace-text.ts writes it as
+// text.
 import type {
   Actor,
   ClientRequest,

@@ -1,8 +1,8 @@
 // The simulated world: machines, the network between them, the overlay, and a stand-in for the sandbox.
 //
-// The world does for the nodes what packages/halley/src/driver.ts does on a real machine: it executes their effects, and returns the
-// outcomes as inputs. Time is virtual, and all randomness comes from one seed. The world does not judge: it writes a trace, which the
-// checkers read.
+// A node's logic is a state machine that returns effects, such as "send this" or "store that". The world does for the nodes what
+// packages/halley/src/driver.ts does on a real machine: it executes their effects, and returns the outcomes as inputs. Time is virtual, and
+// all randomness comes from one seed. The world does not judge: it writes a trace, which the checkers read.
 import {
   type ClientRequest,
   type ClientResponse,
@@ -342,7 +342,7 @@ export class World {
     }
   }
 
-  /** The first node has made up the cluster's id. It forgets that when its disk is replaced. */
+  /** Who may create the Raft groups: the first node, which generated the cluster's id. It forgets that when its disk is replaced. */
   #beginningsAt(id: NodeId): Beginnings {
     const [first] = this.hosts.keys()
     const founder = id === first && this.host(id).disk.isReplaced ? undefined : first

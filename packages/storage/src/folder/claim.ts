@@ -1,9 +1,9 @@
-// Makes sure that only one process uses a data folder. Two nodes on one database would issue different versions under the same name, and
-// versions would be lost unnoticed.
+// Locks a data folder, so that only one process uses it. Two nodes on one database would give different writes the same version id, and
+// writes would be lost unnoticed.
 //
-// The claim has to end with the process, also after `kill -9`. So the kernel holds it, through a file lock. LMDB already has what is
-// needed: beside each database it keeps a table of the processes that read it, and each of them holds a lock on one byte of that table.
-// LMDB's `readerCheck` removes the processes whose lock is gone. We keep an empty database, `in-use.mdb`, just for its table:
+// The lock (the claim) has to end with the process, even after `kill -9`. So the kernel holds it, through a file lock. LMDB already has
+// what is needed: beside each database it keeps a table of the processes that read it, and each of them holds a lock on one byte of that
+// table. LMDB's `readerCheck` removes the processes whose lock is gone. We keep an empty database, `in-use.mdb`, just for its table:
 //
 //   1. Enter the table.
 //   2. Check who else is in it. If there is another process, refuse the folder.
@@ -123,7 +123,7 @@ function findOther(table: lmdb.RootDatabase): number | undefined {
 interface Holder {
   readonly pid: number
   readonly host: string
-  /** The host and the process namespace. The process id has a meaning only there. */
+  /** The host and PID namespace in which the process id is valid. */
   readonly place: string
 }
 
@@ -149,7 +149,7 @@ function forgetHolder(folder: string): void {
   }
 }
 
-/** Where the process is that has the folder, if it is in another container or on another machine. */
+/** Where the process that holds the folder runs, if that is another container or machine. */
 function elsewhere(folder: string, pid: number): string | undefined {
   try {
     const holder = JSON.parse(readFileSync(join(folder, HOLDER_FILE), 'utf8')) as Partial<Holder>

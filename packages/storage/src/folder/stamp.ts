@@ -1,13 +1,13 @@
 // Detects whether a database file is the original or a copy, such as a restored backup, which may be out of date. The database holds a
-// stamp of the file that it lives in: something that the file system gives each new file, and that `cp`, `rsync` and `tar` cannot carry
-// over. Renaming the file or its folder keeps the stamp.
+// stamp of the file that it lives in: its creation time or inode number, which the file system gives each new file, and which `cp`, `rsync`
+// and `tar` cannot carry over. Renaming the file or its folder keeps the stamp.
 //
 // A snapshot of the disk, or an old file written over this one in place, has a matching stamp and is not recognised.
 import { statSync } from 'node:fs'
 import type { LmdbEngine } from '../lmdb/engine.ts'
 
 const NOTE = 'file'
-/** Matches no file. */
+/** A stamp that matches no file. */
 const BACKUP = 'none'
 
 /** Whether the database was last used in another file. One without a stamp, from an older version, counts as the original. */

@@ -1,9 +1,9 @@
-// The engine that stores everything in LMDB: one file, mapped into memory, with a B+ tree for each space.
+// The storage engine (../engine.ts) on LMDB: one memory-mapped file, with a B+ tree for each table ("space", see ../port.ts).
 //
 // When is a commit durable? The settings below make the answer simple: when its promise resolves. This was found in the sources of lmdb-js
 // and LMDB, and checked by tracing system calls.
 //
-//   - `overlappingSync: false`. By default lmdb-js shows a commit to readers before it is synced, and if the sync fails, nobody is told.
+//   - `overlappingSync: false`. By default lmdb-js shows a commit to readers before it is synced, and a failed sync is not reported.
 //     With this setting LMDB writes the pages, syncs them, and then writes the meta page with O_DSYNC. Only then is the commit visible and
 //     the promise resolved. The next commit has to wait for the sync; group commit makes up for that.
 //   - macOS, and Windows with many drives, leave the meta page in the drive's cache. There another sync follows each commit (`FLUSH`)
@@ -12,7 +12,7 @@
 //   - `eventTurnBatching: false`. Otherwise lmdb-js creates promises that nobody handles, and a failed commit ends the process.
 //
 // After a failed commit the next one may succeed. LMDB writes the meta page only when all other pages are on the disk, and until then a
-// commit leaves no trace. If the meta page itself cannot be written, nobody knows whether the disk has it. LMDB then refuses everything
+// commit leaves no trace. If the meta page itself cannot be written, it is unknown whether the disk has it. LMDB then refuses everything
 // until the database is opened again. The same holds where the sync of `FLUSH` fails.
 //
 // `transactionSync` is not used, because after asynchronous writes it can block forever.
@@ -100,7 +100,7 @@ export async function openLmdbEngine(
   const pageBytes = (own.getStats() as unknown as Stats).pageSize
   const room = await SpaceReserve.open(path, pageBytes)
 
-  /** A commit can be read, but may not be durable. */
+  /** Set while a commit is readable but may not be durable yet. */
   let unsynced: StorageError | undefined
 
   async function commit(changes: readonly Change[]): Promise<void> {
@@ -110,7 +110,7 @@ export async function openLmdbEngine(
 
   async function commitReserved(changes: readonly Change[], note?: Note): Promise<void> {
     try {
-      // Without a note the log still counts as having these changes, so they need not be durable here yet.
+      // Without a note, the write-ahead log keeps these changes, so they need not be durable here yet.
       if (note === undefined) await committed(() => putAll(changes))
       else
         await durably(() => {
@@ -283,7 +283,7 @@ function plain(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-/** LMDB's code for everything that is asked of a database after its meta page could not be written. */
+/** LMDB's error code for every operation after the meta page could not be written. */
 const PANIC = -30795
 
 const META_PAGES = 2

@@ -141,7 +141,7 @@ export class SpaceReserve {
     await this.handle.datasync()
   }
 
-  /** The database has changed, so its size has to be measured again. */
+  /** Discards the cached size, because the database has changed. */
   forget(): void {
     this.#estimated = undefined
     this.#measured = undefined
@@ -213,7 +213,7 @@ function maxPagesOfBatches(demand: WriteSize, { branchPages, depth, usedPages }:
   return own + OVERHEAD_PAGES + Math.ceil(own / 128)
 }
 
-/** The demand with that of further changes. */
+/** The size of a write after further changes are added. */
 export function addWriteSize(demand: WriteSize, changes: readonly Change[]): WriteSize {
   const { pageBytes } = demand
   const maxInLeaf = pageBytes * LEAF_PART

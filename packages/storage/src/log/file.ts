@@ -1,11 +1,12 @@
-// The file of the write-ahead log: a header of one block, then two segments.
+// Creates, opens and reads the file of the write-ahead log (log.ts): a header of one block, then two segments.
 //
 // The file is filled with zeros and synced before it is used, and its length never changes. So each append writes to blocks that exist. It
 // cannot fail on a full disk, and the file system does not have to update its journal.
 //
 //   header (offset, bytes): 0,8 'HALLEYL1'   8,4 size of a segment   12,8 salt   20,4 CRC-32 of these bytes
 //
-// The file is created under another name. It is renamed when it is complete and the database knows its salt; see recovery.ts.
+// The salt is a random number that identifies this log and appears in each of its frames. The file is created under another name. It is
+// renamed when it is complete and the database knows its salt; see recovery.ts.
 import { randomBytes } from 'node:crypto'
 import { closeSync, constants, openSync, readFileSync, readSync } from 'node:fs'
 import { type FileHandle, open, rm } from 'node:fs/promises'

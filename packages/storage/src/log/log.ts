@@ -1,5 +1,5 @@
-// The write-ahead log: each commit is appended as one frame, with one durable write. Later the frames are written to the database, many at
-// once.
+// The write-ahead log: each commit is appended as one frame, with one durable write. A checkpoint later writes many frames to the LMDB
+// database at once (logged-engine.ts).
 //
 // Two segments. The log fills one segment, and then the other one from its beginning, so the file never grows. Frames have increasing
 // numbers. The database notes the number up to which it has all frames ("applied"). Frames up to that number are obsolete. Those above it

@@ -1,5 +1,5 @@
-// The changes that are durable in the log but not in the database yet. They are kept in memory, and read before the database, so that a
-// read sees everything that was acknowledged.
+// The changes that are durable in the write-ahead log but not in the database yet. They are kept in memory, and read before the database,
+// so that a read sees everything that was acknowledged.
 //
 // There are two generations, one for each segment of the log. While the older one is being written to the database, new changes go into the
 // newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
@@ -20,7 +20,7 @@ export class Generation {
     this.#demand = emptyWriteSize(pageBytes)
   }
 
-  /** The most room that these changes can take in the database. */
+  /** The most disk space that these changes can take in the database. */
   get demand(): WriteSize {
     return this.#demand
   }

@@ -1,7 +1,7 @@
-// Crash recovery: opens the log of a data folder, and replays the frames that the database lacks.
+// Crash recovery: opens the write-ahead log of a data folder, and replays the frames (commits) that the database lacks.
 //
-// The database has a note about its log: the salt of the log, the number of the last frame that the database has, and whether the log is
-// open or closed. Two rules make sure that the folder can be opened whenever the process ended:
+// The database stores a note about its log: the log's random id (its salt), the number of the last frame that the database has, and whether
+// the log is open or closed. Two rules make sure that the folder can be opened no matter when the process crashed:
 //
 //   - Beginning a log: the file is created as `halley.log.new`, the database notes its salt, and then the file is renamed to `halley.log`.
 //   - Ending a log: all frames are written to the database, the database notes that the log is closed, and then the file is removed.

@@ -1,5 +1,5 @@
-// Generates the random keys and client requests of a plan. Most requests go to a few hot keys, so that writes are concurrent. Most writes
-// carry the context that the client last received.
+// Generates ("draws") the random keys and client requests of a simulation's plan (../plan.ts). Most requests go to a few hot keys, so that
+// writes are concurrent. Most writes carry the context that the client last received, and so supersede the versions that it has seen.
 import type { NodeId, Prng } from '@halley/model'
 import { COLLECTING, PROGRAM_NAMES } from '../../world/programs.ts'
 import type { ClientPlan, ClientStep, KeyPlan, WatcherPlan } from '../plan.ts'
@@ -84,11 +84,11 @@ function drawStep(prng: Prng, habits: Habits, near: readonly NodeId[], tag: stri
   if (dice < gets) return { ...step, op: 'get', knowing: false }
   const knowing = prng.chance(contexts)
   if (dice < gets + deletes) return { ...step, op: 'delete', knowing }
-  // A put without code may create a passive object, in which the next put supersedes this one. Objects that add what is put must not lose
-  // anything, so their puts always carry the code.
+  // A put without code may create a plain value, which the next put replaces. Objects that accumulate their puts must not lose any, so
+  // their puts always carry the code.
   const collects = program !== undefined && COLLECTING.has(program)
   const code = program !== undefined && (collects || prng.chance(0.7))
-  // Objects that add what is put do not expire, because everything in them would expire at once.
+  // Objects that accumulate their puts do not expire, because everything in them would expire at once.
   const ttl = !collects && prng.chance(expiring) ? { ttlMs: 100 + Math.round(prng.next() ** 2 * 30_000) } : {}
   return { ...step, op: 'put', knowing, tag, ...(code ? { code } : {}), ...ttl }
 }

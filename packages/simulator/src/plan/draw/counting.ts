@@ -1,5 +1,5 @@
-// Adds clients to some plans that repeatedly get an object which counts its gets, so that its coordinator changes it many times a second.
-// This variation is drawn last and from its own random stream, so the rest of the plan stays as it was.
+// A variation of some simulation plans (../plan.ts): adds clients that repeatedly get an object which counts its gets, so that it is
+// written many times a second. It is drawn last and from its own random stream, so the rest of the plan does not change.
 import type { Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, Plan } from '../plan.ts'
 

@@ -1,5 +1,5 @@
-// Gives some plans keys with unusual characters, and others values above the size limit of objects with code. Both variations are drawn
-// last and from their own random streams, so the rest of the plan stays as it was.
+// Gives some simulation plans (../plan.ts) keys with unusual characters, and others values above the size limit of objects with code. Both
+// variations are drawn last and from their own random streams, so the rest of the plan stays as it was.
 import { KEY_BYTES, type Key, PLAIN_VALUE_BYTES, type Prng, VALUE_BYTES } from '@halley/model'
 import type { ClientStep, Plan } from '../plan.ts'
 

@@ -1,11 +1,12 @@
-// Generates the random faults of a plan. Each run has its own mixture, in which some kinds of fault are frequent and others do not occur.
+// Generates ("draws") the random faults of a simulation's plan (../plan.ts). Each run has its own mixture, in which some kinds of fault are
+// frequent and others do not occur.
 import type { Millis, NodeId, Prng } from '@halley/model'
 import { type FaultStep, FOUNDING_MS, type KeyPlan } from '../plan.ts'
 
 export interface FaultsOptions {
   readonly nodes: readonly NodeId[]
   readonly keys: readonly KeyPlan[]
-  /** Nothing goes wrong. Nodes may still join. */
+  /** No faults. Nodes may still join. */
   readonly calm: boolean
   /** The number of nodes that join later. They are the last ones in `nodes`. */
   readonly joins: number
@@ -17,8 +18,8 @@ export interface FaultsOptions {
   readonly spanMs: Millis
 }
 
-export function drawFaults(prng: Prng, wishes: FaultsOptions): FaultStep[] {
-  const { nodes, joins, deaths, calm, spanMs } = wishes
+export function drawFaults(prng: Prng, options: FaultsOptions): FaultStep[] {
+  const { nodes, joins, deaths, calm, spanMs } = options
   const founders = nodes.slice(0, nodes.length - joins)
   const steps: FaultStep[] = nodes.slice(founders.length).map((node) => {
     const atMs = Math.round(2_000 + prng.next() * 20_000)
@@ -27,24 +28,24 @@ export function drawFaults(prng: Prng, wishes: FaultsOptions): FaultStep[] {
   if (calm) return steps
   for (let death = 0; death < deaths; death++)
     steps.push({ atMs: Math.round(prng.next() * spanMs), do: 'die', node: prng.pick(nodes) })
-  const trouble = new Trouble(prng, wishes)
+  const generator = new FaultGenerator(prng, options)
   const everyMs = 500 + prng.below(4_000)
   for (let atMs = prng.next() * everyMs; atMs < spanMs; atMs += prng.next() * everyMs)
-    steps.push(...trouble.strike(Math.round(atMs)))
+    steps.push(...generator.strike(Math.round(atMs)))
   return steps.sort((a, b) => a.atMs - b.atMs)
 }
 
 /** Draws one fault, which may consist of several steps. */
 type Strike = (atMs: Millis) => FaultStep[]
 
-class Trouble {
+class FaultGenerator {
   readonly #prng: Prng
-  readonly #wishes: FaultsOptions
+  readonly #options: FaultsOptions
   readonly #mixture: readonly Strike[]
 
-  constructor(prng: Prng, wishes: FaultsOptions) {
+  constructor(prng: Prng, options: FaultsOptions) {
     this.#prng = prng
-    this.#wishes = wishes
+    this.#options = options
     const common = [
       this.#crash,
       this.#stall,
@@ -92,7 +93,7 @@ class Trouble {
   /** Messages pass in one direction only. */
   readonly #oneWay: Strike = (atMs) => {
     const from = this.#some(0.4)
-    const to = this.#wishes.nodes.filter((node) => !from.includes(node))
+    const to = this.#options.nodes.filter((node) => !from.includes(node))
     return from.length === 0 || to.length === 0 ? [] : [{ atMs, do: 'cut', from, to, forMs: this.#lasts() }]
   }
 
@@ -117,7 +118,7 @@ class Trouble {
   ]
 
   readonly #corrupt: Strike = (atMs) => [
-    { atMs, do: 'corrupt', node: this.#node(), key: this.#prng.pick(this.#wishes.keys).key }
+    { atMs, do: 'corrupt', node: this.#node(), key: this.#prng.pick(this.#options.keys).key }
   ]
 
   readonly #clock: Strike = (atMs) => {
@@ -152,7 +153,7 @@ class Trouble {
   }
 
   #node(): NodeId {
-    return this.#prng.pick(this.#wishes.nodes)
+    return this.#prng.pick(this.#options.nodes)
   }
 
   #pair(): [NodeId, NodeId] {
@@ -162,11 +163,11 @@ class Trouble {
 
   /** Picks each node with this probability. */
   #some(share: number): NodeId[] {
-    return this.#wishes.nodes.filter(() => this.#prng.chance(share))
+    return this.#options.nodes.filter(() => this.#prng.chance(share))
   }
 
   #shuffled(): NodeId[] {
-    const nodes = [...this.#wishes.nodes]
+    const nodes = [...this.#options.nodes]
     for (let at = nodes.length - 1; at > 0; at--) {
       const other = this.#prng.below(at + 1)
       ;[nodes[at], nodes[other]] = [nodes[other] as NodeId, nodes[at] as NodeId]
@@ -177,7 +178,7 @@ class Trouble {
   /** Draws how long a fault lasts. Most are short. */
   #lasts(): Millis {
     const share = this.#prng.next()
-    return Math.round(10 + share * share * share * this.#wishes.longestMs)
+    return Math.round(10 + share * share * share * this.#options.longestMs)
   }
 }
 
@@ -214,12 +215,12 @@ export interface RingOptions {
   readonly spanMs: Millis
 }
 
-export function drawRingSteps(prng: Prng, wishes: RingOptions): FaultStep[] {
-  if (wishes.calm) return []
-  const islands = drawIslands(prng, wishes)
+export function drawRingSteps(prng: Prng, options: RingOptions): FaultStep[] {
+  if (options.calm) return []
+  const islands = drawIslands(prng, options)
   // On an island, fewer than N nodes may stay.
   const joinedMs = Math.max(0, ...islands.map(({ atMs, forMs }) => atMs + forMs + JOINED_MS))
-  return [...islands, ...drawDepartures(prng, wishes, joinedMs)]
+  return [...islands, ...drawDepartures(prng, options, joinedMs)]
 }
 
 /** Two islands know each other within this time after their partition ends. */

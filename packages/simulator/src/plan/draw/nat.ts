@@ -1,5 +1,5 @@
-// Puts up to 80 % of the nodes of some plans behind NAT. This variation is drawn last and from its own random stream, so the rest of the
-// plan stays as it was.
+// Puts up to 80 % of the nodes of some simulation plans (../plan.ts) behind NAT. This variation is drawn last and from its own random
+// stream, so the rest of the plan stays as it was.
 import type { Prng } from '@halley/model'
 import type { Latency } from '../../world/latency.ts'
 import { isCalm, type Plan } from '../plan.ts'

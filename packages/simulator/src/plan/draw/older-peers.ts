@@ -1,9 +1,12 @@
-// Makes some nodes announce an earlier version, so that the others adapt what they send to them (packages/node/src/older-peers.ts). They
-// still run today's code; `npm run upgrade` tests the earlier versions themselves.
+// In some simulation plans, makes nodes announce an earlier version, so that the others adapt what they send to them
+// (packages/node/src/older-peers.ts). They still run today's code; `npm run upgrade` tests the earlier versions themselves.
 import { FIRST_RELEASE, FORMS, type Prng } from '@halley/model'
 import type { Plan } from '../plan.ts'
 
-/** The forms that a peer may lack. Simulated clients use no later one, and a longer list would change the world of each seed. */
+/**
+ * The protocol levels (forms) that a peer may lack. Simulated clients use no later one, and a longer list would change the plan of every
+ * seed.
+ */
 const DRAWN_FORMS = Object.values(FORMS).filter((form) => form <= FORMS.ordered)
 
 /** The share of suitable plans with such nodes. */

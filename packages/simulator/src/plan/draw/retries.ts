@@ -1,5 +1,5 @@
-// Gives the clients of some plans request ids, so that they retry, and breaks some of their connections. It also adds clients of a ledger: an
-// object that counts how often each call has changed it (check/once.ts).
+// Gives the clients of some simulation plans (../plan.ts) idempotency keys, so that they retry, and breaks some of their connections. It
+// also adds clients of a ledger: an object that counts how often each call has changed it (check/once.ts).
 import type { Prng } from '@halley/model'
 import type { ClientPlan, ClientStep, Plan } from '../plan.ts'
 

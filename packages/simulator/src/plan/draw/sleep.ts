@@ -1,4 +1,4 @@
-// Adds nodes to a plan that sleep for longer than the grace time.
+// Adds long absences to some simulation plans (../plan.ts): nodes that sleep for longer than tombstones are kept (the grace time).
 //
 // Meanwhile objects are deleted, and the other nodes purge the tombstones. When the sleeper is back, its old copies must not bring the
 // objects back. The dangerous objects are those written just before it fell asleep and deleted soon after, so a dedicated client creates

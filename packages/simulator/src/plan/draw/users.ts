@@ -1,4 +1,4 @@
-// Makes the clients of some plans sign their requests. A few of the signatures are forged (check/proofs.ts).
+// Makes the clients of some simulation plans (../plan.ts) sign their requests. A few of the signatures are forged (check/proofs.ts).
 import type { Prng } from '@halley/model'
 import type { ClientPlan, Plan } from '../plan.ts'
 

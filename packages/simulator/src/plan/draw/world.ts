@@ -1,4 +1,6 @@
-// Generates the random world of a plan, and the options of its nodes: latencies, losses, disks, timeouts, grace times and budgets.
+// Generates ("draws") the random environment of a simulation's plan (../plan.ts), called its world, and the options of its nodes:
+// latencies, losses, disks, timeouts, budgets, and how long tombstones are kept (the grace time). A key's homes are the N nodes that store
+// it.
 import type { Millis, Prng, Quorum } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions } from '@halley/node'
 import type { DiskOptions } from '../../world/disk.ts'

@@ -1,4 +1,4 @@
-// A model of nodes behind NAT.
+// The simulator's model of nodes behind NAT.
 //
 // 1. A node behind NAT can dial others, and cannot be dialled.
 // 2. Once it has dialled a node, messages pass both ways until one of the two goes down. Then it has to dial again.

@@ -1,9 +1,9 @@
-// A model of Kademlia, as Halley uses it. Each node has a routing table of k-buckets. A lookup asks α nodes at a time, waits for those that
-// are down, and learns further nodes from the answers. The result and the duration of a lookup are computed when it starts. The world then
-// lets that time pass.
+// The simulator's model of Kademlia, as Halley uses it. Each node has a routing table of k-buckets. A lookup asks α nodes at a time, waits
+// for those that are down, and learns further nodes from the answers. The result and the duration of a lookup are computed when it starts.
+// The world then lets that time pass.
 //
 // As in the real overlay, a lost connection does not remove a node from a table. It is removed once attempts to reach it have failed for
-// `forgetAfterMs`. So a home that restarts stays a home, and one that has died is replaced.
+// `forgetAfterMs`. So a replica that restarts keeps its keys, and one that has died is replaced.
 import { createHash } from 'node:crypto'
 import type { Key, Millis, NodeId } from '@halley/model'
 

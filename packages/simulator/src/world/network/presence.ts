@@ -1,5 +1,5 @@
-// Tells nodes which others are connected. A new connection is reported to both nodes. As on a real network, a broken one is reported only
-// sometimes; otherwise the node has to detect it by timeouts.
+// Tells simulated nodes which others are connected. A new connection is reported to both nodes. As on a real network, a broken one is
+// reported only sometimes; otherwise the node has to detect it by timeouts.
 import { type Millis, type NodeId, ownPeerVersion, type Prng } from '@halley/model'
 import type { Agenda } from '../agenda.ts'
 import type { Host } from '../host.ts'
