@@ -53,7 +53,7 @@ export function oddChange(prng: Prng): Change {
     writtenAt: number(),
     ...(prng.chance(0.5) ? { expiresAt: number() } : {})
   } as const
-  const object = OBJECT.encode({ codeHash: prng.pick([undefined, '0'.repeat(64)]), version })
+  const object = OBJECT.encode({ codeId: prng.pick([undefined, '0'.repeat(64)]), version })
   return prng.pick<Change>([
     ['c', CLOCKS.encode({ time: number(), age: number() })],
     ['u', BYTES.encode(number())],

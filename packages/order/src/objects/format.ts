@@ -1,14 +1,16 @@
 // The keys and value formats of a group's replicated state. Raft knows only keys and values; the leader gives them this meaning.
 //
 //   c                     the group's clocks (store.ts)
-//   o key                 an object: the hash of its code, and a record with one version, without the code
-//   p key                 its code, which is written only when it changes
+//   h id                  how many objects have a code (codes.ts)
+//   i id                  that code
+//   o key                 an object: the id of its code, and a record with one version, without the code
 //   w time key            the object has to be woken then: a timer is due, or its lifetime ends
 //   r generation name     the receipt of a request (receipts.ts)
 //   u owner               bytes that the objects of an owner take;  `u` alone: those of all
 import {
   CAPABILITY_CHARACTERS,
   type ClientResponse,
+  type Code,
   type Millis,
   readCode,
   readRecord,
@@ -23,7 +25,15 @@ import { format } from '../disk/layout.ts'
 import { readHash, writeHash } from '../wire/notes.ts'
 import { readOptional, writeOptional } from '../wire/raft.ts'
 
-export const KEYS = { clocks: 'c', object: 'o', code: 'p', wake: 'w', receipt: 'r', usage: 'u' } as const
+export const KEYS = {
+  clocks: 'c',
+  object: 'o',
+  code: 'i',
+  uses: 'h',
+  wake: 'w',
+  receipt: 'r',
+  usage: 'u'
+} as const
 
 /** The UTF-8 bytes of a text, as a part of a key. */
 export function textKey(text: string): string {
@@ -48,29 +58,25 @@ export const CLOCKS = format<{ readonly time: Millis; readonly age: Millis }>(
   (from) => ({ time: from.varint('the time'), age: from.varint('the age', 0, HIGHEST_SUM) })
 )
 
-export const OBJECT = format<{ readonly codeHash: string | undefined; readonly version: Sibling }>(
-  (to, { codeHash, version }) => {
-    writeOptional(to, codeHash, writeHash)
+export const OBJECT = format<{ readonly codeId: string | undefined; readonly version: Sibling }>(
+  (to, { codeId, version }) => {
+    writeOptional(to, codeId, writeHash)
     writeRecord(to, { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] })
   },
   (from) => {
-    const codeHash = readOptional(from, readHash)
+    const codeId = readOptional(from, readHash)
     const [version] = readRecord(from).siblings
     if (version === undefined) throw new WireError('the record is empty')
-    return { codeHash, version }
+    return { codeId, version }
   }
 )
 
 export const CODE = format(writeCode, readCode)
 
-/** The version that is stored under `KEYS.object + name`, with its code. @throws Damaged */
-export function readVersion(
-  state: { read(key: string): Uint8Array | undefined },
-  name: string,
-  bytes: Uint8Array
-): Sibling {
-  const { codeHash, version } = OBJECT.decode(bytes)
-  return codeHash === undefined ? version : { ...version, code: CODE.decode(state.read(KEYS.code + name)) }
+/** The version that is stored under `KEYS.object`, with its code. @throws Damaged */
+export function readVersion(codes: { read(id: string): Code }, bytes: Uint8Array): Sibling {
+  const { codeId, version } = OBJECT.decode(bytes)
+  return codeId === undefined ? version : { ...version, code: codes.read(codeId) }
 }
 
 export const BYTES = format<number>(

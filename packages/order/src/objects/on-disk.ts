@@ -7,6 +7,7 @@ import { ORDER_DEFAULTS } from '../options.ts'
 import { groupOf } from '../order.ts'
 import { Log } from '../raft/log.ts'
 import { isBehind } from '../raft/raft.ts'
+import { Codes } from './codes.ts'
 import { KEYS, keyText, readVersion, textKey } from './format.ts'
 import { View } from './view.ts'
 
@@ -51,6 +52,6 @@ function latestView(disks: readonly Disk[], group: number): View | undefined {
 function recordIn(view: View, name: string): ObjectRecord {
   const bytes = view.read(KEYS.object + name)
   if (bytes === undefined) return EMPTY_RECORD
-  const version = readVersion(view, name, bytes)
+  const version = readVersion(new Codes(view), bytes)
   return { context: { [version.dot.actor]: version.dot.counter }, siblings: [version] }
 }

@@ -28,18 +28,8 @@ import type { Listed, Listing, ObjectRevision, Page } from '../notes.ts'
 import type { OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
-import {
-  BYTES,
-  CLOCKS,
-  CODE,
-  HIGHEST_SUM,
-  KEYS,
-  keyText,
-  MARK,
-  OBJECT,
-  readVersion,
-  textKey
-} from './format.ts'
+import { Codes } from './codes.ts'
+import { BYTES, CLOCKS, HIGHEST_SUM, KEYS, keyText, MARK, OBJECT, readVersion, textKey } from './format.ts'
 import { View } from './view.ts'
 
 export interface StoreInit {
@@ -76,6 +66,7 @@ const PAGE_BYTES = 2 * 1024 * 1024
 export class Store {
   readonly view: View
   readonly #init: StoreInit
+  readonly #codes: Codes
   readonly #cache = new LruMap<Key, { readonly version: Sibling | undefined }>(CACHED_OBJECTS)
   #time: Millis
   #timeAt: Millis
@@ -85,6 +76,7 @@ export class Store {
   constructor(init: StoreInit) {
     this.#init = init
     this.view = new View(init.log)
+    this.#codes = new Codes(this.view)
     const { time, age } = unlessDamaged(() => CLOCKS.decode(this.view.read(KEYS.clocks))) ?? {
       time: 0,
       age: this.#ageOfReceipts()
@@ -190,7 +182,7 @@ export class Store {
     for (const [name, value] of this.view.scan(span)) {
       if (seen++ === limit || bytes >= PAGE_BYTES) return { objects, unread, next: last }
       last = keyText(name.slice(1))
-      const version = unlessDamaged(() => readVersion(this.view, name.slice(1), value))
+      const version = unlessDamaged(() => readVersion(this.#codes, value))
       if (version === undefined) unread.push(last)
       else if ((version.expiresAt ?? Number.POSITIVE_INFINITY) <= this.time) {
         expired.push({ key: orderedKey(last), before: version, after: undefined })
@@ -217,7 +209,7 @@ export class Store {
     if (cached !== undefined) return cached.version
     const name = textKey(bareKey(key))
     const bytes = this.view.read(KEYS.object + name)
-    const version = bytes === undefined ? undefined : readVersion(this.view, name, bytes)
+    const version = bytes === undefined ? undefined : readVersion(this.#codes, bytes)
     this.#remember(key, version)
     // A recovery may have continued from part of a snapshot, which had the object but not its alarm.
     const due = wakeTime(version)
@@ -241,11 +233,9 @@ export class Store {
     if (after === undefined) changes.push([KEYS.object + name, null])
     else {
       const { code, ...version } = after
-      changes.push([KEYS.object + name, OBJECT.encode({ codeHash: code?.hash, version })])
+      changes.push([KEYS.object + name, OBJECT.encode({ codeId: code && this.#codes.idOf(code), version })])
     }
-    const [was, is] = [before?.code, after?.code]
-    if (was?.hash !== is?.hash || was?.signature !== is?.signature)
-      changes.push([KEYS.code + name, is === undefined ? null : CODE.encode(is)])
+    changes.push(...this.#codes.changes(before?.code, after?.code))
     const [wasDue, isDue] = [wakeTime(before), wakeTime(after)]
     if (wasDue !== isDue && wasDue !== undefined) changes.push([KEYS.wake + numberKey(wasDue) + name, null])
     if (wasDue !== isDue && isDue !== undefined) changes.push([KEYS.wake + numberKey(isDue) + name, MARK])

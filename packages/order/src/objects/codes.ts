@@ -1,0 +1,66 @@
+// The code of a group's objects. Each distinct code is stored once, with the number of objects that have it, and an object names it by an id.
+// Both keys sort before the objects. So the first part of a snapshot, from which a recovery may continue, has the code of its objects.
+import { type Code, LruMap, sha256 } from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { unlessDamaged } from '../disk/layout.ts'
+import { BYTES, CODE, HIGHEST_SUM, KEYS } from './format.ts'
+import type { View } from './view.ts'
+
+/** Decoded codes that are kept. */
+const CACHED_CODES = 8
+
+export class Codes {
+  readonly #view: Pick<View, 'read'>
+  readonly #cache = new LruMap<string, Code>(CACHED_CODES)
+  readonly #ids = new WeakMap<Code, string>()
+
+  constructor(view: Pick<View, 'read'>) {
+    this.#view = view
+  }
+
+  idOf(code: Code): string {
+    const id = this.#ids.get(code) ?? sha256(JSON.stringify([code.hash, code.handlers, code.signature]))
+    this.#ids.set(code, id)
+    return id
+  }
+
+  /** @throws Damaged */
+  read(id: string): Code {
+    const code = this.#cache.get(id) ?? this.#load(id)
+    this.#cache.set(id, code)
+    return code
+  }
+
+  /** The changes for an object whose code changes from `before` to `after`. */
+  changes(before: Code | undefined, after: Code | undefined): Change[] {
+    if (before === after || (before && after && this.idOf(before) === this.idOf(after))) return []
+    return [...(before ? this.#release(this.idOf(before)) : []), ...(after ? this.#retain(after) : [])]
+  }
+
+  #retain(code: Code): Change[] {
+    const id = this.idOf(code)
+    const uses = this.#view.read(KEYS.uses + id) === undefined ? 0 : this.#uses(id)
+    const counted: Change = [KEYS.uses + id, BYTES.encode(Math.min(uses + 1, HIGHEST_SUM))]
+    // Not from the cache, so that an import replaces damaged code.
+    const isStored = unlessDamaged(() => this.#load(id)) !== undefined
+    return isStored ? [counted] : [counted, [KEYS.code + id, CODE.encode(code)]]
+  }
+
+  #release(id: string): Change[] {
+    const uses = this.#uses(id)
+    if (uses > 1) return [[KEYS.uses + id, BYTES.encode(uses - 1)]]
+    return [
+      [KEYS.uses + id, null],
+      [KEYS.code + id, null]
+    ]
+  }
+
+  /** A damaged number counts as the highest. The code then stays for good, since some object may need it. */
+  #uses(id: string): number {
+    return unlessDamaged(() => BYTES.decode(this.#view.read(KEYS.uses + id))) ?? HIGHEST_SUM
+  }
+
+  #load(id: string): Code {
+    return CODE.decode(this.#view.read(KEYS.code + id))
+  }
+}
