@@ -133,7 +133,7 @@ describe('Comet, Local Restriction, memory: 100 KB per object', () => {
 
   it('so are source and value of a put', async () => {
     assert.equal(
-      await codeOf(here.put('large', { code: `export default {} //${'x'.repeat(70_000)}` })),
+      await codeOf(here.put('large', { code: `export default {} //${'x'.repeat(1024 * 1024)}` })),
       'CODE_TOO_LARGE'
     )
     const large = { code: 'export default {}', value: { text: 'x'.repeat(110_000) } }

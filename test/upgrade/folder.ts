@@ -2,6 +2,7 @@
 // node runs alone, because in a network other replicas would mask a lost copy.
 import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
+import { padded, prepareFolder } from './released.ts'
 
 /** An object with state, local state and pending timers. */
 const ACTIVE = `export default {
@@ -27,7 +28,7 @@ const WRITES: readonly (readonly [method: string, path: string, body?: object])[
   ['PUT', 'concurrent', { value: 'other' }],
   ['PUT', 'deleted', { value: 'gone' }],
   ['DELETE', 'deleted'],
-  ['PUT', 'active', { code: ACTIVE }],
+  ['PUT', 'active', { code: padded(ACTIVE) }],
   ['GET', 'active?payload=7']
 ]
 
@@ -45,6 +46,7 @@ export async function exchangeFolder(
   const faults: string[] = []
   // Each reads what the other one wrote before it was killed, and before it was stopped.
   for (const [round, [version, launcher]] of [...versions, ...versions, ...versions].entries()) {
+    await prepareFolder(processes, `${placement}-alone`, launcher)
     const node = await processes.start(`${placement}-alone`, [], flags, { launcher })
     for (const [key, before] of written) {
       const found = await read(node, key)

@@ -1,6 +1,7 @@
 // The workload of the rolling upgrade test: every kind of data that a user could lose.
 import { setTimeout } from 'node:timers/promises'
 import type { Clients } from './clients.ts'
+import { padded } from './released.ts'
 
 type Worker = (clients: Clients, name: string, until: () => boolean) => Promise<void>
 
@@ -36,7 +37,7 @@ const COUNTER = `export default {
 const counters: Worker = async (clients, name, until) => {
   const keys = ['counter-1', 'counter-2', 'counter-3']
   for (const key of keys)
-    await clients.ask({ method: 'PUT', path: `${key}-${name}`, body: { code: COUNTER } })
+    await clients.ask({ method: 'PUT', path: `${key}-${name}`, body: { code: padded(COUNTER) } })
   for (let count = 1; !until(); count++) {
     const key = `${keys[count % keys.length]}-${name}`
     const payload = encodeURIComponent(JSON.stringify({ name, count }))

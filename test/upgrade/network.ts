@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import type { Processes, Started } from '../force/processes.ts'
 import { freePort } from '../support/program.ts'
 import { until } from '../support/wait.ts'
+import { prepareFolder } from './released.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
 
@@ -55,6 +56,7 @@ export class Network {
       const code = await this.#processes.stop(up)
       if (code !== 0) this.faults.push(`${name} ended with ${code}: ${this.#place(name).said}`)
     }
+    await prepareFolder(this.#processes, `${this.#placement}-${name}`, launcher)
     await this.#start(name, launcher)
     await this.#healthy([name])
   }

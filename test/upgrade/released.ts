@@ -5,6 +5,9 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, statSync } from
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { SHARED_CODE_CHARACTERS } from '@halley/model'
+import type { Processes } from '../force/processes.ts'
+import { LAUNCHER } from '../support/program.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -23,6 +26,19 @@ export async function releasedLauncher(name: string, signal: AbortSignal): Promi
   const folder = join(all, commit)
   if (!existsSync(folder)) await install(commit, folder, signal)
   return join(folder, 'packages/cli/bin/halley.js')
+}
+
+/** Does what the manual asks for before an earlier version starts on a node's folder. */
+export async function prepareFolder(processes: Processes, name: string, launcher: string): Promise<void> {
+  const folder = processes.folderOf(name)
+  if (launcher === LAUNCHER || !existsSync(folder)) return
+  const { code, err } = await processes.run('downgrade', folder)
+  if (code !== 0) throw new Error(`halley downgrade failed for ${name}: ${err}`)
+}
+
+/** Pads code, so that current nodes store and send it by its hash. */
+export function padded(code: string): string {
+  return `${code} //`.padEnd(2 * SHARED_CODE_CHARACTERS, '.')
 }
 
 function git(...words: readonly string[]): string | undefined {

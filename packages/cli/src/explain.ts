@@ -110,7 +110,7 @@ const ADVICE: readonly Advice[] = [
   {
     codes: ['CODE_INVALID'],
     pattern: /the code takes (?!.* of 1,048,576 bytes)/,
-    advice: 'write it as a class, which may have 1 MiB, or raise --max-code'
+    advice: 'raise --max-code'
   },
   {
     codes: ['CODE_INVALID'],

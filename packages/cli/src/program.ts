@@ -16,6 +16,7 @@ import { addDelete } from './commands/delete.ts'
 import { addDemo } from './commands/demo.ts'
 import { addDeploy } from './commands/deploy.ts'
 import { addDev } from './commands/dev.ts'
+import { addDowngrade } from './commands/downgrade.ts'
 import { addExport } from './commands/export.ts'
 import { addGet } from './commands/get.ts'
 import { addGroups } from './commands/groups.ts'
@@ -121,6 +122,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addRecover(program, terminal)
   addRepair(program, terminal)
   addCompact(program, terminal)
+  addDowngrade(program, terminal)
   addExport(program, terminal)
   addImport(program, terminal)
   addBackup(program, terminal)

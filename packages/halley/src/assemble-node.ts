@@ -29,6 +29,7 @@ import { beginningsOf, clusterOptions, clusterSettings, forgetMaker } from './ad
 import { prepareDataFolder } from './adapters/data-folder.ts'
 import { epochOf, REQUIRED_NOTES, readUptime } from './adapters/disk.ts'
 import { dropLocals } from './adapters/disk-copied.ts'
+import { diskSources } from './adapters/disk-sources.ts'
 import { evaluate } from './adapters/evaluate.ts'
 import { MembershipFile } from './adapters/membership-file.ts'
 import { OperatorRequests } from './adapters/operator-requests.ts'
@@ -101,6 +102,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     uptime: readUptime(storage),
     options: chosen,
     disk: orderDisk(storage),
+    sources: diskSources(storage),
     verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
   const requests = new OperatorRequests()

@@ -1,9 +1,18 @@
-// Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads the objects in such folders without starting a node.
+// Backups: saves the stream of `HalleyNode.copy` as a data folder, and reads or downgrades such folders without starting a node.
 import { wallMs } from '@halley/clock'
-import { type Key, keyBytes, keyFromBytes, mergeToFit, type ObjectRecord } from '@halley/model'
+import {
+  type Key,
+  keyBytes,
+  keyFromBytes,
+  ModelError,
+  mergeToFit,
+  type ObjectRecord,
+  omittedSources
+} from '@halley/model'
 import { recordsOnDisks } from '@halley/node'
-import type { Entry, Storage } from '@halley/storage'
-import { readCopy } from './adapters/disk.ts'
+import type { Change, Entry, Storage } from '@halley/storage'
+import { readCopy, writeCopy } from './adapters/disk.ts'
+import { diskSources } from './adapters/disk-sources.ts'
 import { orderDisk } from './adapters/order-disk.ts'
 import { HalleyError, publicError } from './errors.ts'
 import { type ExportedObject, exported } from './exports.ts'
@@ -66,16 +75,8 @@ function* recordsOf(
   damaged: Set<Key>
 ): Generator<[Key, ObjectRecord]> {
   for (const key of keys) {
-    const copies = storages.flatMap((storage) => {
-      try {
-        return storage.read('record', keyBytes(key)) ?? []
-      } catch (error) {
-        if ((error as { code?: unknown }).code !== 'CORRUPT_VALUE') throw error
-        damaged.add(key)
-        return []
-      }
-    })
-    if (copies.length > 0) yield [key, mergedOf(copies)]
+    const copies = storages.flatMap((storage) => intact(storage, key, damaged))
+    if (copies.length > 0) yield [key, copies.reduce(mergeToFit)]
   }
 }
 
@@ -87,16 +88,64 @@ function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Genera
   for (;;) {
     const [first] = heads.filter((head) => head !== undefined).sort((a, b) => Buffer.compare(a.key, b.key))
     if (first === undefined) return
-    const copies: Uint8Array[] = []
+    const key = keyFromBytes(first.key)
+    const copies: ObjectRecord[] = []
     for (const [at, head] of heads.entries()) {
       if (head === undefined || Buffer.compare(head.key, first.key) !== 0) continue
-      copies.push(head.value)
+      copies.push(...intact(storages[at] as Storage, key, damaged, head.value))
       heads[at] = scans[at]?.next().value
     }
-    yield [keyFromBytes(first.key), mergedOf(copies)]
+    if (copies.length > 0) yield [key, copies.reduce(mergeToFit)]
   }
 }
 
-function mergedOf(copies: readonly Uint8Array[]): ObjectRecord {
-  return copies.map((bytes) => readCopy(bytes).record).reduce(mergeToFit)
+/** The storage's copy of the key, unless it has none or a damaged one. @param known its bytes, if they were read already */
+function intact(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8Array): ObjectRecord[] {
+  try {
+    const bytes = known ?? storage.read('record', keyBytes(key))
+    return bytes === undefined ? [] : [diskSources(storage).resolve(readCopy(bytes).record)]
+  } catch (error) {
+    if (!(error instanceof ModelError) && (error as { code?: unknown }).code !== 'CORRUPT_VALUE') throw error
+    damaged.add(key)
+    return []
+  }
+}
+
+/** A downgrade writes this much at a time. */
+const BATCH = { copies: 1_000, bytes: 8 * 1024 * 1024 }
+
+/**
+ * Prepares the data folder of a stopped node for an earlier version, which needs the code in each copy. If this is interrupted, the folder
+ * stays usable by this version. Damaged copies stay as they are.
+ * @returns how many copies were rewritten
+ * @throws HalleyError FOLDER_IN_USE, DAMAGED, DISK_FULL, …
+ */
+export async function downgradeFolder(folder: string): Promise<number> {
+  const { openLmdbStorage } = await import('@halley/storage')
+  let storage: Storage | undefined
+  try {
+    storage = await openLmdbStorage({ folder })
+    const batch: Change[] = []
+    let [copies, bytes] = [0, 0]
+    for (const { key, value } of storage.scan('record', { onCorrupt: () => {} })) {
+      const [whole] = intact(storage, keyFromBytes(key), new Set(), value)
+      if (whole === undefined) continue
+      const { record, mark } = readCopy(value)
+      if (omittedSources(record).length === 0) continue
+      const rewritten = writeCopy(whole, mark)
+      batch.push({ space: 'record', key, value: rewritten })
+      copies++
+      bytes += rewritten.length
+      if (batch.length < BATCH.copies && bytes < BATCH.bytes) continue
+      await storage.write(batch.splice(0))
+      bytes = 0
+    }
+    await storage.write(batch)
+    await diskSources(storage).clear()
+    return copies
+  } catch (error) {
+    throw publicError(error)
+  } finally {
+    await storage?.close()
+  }
 }

@@ -28,6 +28,7 @@ import { Alarm, PauseDetector, steadyNow, watchWallClock } from './adapters/cloc
 import { storeDebts } from './adapters/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './adapters/disk.ts'
 import { feedIndex } from './adapters/disk-index.ts'
+import { diskSources } from './adapters/disk-sources.ts'
 import { type Running, run } from './adapters/evaluate.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
@@ -111,9 +112,18 @@ export class Driver {
   /** @param first inputs that the node gets before all others */
   start(network: Network, ...first: readonly Input[]): void {
     this.#network = network
+    const sources = diskSources(this.#init.storage)
+    sources.mayBegin = () => this.#isUpgraded(network)
+    void sources.checkAll()
     this.#inputs.prepend([...first, ...startupInputs(this.#init)])
     this.feed({ type: 'placement.changed' })
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
+  }
+
+  /** While any peer runs an earlier version, the operator may still roll this node back, which then has to read the disk. */
+  #isUpgraded(network: Network): boolean {
+    const { versions } = this.#init.node.peers
+    return !network.peers().some(({ id }) => versions.lacks(id, FORMS.codeByHash))
   }
 
   /** Hands a client's request to the node. Resolves with its response. @param name the request's name in logs */

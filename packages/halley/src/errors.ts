@@ -66,7 +66,8 @@ export const LIBRARY_ERRORS = {
   },
   CODE_TOO_LARGE: {
     means: 'the code of the object is larger than the limit; details: used, allowed (bytes)',
-    advice: 'Deploy it as a class, which may have 1 MiB, or have an operator raise `--max-code`.',
+    advice:
+      'Import smaller packages, or keep data out of the code. No node allows more than 1 MiB (`--max-code`).',
     retry: false
   }
 } as const

@@ -26,7 +26,7 @@ export interface CreateNodeOptions extends DeclaredOptions {
   readonly secrets?: readonly string[]
   /**
    * Limits of objects with code. Give all nodes the same: the coordinator of an event applies its own. Default: 100,000 `instructions`,
-   * 100,000 `memoryBytes`, 102,400 `stateBytes` and 65,536 `codeBytes`.
+   * 100,000 `memoryBytes`, 102,400 `stateBytes` and 1,048,576 `codeBytes`.
    */
   readonly limits?: Partial<ObjectLimits>
   /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */

@@ -6,6 +6,7 @@ import { createMemoryNetwork, type MemoryHub } from '@halley/network'
 import { NODE_DEFAULTS, Node, type NodeOptions } from '@halley/node'
 import { createSandbox, type Sandbox } from '@halley/sandbox'
 import { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from '@halley/storage'
+import { diskSources } from '../src/adapters/disk-sources.ts'
 import { MembershipFile } from '../src/adapters/membership-file.ts'
 import { OperatorRequests } from '../src/adapters/operator-requests.ts'
 import { isSigned } from '../src/adapters/signatures.ts'
@@ -82,6 +83,7 @@ export function createCluster(
       actor: actorOfStart(storage.actor, boots),
       boot: 4_096 * ++boots,
       secret: id,
+      sources: diskSources(storage),
       options: { ...NODE_DEFAULTS, ...PATIENT, ...tuning },
       verifier: { isSigned, isOwnCluster: () => false }
     })

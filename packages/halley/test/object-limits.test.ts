@@ -57,7 +57,7 @@ test('what raised limits accepted can be read, shrunk and given new code after t
   assert.deepEqual((await raised.inspect('k')).limits, HIGHEST_OBJECT_LIMITS)
   await raised.stop()
 
-  const lowered = await start({ data })
+  const lowered = await start({ data, limits: { codeBytes: CODE_BYTES } })
   assert.equal(await lengthAt(lowered), 1_000_000)
   assert.equal((await lowered.source('k'))[0]?.source, large)
   await assert.rejects(lowered.put('k', { value: { size: 1_000_001 } }), { code: 'STATE_TOO_LARGE' })

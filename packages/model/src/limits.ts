@@ -7,8 +7,8 @@ const KiB = 1024
 export const KEY_BYTES = 1024
 
 /**
- * Longest source of an object's handlers by default (object-limits.ts), in UTF-8 bytes: about 1,500 lines. The largest application of the
- * Comet paper has 43 lines.
+ * Longest source that earlier versions read, in UTF-8 bytes: about 1,500 lines. Longer code counts as large, and has other limits
+ * (object-limits.ts).
  */
 export const CODE_BYTES = 64 * KiB
 

@@ -43,7 +43,7 @@ export function carriesLargeValue(message: Message): boolean {
   }
 }
 
-/** Whether only later versions can read the message (FORMS.largeObjects): it has an object with code that is above the default limits. */
+/** Whether only later versions can read the message (FORMS.largeObjects): it has an object with code that is above their limits. */
 export function carriesLargeObject(message: Message): boolean {
   const holds = (record: ObjectRecord | undefined): boolean =>
     record?.siblings.some(({ code, state }) => isLargeObject(code?.source, state)) === true
@@ -220,3 +220,7 @@ export type Message =
   | { readonly type: 'ordered'; readonly id: MessageId; readonly body: Uint8Array }
   /** The sender has this revision of the catalog of classes. The receiver reads the catalog if its own is older. No answer. */
   | { readonly type: 'catalog'; readonly id: MessageId; readonly revision: number }
+  /** Asks the sender of a copy for a source that it has omitted. Answered by `source`. The id is 0. */
+  | { readonly type: 'fetch'; readonly id: MessageId; readonly hash: string }
+  /** Without `source` if the node no longer has it. */
+  | { readonly type: 'source'; readonly id: MessageId; readonly hash: string; readonly source?: string }

@@ -14,7 +14,7 @@ export interface ObjectLimits {
   readonly memoryBytes: number
   /** Encoded bytes of an object's state, of `local` and of a reply, each, at most 1 MiB. Default: 102,400. */
   readonly stateBytes: number
-  /** UTF-8 bytes of an object's code, at most 256 KiB. Default: 65,536. */
+  /** UTF-8 bytes of an object's code, at most 1 MiB, which is the default. */
   readonly codeBytes: number
 }
 
@@ -22,7 +22,7 @@ export const OBJECT_LIMITS: ObjectLimits = {
   instructions: 100_000,
   memoryBytes: 100_000,
   stateBytes: VALUE_BYTES,
-  codeBytes: CODE_BYTES
+  codeBytes: CLASS_BYTES
 }
 
 export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
@@ -31,8 +31,8 @@ export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
   memoryBytes: 64_000_000,
   // The same as for a value without code, which fits into records and frames.
   stateBytes: 1_048_576,
-  // At this size, three versions of maximum size still fit into a record.
-  codeBytes: 4 * CODE_BYTES
+  // At this size, three concurrent versions of an object with a usual state still fit into a record.
+  codeBytes: CLASS_BYTES
 }
 
 /**
@@ -45,7 +45,7 @@ export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectL
   return { instructions, steps, memoryBytes, stateBytes, wallClockMs }
 }
 
-/** Whether the code is larger than the default limit allows. */
+/** Whether the code is larger than earlier versions allow. */
 export function isLargeCode(source: string): boolean {
   // A character takes at most three bytes.
   return (
@@ -62,20 +62,20 @@ export function isLargeObject(source: string | undefined, state: Uint8Array | un
 export function codeTooLarge(source: string, { codeBytes: allowed }: ObjectLimits): Failure | undefined {
   const used = Buffer.byteLength(source)
   if (used <= allowed) return undefined
-  const message = `the code has ${used} bytes; at most ${allowed} are allowed, since each write carries it; deploy it as a class, which may have 1 MiB, or raise --max-code`
+  const message = `the code has ${used} bytes; at most ${allowed} are allowed`
   return { code: 'CODE_TOO_LARGE', message, details: { used, allowed } }
 }
 
-/** The limits of the sandbox for loading large code: four times the usual ones. They depend on no setting, so stored code always loads. */
-const LARGE_CODE_LIMITS = Object.freeze({
+/** The limits of the sandbox for loading a small bundle: four times the usual ones. They depend on no setting, so stored code always loads. */
+const BUNDLE_LIMITS = Object.freeze({
   sourceBytes: HIGHEST_OBJECT_LIMITS.codeBytes,
   loadInstructions: 400_000,
   loadSteps: 16_000_000,
   loadMemoryBytes: 4_000_000
 })
 
-/** The same for a bundle of more than 64 KiB, whose libraries also have to start. zod takes 40 steps and 7 bytes of heap per byte, and code of tiny functions over twice as much. */
-const LARGE_BUNDLE_LIMITS = Object.freeze({
+/** The same for code of more than 64 KiB. zod takes 40 steps and 7 bytes of heap per byte, and code of tiny functions over twice as much. */
+const LARGE_CODE_LIMITS = Object.freeze({
   sourceBytes: CLASS_BYTES,
   loadInstructions: 10_000_000,
   loadSteps: 100_000_000,
@@ -84,6 +84,6 @@ const LARGE_BUNDLE_LIMITS = Object.freeze({
 
 /** The limits of the sandbox for loading this code; undefined if the usual ones apply. */
 export function codeLimits(source: string) {
-  if (isBundle(source)) return isLargeCode(source) ? LARGE_BUNDLE_LIMITS : LARGE_CODE_LIMITS
-  return isLargeCode(source) ? LARGE_CODE_LIMITS : undefined
+  if (isLargeCode(source)) return LARGE_CODE_LIMITS
+  return isBundle(source) ? BUNDLE_LIMITS : undefined
 }

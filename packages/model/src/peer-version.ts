@@ -46,7 +46,9 @@ export const FORMS = {
   /** The login of a caller. */
   login: 15,
   /** The flag `instance` of a get, and the message `catalog`. */
-  classes: 16
+  classes: 16,
+  /** A copy that names its code by the hash, and the messages `fetch` and `source`. */
+  codeByHash: 17
 } as const
 
 const OWN_FORMS = Math.max(...Object.values(FORMS))

@@ -1,6 +1,8 @@
 // One message of each type and form, for the tests of the codec.
+
 import type { Member } from '../src/member.ts'
 import type { Message } from '../src/message.ts'
+import { withoutSources } from '../src/record/sources.ts'
 import { encodeValue } from '../src/values/value.ts'
 import { restoreRequest } from '../src/wire/request.ts'
 import { dot, record, sourceOf, vector } from './words.ts'
@@ -330,6 +332,13 @@ export const MESSAGES: readonly (readonly [string, Message])[] = [
     }
   ],
   ['the name of a request', { type: 'traced', id: 27, request: 'order-7' }],
+  ['a fetch of a source', { type: 'fetch', id: 0, hash: 'ab'.repeat(32) }],
+  ['a source', { type: 'source', id: 0, hash: 'ab'.repeat(32), source: 'export default {}' }],
+  ['a source that is gone', { type: 'source', id: 0, hash: 'ab'.repeat(32) }],
+  [
+    'a write without its source',
+    { type: 'write', id: 29, key: 'k', record: withoutSources(record('{a1} a1=x!get'), () => true) }
+  ],
   ['a revision of the catalog', { type: 'catalog', id: 0, revision: 2 ** 47 }],
   [
     'the call of a method',

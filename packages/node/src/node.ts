@@ -53,6 +53,7 @@ import { Origin } from './request/origin.ts'
 import { answerPermission, type PermissionLink } from './request/permission.ts'
 import type { Way } from './request/plan.ts'
 import { Proofs, type Verifier } from './request/proofs.ts'
+import { NO_SOURCES, SourceExchange, type StoredSources } from './source-exchange.ts'
 import { UnmetPeers } from './unmet-peers.ts'
 import { Watchers } from './watchers.ts'
 
@@ -78,6 +79,8 @@ export interface NodeInit {
    * nothing.
    */
   readonly disk?: OrderDisk
+  /** Read directly as well. If absent, this node sends all code whole. */
+  readonly sources?: StoredSources
 }
 
 /**
@@ -110,6 +113,7 @@ export class Node {
   readonly #calls: Calls
   readonly #watchers: Watchers
   readonly #ordered: Ordered
+  readonly #sources: SourceExchange
   /** The cores that have deadlines, in the order in which they get `time.reached`. */
   readonly #timed: readonly { deadline(): Deadline | undefined; tick(now: Millis): void }[]
   /** Why this node does not fit into its cluster. */
@@ -132,7 +136,8 @@ export class Node {
     uptime,
     options,
     verifier,
-    disk = NO_DISK
+    disk = NO_DISK,
+    sources = NO_SOURCES
   }: NodeInit) {
     const wall = (): Millis => this.#wall
     const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
@@ -237,6 +242,12 @@ export class Node {
       keysLike: (key) => (isOrdered(key) ? ordered.order.watches : this.#replication.watchedKeys(this.#now)),
       answer: (id, seen) => this.#out({ type: 'client.changed', id, seen })
     })
+    this.#sources = new SourceExchange({
+      stored: sources,
+      readsHashes: (peer) => reads(peer, FORMS.codeByHash),
+      send: parts.send,
+      deliver: (from, message) => this.#receive(from, message, this.#now)
+    })
     this.peers = new Peers({ self, boot, options, wall, emit: (effect) => this.#onPeers(effect) })
     if (options.placement === 'ring')
       this.membership = new Membership({
@@ -254,7 +265,8 @@ export class Node {
       this.#origin,
       this.#replication,
       this.#ordered.order,
-      this.#watchers
+      this.#watchers,
+      this.#sources
     ].filter((core) => core !== undefined)
   }
 
@@ -358,7 +370,7 @@ export class Node {
         this.#watchers.gone(input.id, now)
         return this.#intake.abandon(input.id)
       case 'message.received':
-        return this.#receive(input.from, input.message, now)
+        return this.#sources.receive(input.from, input.message, now)
       case 'peer.connected':
         this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
@@ -554,7 +566,7 @@ export class Node {
     const next =
       'code' in adapted
         ? undeliverable(to, message, adapted)
-        : ({ type: 'message.send', to, message: adapted } as const)
+        : ({ type: 'message.send', to, message: this.#sources.outgoing(to, adapted) } as const)
     if (next.type === 'message.send') this.#effects.push(next)
     else this.#followUps.push(next)
   }

@@ -26,7 +26,7 @@ import {
   type ObjectRecord,
   type PutRequest,
   type ReadObject,
-  siblingBytes,
+  sentBytes,
   TransitMap
 } from '@halley/model'
 import type { Debt } from './budgets/debts.ts'
@@ -377,7 +377,7 @@ export class Objects {
       if (content === undefined) continue
       const { owner } = content
       const spender = owner === undefined ? { key } : { key, owner }
-      this.spending.chargeBytes(spender, siblingBytes(content) * (quorum.n - 1), this.#now)
+      this.spending.chargeBytes(spender, sentBytes(content) * (quorum.n - 1), this.#now)
     }
   }
 

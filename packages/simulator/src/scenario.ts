@@ -21,7 +21,8 @@ import {
   type Key,
   type Millis,
   type NodeId,
-  type PutRequest
+  type PutRequest,
+  SHARED_CODE_CHARACTERS
 } from '@halley/model'
 import { NODE_DEFAULTS, type NodeOptions, recordOnDisk, type WatchCursor } from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
@@ -176,7 +177,14 @@ export function createSimulation({
       duplication: 0,
       ordered: true
     },
-    disk: { storing: exactly(storingMs), loading: exactly(0), storeFails: 0, loadFails: 0, commits: 'alone' },
+    disk: {
+      storing: exactly(storingMs),
+      loading: exactly(0),
+      storeFails: 0,
+      loadFails: 0,
+      commits: 'alone',
+      sharedCode: SHARED_CODE_CHARACTERS
+    },
     // The same as in a real node (packages/network/src/options.ts), so that a request takes no longer than there.
     overlay: { ...OVERLAY_DEFAULTS, refreshMs: 60_000 },
     presence: {

@@ -8,11 +8,13 @@
 //
 // The process may crash at any time. Before the rename the old file has everything, and after it the copy has. A copy that was never
 // renamed is removed at the next start.
+
 import { renameSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf, StorageError } from './errors.ts'
 import { removeFile, removeHidden, renameFile } from './folder/files.ts'
 import { isCopied, stampFile } from './folder/stamp.ts'
+import { noteFormat } from './format.ts'
 import {
   CHECKPOINT_BYTES,
   CHECKPOINT_CHANGES,
@@ -134,6 +136,7 @@ export class Compaction {
     const copy = this.#copy as LmdbEngine
     await this.#catchUp(copy)
     await closeLog(copy)
+    await noteFormat(copy)
     await stampFile(copy, draftPath(this.#file))
     return copy
   }

@@ -81,7 +81,7 @@ export const STORAGE_ERRORS = {
   },
   NEWER_FORMAT: {
     means: 'a newer version of Halley wrote the data folder; details: found, known',
-    advice: 'Start that version, or a newer one.',
+    advice: 'Start that version, or prepare the folder with its `halley downgrade`.',
     retry: false
   },
   OLDER_FORMAT: {

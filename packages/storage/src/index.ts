@@ -2,4 +2,4 @@
 export { StorageError } from './errors.ts'
 export { createMemoryDisk, createMemoryStorage, type MemoryDisk, type MemoryStorage } from './memory.ts'
 export { openLmdbStorage, saveCopy } from './open.ts'
-export type { Change, Entry, Storage } from './port.ts'
+export { type Change, type Entry, SHARED_CODE_MARK, type Storage } from './port.ts'

@@ -19,6 +19,7 @@ import { messageOf, REMEDY, StorageError, type StorageErrorCode } from './errors
 import { type Claim, claimFolder } from './folder/claim.ts'
 import { prepareFolder, removeFile, renameFile } from './folder/files.ts'
 import { isBackup, isCopied, stampAsBackup, stampFile } from './folder/stamp.ts'
+import { FORMAT, FORMAT_WITH_SHARED_CODE, FORMAT_WITHOUT_LOG, noteFormat } from './format.ts'
 import { MAP_BYTES } from './limits.ts'
 import { checkDatabaseFile } from './lmdb/check.ts'
 import { type LmdbEngine, openLmdbEngine } from './lmdb/engine.ts'
@@ -26,12 +27,6 @@ import { checkFreeSpace } from './lmdb/room.ts'
 import { createLoggedEngine } from './log/logged-engine.ts'
 import { SPACES, type Storage } from './port.ts'
 import { createStorage } from './storage.ts'
-
-/** The version of everything that is stored in LMDB. */
-const FORMAT = 4
-
-/** Format 3 is format 4 without a log, so such a database becomes format 4 when it is opened. */
-const FORMAT_WITHOUT_LOG = 3
 
 const FILE = 'halley.mdb'
 const LOG_FILE = 'halley.log'
@@ -172,7 +167,7 @@ async function createDatabase(
   try {
     await fill?.(engine)
     await engine.notes.set('actor', actor)
-    await engine.notes.set('format', String(FORMAT))
+    await noteFormat(engine)
   } finally {
     await engine.close()
   }
@@ -195,12 +190,13 @@ async function checkFormat(file: string, engine: LmdbEngine): Promise<string> {
   if (actor !== undefined && engine.notes.get('format') === String(FORMAT_WITHOUT_LOG))
     await engine.notes.set('format', String(FORMAT))
   const format = Number(engine.notes.get('format'))
-  if (Number.isInteger(format) && format > 0 && format !== FORMAT) {
+  const isKnown = format === FORMAT || format === FORMAT_WITH_SHARED_CODE
+  if (Number.isInteger(format) && format > 0 && !isKnown) {
     const code = format > FORMAT ? 'NEWER_FORMAT' : 'OLDER_FORMAT'
-    const message = `${file} has format ${format}; this version knows only format ${FORMAT}`
-    throw new StorageError(code, message, { found: format, known: FORMAT })
+    const message = `${file} has format ${format}; this version knows only formats ${FORMAT} and ${FORMAT_WITH_SHARED_CODE}`
+    throw new StorageError(code, message, { found: format, known: FORMAT_WITH_SHARED_CODE })
   }
-  if (format === FORMAT && actor !== undefined) return actor
+  if (isKnown && actor !== undefined) return actor
   throw new StorageError('NOT_A_DATABASE', `${file} is an LMDB database, but not one of Halley's`)
 }
 

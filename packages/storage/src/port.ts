@@ -19,6 +19,9 @@ export const SPACES = ['record', 'index', 'timer', 'local', 'hint', 'meta'] as c
 
 export type Space = (typeof SPACES)[number]
 
+/** A key in `meta`. While it exists, records may name their code by its hash, and versions that cannot read that refuse the database. */
+export const SHARED_CODE_MARK: Uint8Array = new TextEncoder().encode('shared-code')
+
 /** One change of a batch. The value `null` removes the key. It is not an error if the key does not exist. */
 export interface Change {
   readonly space: Space

@@ -156,7 +156,7 @@ describe('the database file', () => {
     }))
 
   for (const [code, found] of [
-    ['NEWER_FORMAT', 5],
+    ['NEWER_FORMAT', 6],
     ['OLDER_FORMAT', 2]
   ] as const)
     it(`${code}: written by ${found < 4 ? 'an earlier' : 'a later'} version of ours, and left as it is`, () =>
@@ -165,7 +165,7 @@ describe('the database file', () => {
         const engine = await openLmdbEngine(file, 1_000_000)
         await engine.notes.set('format', `${found}`)
         await engine.close()
-        const refusal = { code, details: { found, known: 4 } }
+        const refusal = { code, details: { found, known: 5 } }
         await assert.rejects(openLmdbStorage({ folder }), refusal)
         await assert.rejects(openLmdbStorage({ folder, replaceDamaged: true }), refusal)
         assert.equal(existsSync(`${file}.damaged-1`), false)

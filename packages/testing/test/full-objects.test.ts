@@ -1,6 +1,7 @@
 // An object that has grown to the limit of its state keeps working.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { readObject } from '@halley/aso'
 import { encodeValue, VALUE_BYTES, VALUE_DEPTH } from '@halley/model'
 import { encodedSize, type Value } from '@halley/sandbox'
 import fc from 'fast-check'
@@ -121,4 +122,28 @@ test('the deepest state is merged, and the deepest payload and result of a call 
   assert.deepEqual((await there.get('deep', { payload: 'replica' })).value, merged)
   assert.deepEqual((await there.get('deep', { payload: [deep] })).value, [deep])
   await assert.rejects(there.get('deep', { payload: [[deep]] }), { code: 'VALUE_INVALID' })
+})
+
+test('single objects of both kinds use zod and nanoid, and may have 1 MiB of code', async () => {
+  await using network = await createTestNetwork({ story: false })
+  const [here, there] = network.nodes as [TestNode, TestNode]
+  const code = await readObject(new URL('./signup.aso.ts', import.meta.url))
+  const largest = "export default { onGet() { return 'whole' } } //".padEnd(1024 * 1024, '.')
+  for (const [writer, reader] of [
+    [here, there],
+    [here.ordered, there.ordered]
+  ] as const) {
+    await writer.put('signup', { code })
+    await reader.put('signup', { value: { name: 'billie' } })
+    await assert.rejects(reader.put('signup', { value: { name: 'b' } }), { code: 'HANDLER_THREW' })
+    assert.match(
+      JSON.stringify((await reader.get('signup')).value),
+      /^{"users":{"[\w-]{21}":{"name":"billie"}}}$/
+    )
+    await writer.put('largest', { code: largest })
+    // Loading it takes the node's share of the CPU for a moment.
+    await network.advance('2s')
+    assert.equal((await reader.get('largest')).value, 'whole')
+    await assert.rejects(writer.put('larger', { code: `${largest}.` }), { code: 'CODE_TOO_LARGE' })
+  }
 })

@@ -34,7 +34,8 @@ const ANSWERS: Partial<Record<Type, Type>> = {
   list: 'listing',
   lease: 'leased',
   watch: 'present',
-  versions: 'known'
+  versions: 'known',
+  fetch: 'source'
 }
 
 /** Messages of the node that are kept to be sent back. They have its real actors, counters and digests. */

@@ -2,7 +2,6 @@
 // docs/http-api.md is generated. An answer carries a context, which names the versions that the client has seen, in a header and in its
 // ETag. If there are concurrent versions (siblings), the body lists them.
 import {
-  CODE_BYTES,
   type Dot,
   OBJECT_LIMITS,
   PAYLOAD_BYTES,
@@ -81,7 +80,7 @@ const STANDING = {
 }
 
 const UPDATE = '`true`: only change an existing object; if there is none, the error is `NOT_FOUND`'
-const CODE = `JavaScript of at most ${CODE_BYTES} bytes (\`--max-code\`): a module whose default export is the object`
+const CODE = `JavaScript of at most ${OBJECT_LIMITS.codeBytes} bytes (\`--max-code\`): a module whose default export is the object`
 const SIGNATURE = 'signature of the code, as `halley sign` prints it'
 
 const PUT_ERRORS: RouteDescription['errors'] = [

@@ -12,6 +12,7 @@ import {
 import { type Change, type Storage, StorageError } from '@halley/storage'
 import type { UntimedEvent } from '../health/event-monitor.ts'
 import { readCopy } from './disk.ts'
+import { diskSources } from './disk-sources.ts'
 
 /** Changes in one write. */
 const BATCH = 1_000
@@ -52,7 +53,8 @@ function recounted(storage: Storage, name: Uint8Array, local: Uint8Array): Chang
     const value = storage.read('index', key)
     const entry = value && readIndexEntry(key, value)
     if (entry === undefined) return []
-    return [{ space: 'index', key, value: indexValue({ ...entry, held: bytesByOwner(record, local) }) }]
+    const held = bytesByOwner(diskSources(storage).resolve(record), local)
+    return [{ space: 'index', key, value: indexValue({ ...entry, held }) }]
   } catch (error) {
     // A damaged copy is reported and replaced when it is first read.
     if (error instanceof ModelError || (error instanceof StorageError && error.code === 'CORRUPT_VALUE'))

@@ -12,6 +12,7 @@ import {
   ModelError,
   type NodeId,
   type ObjectRecord,
+  omittedSources,
   readWake,
   wakeKey
 } from '@halley/model'
@@ -21,6 +22,7 @@ import { recentCopies } from '../caches/recent-copies.ts'
 import type { Counters } from '../counters.ts'
 import { loadDebts } from './debts.ts'
 import { list, markOf, noteN } from './disk-index.ts'
+import { diskSources } from './disk-sources.ts'
 
 type Store = Extract<Effect, { type: 'storage.store' }>['store']
 type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
@@ -39,9 +41,9 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
     if (mark !== undefined) return { type: 'storage.unloaded', key, failure: MISSING, damage: { mark } }
     const held = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
     const local = hasLocals(storage) ? (storage.read('local', name) ?? null) : null
-    const copy = { ...held, local }
+    const copy = { ...held, record: diskSources(storage).resolve(held.record, fresh), local }
     // Fresh reads are background work, which must not evict the copies that requests use.
-    if (!fresh) recent.set(key, copy, (bytes?.length ?? 0) + (local?.length ?? 0))
+    if (!fresh) recent.set(key, copy, bytesOf(copy))
     return { type: 'storage.loaded', key, copy }
   } catch (error) {
     recent.take(key)
@@ -88,11 +90,10 @@ export function store(storage: Storage, id: number, change: Store): Promise<Inpu
   if (change.local) locals.set(storage, true)
   const recent = recentCopies(storage)
   const before = recent.take(change.key)
-  const changes = changesOf(change)
-  return storage.write(changes).then(
+  return write(storage, change, before).then(
     () => {
       const copy = copyAfter(before, change)
-      if (copy !== undefined) recent.set(change.key, copy, bytesOf(changes))
+      if (copy !== undefined) recent.set(change.key, copy, bytesOf(copy))
       return { type: 'storage.written', id }
     },
     (error: unknown) => ({ type: 'storage.unwritten', id, failure: failureOf(error) })
@@ -107,8 +108,35 @@ function copyAfter(before: Copy | undefined, { record, local, index, forgotten }
   return { record, mark: { n: index.n, epoch: index.epoch }, local: localAfter }
 }
 
-function bytesOf(changes: readonly Change[]): number {
-  return changes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
+function bytesOf({ record, local }: Copy): number {
+  let bytes = local?.length ?? 0
+  for (const { state, code } of record.siblings) bytes += state.length + (code?.source.length ?? 0)
+  return bytes
+}
+
+/** @param before the stored copy, if it is in the cache */
+function write(storage: Storage, change: Store, before: Copy | undefined): Promise<void> {
+  const { key, index, forgotten } = change
+  const record = forgotten ? EMPTY_RECORD : index && change.record
+  if (record === undefined) return storage.write(changesOf(change))
+  return diskSources(storage).write(
+    key,
+    record,
+    () =>
+      before?.record.siblings.every(({ code }) => code === undefined) ? [] : sourcesUsedBy(storage, key),
+    (stored) => changesOf(stored === record ? change : { ...change, record: stored })
+  )
+}
+
+/** None if the copy cannot be read. Its source may then stay for good, unless the copy that repairs it has the same. */
+function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
+  try {
+    const bytes = storage.read('record', keyBytes(key))
+    return bytes === undefined ? [] : omittedSources(readCopy(bytes).record)
+  } catch (error) {
+    if (error instanceof StorageError || error instanceof ModelError) return []
+    throw error
+  }
 }
 
 function changesOf(change: Store): Change[] {
@@ -178,7 +206,7 @@ export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, ABSENCE]
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
 
-function writeCopy(record: ObjectRecord, { n, epoch }: IndexMark): Uint8Array {
+export function writeCopy(record: ObjectRecord, { n, epoch }: Pick<IndexMark, 'n' | 'epoch'>): Uint8Array {
   const body = encodeRecord(record)
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + body.length)
   bytes[0] = n
@@ -187,11 +215,12 @@ function writeCopy(record: ObjectRecord, { n, epoch }: IndexMark): Uint8Array {
   return bytes
 }
 
-export function readCopy(bytes: Uint8Array): Pick<Copy, 'record' | 'mark'> {
+/** The copy as it is stored: long sources are omitted (disk-sources.ts). */
+export function readCopy(bytes: Uint8Array): Required<Pick<Copy, 'record' | 'mark'>> {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (bytes.length < HEAD_BYTES) throw new ModelError('RECORD_INVALID', 'the copy has no head')
   const mark = { n: view.getUint8(0), epoch: view.getUint32(1) }
-  return { record: decodeRecord(bytes.subarray(HEAD_BYTES)), mark }
+  return { record: decodeRecord(bytes.subarray(HEAD_BYTES), true), mark }
 }
 
 function fourBytes(number: number): Uint8Array {

@@ -27,7 +27,7 @@ export class RecentCopies {
     return this.#kept.get(key)?.copy
   }
 
-  /** @param stored its bytes on the disk */
+  /** @param stored its bytes, with those of its code */
   set(key: Key, copy: Copy, stored: number): void {
     this.take(key)
     const bytes = stored + OVERHEAD_BYTES

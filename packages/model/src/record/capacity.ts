@@ -8,6 +8,7 @@ import {
   VECTOR_ENTRIES
 } from '../limits.ts'
 import { type Content, hasLargeValue, merge, type ObjectRecord } from './record.ts'
+import { SHARED_CODE_CHARACTERS } from './sources.ts'
 
 /**
  * Both records merged; or only `a`, if the result would be too large. Nothing is lost then: other replicas still have `b`, and it can be
@@ -26,6 +27,13 @@ export function siblingBytes({ code, state, timers = [], owner = '' }: Content):
     code === undefined ? 0 : Buffer.byteLength(code.source) + CODE_OVERHEAD + (code.signature?.length ?? 0)
   const armed = timers.reduce((sum, { name }) => sum + Buffer.byteLength(name) + TIMER_OVERHEAD, 0)
   return state.length + source + names + armed + owner.length + SIBLING_OVERHEAD
+}
+
+/** The same in a message to a node that has the code already (sources.ts). */
+export function sentBytes(content: Content): number {
+  const { code } = content
+  const isShared = code !== undefined && code.source.length >= SHARED_CODE_CHARACTERS
+  return siblingBytes(isShared ? { ...content, code: { ...code, source: '' } } : content)
 }
 
 /** Why the record is too large, as a sentence; undefined if it is not. */

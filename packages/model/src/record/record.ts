@@ -32,6 +32,8 @@ export interface Code {
   readonly handlers: readonly string[]
   /** The signature of an operator who vouches for the code. */
   readonly signature?: string
+  /** The source is left out, and empty here. Only on the disk and in messages (sources.ts). */
+  readonly isOmitted?: true
 }
 
 /** One version of an object: a value, or a tombstone, which marks that the object was deleted. With code it is an active object. */

@@ -1,5 +1,5 @@
 // Wire encoding of an object's code. Many objects have the same code, so there is a cache: they share one string, and its hash is computed
-// only once. The hash is never sent, so it cannot be wrong.
+// only once. The hash is never sent with the source, so it cannot be wrong.
 import { sha256 } from '../key.ts'
 import { HANDLER_CHARACTERS, HANDLERS, SIGNATURE_CHARACTERS } from '../limits.ts'
 import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
@@ -8,25 +8,39 @@ import type { Draft } from './parts.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
 
-const SIGNATURE = 1
+const [SIGNATURE, OMITTED] = [1, 2]
 
-/** flags (signature) · source · number of handlers · their names · signature */
-export function writeCode(to: Writer, { source, handlers, signature }: Code): void {
-  to.byte(signature === undefined ? 0 : SIGNATURE)
-  to.text(source)
+const HASH_DIGITS = 64
+
+/** flags (signature, omitted) · the source, or its hash if it is omitted · number of handlers · their names · signature */
+export function writeCode(to: Writer, { source, hash, handlers, signature, isOmitted }: Code): void {
+  to.byte((signature === undefined ? 0 : SIGNATURE) | (isOmitted ? OMITTED : 0))
+  if (isOmitted) writeHash(to, hash)
+  else to.text(source)
   to.varint(handlers.length)
   for (const name of handlers) to.text(name)
   if (signature !== undefined) to.text(signature)
 }
 
-export function readCode(from: Reader): Code {
-  const flags = from.flags('the code', SIGNATURE)
+/** @param mayOmit whether the caller can put an omitted source back */
+export function readCode(from: Reader, mayOmit = false): Code {
+  const flags = from.flags('the code', mayOmit ? SIGNATURE | OMITTED : SIGNATURE)
   const code: Draft<Code> = {
-    ...sourceOf(from.view('the source', HIGHEST_OBJECT_LIMITS.codeBytes)),
+    ...(flags & OMITTED
+      ? { source: '', hash: readHash(from), isOmitted: true }
+      : sourceOf(from.view('the source', HIGHEST_OBJECT_LIMITS.codeBytes))),
     handlers: from.list('handlers', HANDLERS, readHandler)
   }
   if (flags & SIGNATURE) code.signature = readSignature(from)
   return code
+}
+
+export function writeHash(to: Writer, hash: string): void {
+  to.hex(hash, HASH_DIGITS)
+}
+
+export function readHash(from: Reader): string {
+  return from.hex(HASH_DIGITS / 2)
 }
 
 export function readHandler(from: Reader): string {
@@ -43,8 +57,9 @@ interface CachedCode {
   readonly hash: string
 }
 
-/** The size of the cache. If all sources have the greatest length, it takes 25 MB. */
+/** The size of the cache. If all sources have CACHED_BYTES, it takes 25 MB. */
 const SLOTS = 32
+const CACHED_BYTES = 256 * 1024
 const slots: (CachedCode | undefined)[] = Array(SLOTS)
 
 function sourceOf(bytes: Uint8Array): Pick<Code, 'source' | 'hash'> {
@@ -53,7 +68,7 @@ function sourceOf(bytes: Uint8Array): Pick<Code, 'source' | 'hash'> {
   if (known === undefined || Buffer.compare(known.bytes, bytes) !== 0) {
     const source = Buffer.from(bytes).toString()
     known = { bytes: new Uint8Array(bytes), source, hash: sha256(source) }
-    slots[slot] = known
+    if (bytes.length <= CACHED_BYTES) slots[slot] = known
   }
   const { source, hash } = known
   return { source, hash }

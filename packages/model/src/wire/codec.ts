@@ -29,9 +29,14 @@ export function encodeRecord(record: ObjectRecord): Uint8Array {
 /** Cache of the last record that was encoded or received in a write. A write sends the same record to several nodes and to the disk. */
 let last: { readonly record: ObjectRecord; readonly bytes: Uint8Array } | undefined
 
-/** @throws ModelError RECORD_INVALID */
-export function decodeRecord(bytes: Uint8Array): ObjectRecord {
-  return decoding(bytes, LARGE_RECORD_BYTES, 'RECORD_INVALID', 'the record', readRecord)
+/**
+ * @param mayOmit whether sources may be omitted (record/sources.ts)
+ * @throws ModelError RECORD_INVALID
+ */
+export function decodeRecord(bytes: Uint8Array, mayOmit = false): ObjectRecord {
+  return decoding(bytes, LARGE_RECORD_BYTES, 'RECORD_INVALID', 'the record', (from) =>
+    readRecord(from, mayOmit)
+  )
 }
 
 /** The bytes of a message. They share memory with other encoded bytes, so the caller must copy them to keep them. */
@@ -61,9 +66,9 @@ export function encodeMessageInPieces(message: Message): readonly [Uint8Array, U
 /** @throws ModelError MESSAGE_INVALID */
 export function decodeMessage(bytes: Uint8Array): Message {
   let from = 0
-  const record = (reader: Reader): ObjectRecord => {
+  const record = (reader: Reader, mayOmit?: boolean): ObjectRecord => {
     from = reader.at
-    return readRecord(reader)
+    return readRecord(reader, mayOmit)
   }
   const message = decoding(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', (reader) =>
     readMessage(reader, record)

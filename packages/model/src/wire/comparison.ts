@@ -161,7 +161,7 @@ export function readCopySummary(from: Reader, id: number): Of<'present'> {
   const [key, context] = [readKey(from), readVector(from)]
   const versions = from.varint('the versions', 0, RECORD_SIBLINGS)
   const expires = flags & EXPIRES ? { expiresAt: from.varint('expiresAt') } : {}
-  const copied = flags & COPIED ? { record: readRecord(from) } : {}
+  const copied = flags & COPIED ? { record: readRecord(from, true) } : {}
   return { type: 'present', id, key, context, versions, ...expires, ...copied }
 }
 

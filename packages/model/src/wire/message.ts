@@ -2,7 +2,9 @@
 import { bareKey, parseKey } from '../key.ts'
 import { FRAME_BYTES, KEY_BYTES, RECORD_SIBLINGS, REQUEST_ID_CHARACTERS, VALUE_BYTES } from '../limits.ts'
 import type { Message } from '../message.ts'
+import { HIGHEST_OBJECT_LIMITS } from '../object-limits.ts'
 import type { CausalHistory } from '../record/record.ts'
+import { readHash, writeHash } from './code.ts'
 import {
   readCompare,
   readCopySummary,
@@ -70,11 +72,14 @@ const TYPES = {
   watch: 25,
   present: 26,
   ordered: 27,
-  catalog: 28
+  catalog: 28,
+  fetch: 29,
+  source: 30
 } as const satisfies Record<Message['type'], number>
 
 const [BACKGROUND, HINT] = [1, 2]
 const [COORDINATES, WALL] = [1, 2]
+const SOURCE = 1
 
 /** @param record writes the record of a message that has one, which is always its last part */
 export function writeMessage(to: Writer, message: Message, record = writeRecord): void {
@@ -146,6 +151,12 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
       return to.bytes(message.body)
     case 'catalog':
       return to.varint(message.revision)
+    case 'fetch':
+      return writeHash(to, message.hash)
+    case 'source':
+      to.byte(message.source === undefined ? 0 : SOURCE)
+      writeHash(to, message.hash)
+      return message.source === undefined ? undefined : to.text(message.source)
     case 'confirmed':
     case 'stored':
     case 'ping':
@@ -174,7 +185,7 @@ export function readMessage(from: Reader, record = readRecord): Message {
     case TYPES.read:
       return readRead(from, id)
     case TYPES.record:
-      return { type: 'record', id, record: readRecord(from) }
+      return { type: 'record', id, record: readRecord(from, true) }
     case TYPES.write:
       return readWrite(from, id, record)
     case TYPES.stored:
@@ -226,6 +237,10 @@ export function readMessage(from: Reader, record = readRecord): Message {
       return { type: 'ordered', id, body: from.bytes('the body', FRAME_BYTES) }
     case TYPES.catalog:
       return { type: 'catalog', id, revision: from.varint('the revision') }
+    case TYPES.fetch:
+      return { type: 'fetch', id, hash: readHash(from) }
+    case TYPES.source:
+      return readSource(from, id)
     default:
       throw new WireError(`${type} is not the type of a message`)
   }
@@ -250,6 +265,14 @@ function readReply(from: Reader, id: number): Message {
   return { type: 'reply', id, key, capability, data: from.bytes('the data', VALUE_BYTES) }
 }
 
+function readSource(from: Reader, id: number): Message {
+  const flags = from.flags('the source', SOURCE)
+  const answer = { type: 'source', id, hash: readHash(from) } as const
+  return flags === 0
+    ? answer
+    : { ...answer, source: from.utf8('the source', HIGHEST_OBJECT_LIMITS.codeBytes) }
+}
+
 function readRead(from: Reader, id: number): Message {
   const flags = from.flags('the read', BACKGROUND)
   const key = readKey(from)
@@ -261,5 +284,5 @@ function readWrite(from: Reader, id: number, record: typeof readRecord): Message
   const key = readKey(from)
   const hint = flags & HINT ? { hint: readNode(from) } : {}
   const background = flags & BACKGROUND ? { background: true as const } : {}
-  return { type: 'write', id, key, record: record(from), ...hint, ...background }
+  return { type: 'write', id, key, record: record(from, true), ...hint, ...background }
 }

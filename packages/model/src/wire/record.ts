@@ -42,11 +42,12 @@ export function writeRecord(to: Writer, { context, times, siblings }: ObjectReco
   for (const sibling of siblings) writeSibling(to, sibling)
 }
 
-export function readRecord(from: Reader): ObjectRecord {
+/** @param mayOmit whether sources may be omitted (record/sources.ts) */
+export function readRecord(from: Reader, mayOmit = false): ObjectRecord {
   const known = readEntries(from)
   const siblings: Sibling[] = []
   for (let left = from.varint('the siblings', 0, RECORD_SIBLINGS); left > 0; left--) {
-    const sibling = readSibling(from)
+    const sibling = readSibling(from, mayOmit)
     if (!covers(known.context, sibling.dot)) throw new WireError('a sibling is unknown to the vector')
     const before = siblings.at(-1)
     const order = before === undefined ? -1 : compareDots(before.dot, sibling.dot)
@@ -104,7 +105,7 @@ function writeSibling(to: Writer, sibling: Sibling): void {
   if (expiresAt !== undefined) to.varint(expiresAt)
 }
 
-function readSibling(from: Reader): Sibling {
+function readSibling(from: Reader, mayOmit: boolean): Sibling {
   const kind = from.oneOf('the kind', KINDS)
   const flags = from.flags('the sibling', CODE | TIMERS | QUORUM | OWNER | EXPIRES)
   const sibling: Draft<Sibling> = {
@@ -114,7 +115,7 @@ function readSibling(from: Reader): Sibling {
     writtenAt: from.varint('writtenAt'),
     state: from.bytes('the state', flags & CODE ? HIGHEST_OBJECT_LIMITS.stateBytes : PLAIN_VALUE_BYTES)
   }
-  if (flags & CODE) sibling.code = readCode(from)
+  if (flags & CODE) sibling.code = readCode(from, mayOmit)
   if (flags & TIMERS) sibling.timers = readTimers(from)
   if (flags & QUORUM) sibling.quorum = readQuorum(from)
   if (flags & OWNER) sibling.owner = from.text('the owner', NODE_ID_CHARACTERS)

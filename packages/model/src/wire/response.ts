@@ -12,7 +12,7 @@ import type {
   VersionSummary,
   WriteResponse
 } from '../request.ts'
-import { readHandler } from './code.ts'
+import { readHandler, readHash, writeHash } from './code.ts'
 import {
   type Draft,
   readDot,
@@ -124,7 +124,7 @@ function writeWritten(to: Writer, response: WriteResponse): void {
   )
   writeDots(to, dots)
   if (value !== undefined) to.bytes(value)
-  if (code !== undefined) to.hex(code, HASH_DIGITS)
+  if (code !== undefined) writeHash(to, code)
   if (concurrent !== undefined) writeDots(to, concurrent)
 }
 
@@ -133,7 +133,7 @@ function readWritten(from: Reader, response: Draft<WriteResponse>): WriteRespons
   response.dots = from.list('dots', RECORD_SIBLINGS, readDot)
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
   if (flags & WRITTEN.value) response.value = from.bytes('the value', VALUE_BYTES)
-  if (flags & WRITTEN.code) response.code = from.hex(HASH_DIGITS / 2)
+  if (flags & WRITTEN.code) response.code = readHash(from)
   if (flags & WRITTEN.codeKept) response.codeKept = true
   if (flags & WRITTEN.concurrent) response.concurrent = from.list('versions', RECORD_SIBLINGS, readDot)
   return response
@@ -190,7 +190,7 @@ function writeVersion(to: Writer, version: VersionSummary): void {
   for (const name of handlers) to.text(name)
   to.varint(stateBytes)
   to.varint(writtenAt)
-  if (codeHash !== undefined) to.hex(codeHash, HASH_DIGITS)
+  if (codeHash !== undefined) writeHash(to, codeHash)
   if (owner !== undefined) to.text(owner)
   if (timers !== undefined) writeTimers(to, timers)
   if (expiresAt !== undefined) to.varint(expiresAt)
@@ -206,14 +206,13 @@ function readVersion(from: Reader): VersionSummary {
     stateBytes: from.varint('stateBytes'),
     writtenAt: from.varint('writtenAt')
   }
-  if (flags & VERSION.codeHash) version.codeHash = from.hex(HASH_DIGITS / 2)
+  if (flags & VERSION.codeHash) version.codeHash = readHash(from)
   if (flags & VERSION.owner) version.owner = readNode(from)
   if (flags & VERSION.timers) version.timers = readTimers(from)
   if (flags & VERSION.expiresAt) version.expiresAt = from.varint('expiresAt')
   return version
 }
 
-const HASH_DIGITS = 64
 const ROLES = ['home', 'fallback', 'leased'] as const
 const ANSWERED = 1
 

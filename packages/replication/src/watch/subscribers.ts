@@ -16,7 +16,7 @@ import {
   type Millis,
   type NodeId,
   type ObjectRecord,
-  siblingBytes
+  sentBytes
 } from '@halley/model'
 import type { ReplicationCounts } from '../counts.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -86,7 +86,7 @@ export class Subscribers {
     if (subscribers === undefined) return
     const { now, wall, send, counts, reads } = this.#init
     const present = summarize(record, wall())
-    const bytes = record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
+    const bytes = record.siblings.reduce((sum, sibling) => sum + sentBytes(sibling), 0)
     const mayAttach = isOwn && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
       const { id, until, copiedAt } = subscription

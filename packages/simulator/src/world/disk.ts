@@ -7,7 +7,7 @@
 //
 // Faults make the disk slow, full or broken, and damage copies.
 import type { Key, Membership, Millis, NodeId, Prng } from '@halley/model'
-import { type Effect, type Input, type OrderChange, withoutSeats } from '@halley/node'
+import { type Effect, type Input, type OrderChange, type StoredSources, withoutSeats } from '@halley/node'
 import type { Agenda } from './agenda.ts'
 import { KeyIndex, TimerIndex } from './disk-indexes.ts'
 import { draw, type Latency, steady } from './latency.ts'
@@ -25,6 +25,8 @@ export interface DiskOptions {
    * as `batches`, but a crash may leave a part of a batch.
    */
   readonly commits: 'alone' | 'batches' | 'torn'
+  /** Code of at least this many characters counts as stored by its hash, so messages omit it. By default, none does. */
+  readonly sharedCode?: number
 }
 
 export type Copy = Extract<Input, { type: 'storage.loaded' }>['copy']
@@ -77,6 +79,8 @@ export class Disk {
   #debts = new Map<string, Debt>()
   #hints = new Map<NodeId, Set<Key>>()
   #damaged = new Set<Key>()
+  /** For each hash, the keys whose copies have had that code. */
+  readonly #uses = new Map<string, Set<Key>>()
   readonly #syncs = new Set<Sync>()
   /** Stores for the next batch. */
   #waiting: Pending[] = []
@@ -217,6 +221,17 @@ export class Disk {
     return this.#copies.get(key) ?? NOTHING
   }
 
+  readonly sources: StoredSources = {
+    has: ({ hash }) => this.sources.read(hash) !== undefined,
+    read: (hash) => {
+      for (const key of this.#uses.get(hash) ?? []) {
+        const version = this.copy(key).record.siblings.find(({ code }) => code?.hash === hash)
+        if (version !== undefined && !this.#damaged.has(key)) return version.code?.source
+      }
+      return undefined
+    }
+  }
+
   keys(): IterableIterator<Key> {
     return this.#copies.keys()
   }
@@ -293,6 +308,9 @@ export class Disk {
         local: local === undefined ? before.local : local,
         ...(mark === undefined ? {} : { mark: { n: mark.n, epoch: mark.epoch } })
       })
+    for (const { code } of record?.siblings ?? [])
+      if (code !== undefined && code.source.length >= (this.#options.sharedCode ?? Number.POSITIVE_INFINITY))
+        this.#uses.set(code.hash, (this.#uses.get(code.hash) ?? new Set<Key>()).add(key))
     if (record !== undefined || forgotten === true) this.#damaged.delete(key)
     if (unindex !== undefined) this.index.remove(key, unindex)
     if (index !== undefined) this.index.put(key, index)

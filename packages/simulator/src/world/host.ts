@@ -131,6 +131,7 @@ export class Host {
       uptime: this.disk.uptime,
       options,
       disk: this.disk.order,
+      sources: this.disk.sources,
       verifier: VERIFIER
     })
     trace.add(id, { type: 'started', actor, clock: clock.options })

@@ -24,6 +24,7 @@ import { Compaction, refused } from '../compaction.ts'
 import type { Engine, RunExclusive } from '../engine.ts'
 import { messageOf, StorageError } from '../errors.ts'
 import { removeFile, renameFile, syncFolder } from '../folder/files.ts'
+import { isMark, noteFormat } from '../format.ts'
 import {
   LOG_FIRST_COMMIT,
   LOG_FRAME_MAX_BYTES,
@@ -76,6 +77,8 @@ export async function createLoggedEngine(
     isCommitting = true
     try {
       if (broken !== undefined) throw broken
+      const mark = changes.findLast(isMark)
+      if (mark !== undefined) return await commitMark(changes, mark)
       log ??= await beginLog()
       if (log === undefined || !(await append(log, changes))) {
         await flush()
@@ -85,6 +88,14 @@ export async function createLoggedEngine(
       isCommitting = false
       if (isDue && checkpoint === undefined) beginCheckpoint()
     }
+  }
+
+  /** The format number rises before the mark is written, and falls after it is removed. So no crash leaves it too low. */
+  async function commitMark(changes: readonly Change[], mark: Change): Promise<void> {
+    await flush()
+    if (mark.value !== null) await noteFormat(base, true)
+    await base.commit(changes)
+    await noteFormat(base)
   }
 
   /** Appends the changes to the log. Resolves to whether that was possible; if so, they are durable and readable. */

@@ -1,6 +1,6 @@
 // Generates ("draws") a whole plan from a seed: the nodes, the world, the clients and the faults. Each part draws from a random stream of
 // its own, so that a change to one part leaves the others as they were.
-import { createPrng, type Millis } from '@halley/model'
+import { createPrng, type Millis, type Prng } from '@halley/model'
 import type { ClientPlan, FaultStep, Plan } from '../plan.ts'
 import { drawClients, drawKeys, drawWatchers } from './clients.ts'
 import { withCounting } from './counting.ts'
@@ -27,7 +27,14 @@ const VARIATIONS = {
   'odd keys': withOddKeys,
   retries: withRetries,
   users: withUsers,
-  'older peers': withOlderPeers
+  'older peers': withOlderPeers,
+  'shared code': withSharedCode
+}
+
+/** Simulated programs are too short to be sent by their hashes, so half of the plans do that for all code. */
+function withSharedCode(prng: Prng, plan: Plan): Plan {
+  const { world } = plan
+  return prng.chance(0.5) ? { ...plan, world: { ...world, disk: { ...world.disk, sharedCode: 0 } } } : plan
 }
 
 export function drawPlan(seed: string, { fair = false }: DrawOptions = {}): Plan {

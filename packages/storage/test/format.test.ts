@@ -1,0 +1,37 @@
+// Earlier versions would drop records that name their code by its hash as damaged. The format number keeps them from opening the database.
+import assert from 'node:assert/strict'
+import { cpSync } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { test } from 'node:test'
+import { openLmdbStorage, SHARED_CODE_MARK, saveCopy } from '../src/index.ts'
+import { openLmdbEngine } from '../src/lmdb/engine.ts'
+import { put, withFolder } from './words.ts'
+
+async function formatOf(folder: string): Promise<string | undefined> {
+  const engine = await openLmdbEngine(join(folder, 'halley.mdb'), 1_000_000)
+  const format = engine.notes.get('format')
+  await engine.close()
+  return format
+}
+
+test('a database has format 5 while it has the mark, also after a crash, a compaction and a backup', () =>
+  withFolder(async (root) => {
+    const [folder, killed, backup] = [join(root, 'data'), join(root, 'killed'), join(root, 'backup')]
+    const storage = await openLmdbStorage({ folder })
+    try {
+      for (let at = 0; at < 50; at++) await storage.write([put(`k${at}`, 'enough commits for a log')])
+      const compacting = storage.compact()
+      await storage.write([{ space: 'meta', key: SHARED_CODE_MARK, value: new Uint8Array(0) }])
+      await compacting
+      cpSync(join(folder, 'halley.mdb'), join(killed, 'halley.mdb'))
+      await saveCopy(backup, Readable.from(storage.copy()))
+    } finally {
+      await storage.close()
+    }
+    for (const one of [folder, killed, backup]) assert.equal(await formatOf(one), '5')
+
+    const again = await openLmdbStorage({ folder })
+    await again.write([{ space: 'meta', key: SHARED_CODE_MARK, value: null }]).finally(() => again.close())
+    assert.equal(await formatOf(folder), '4')
+  }))
