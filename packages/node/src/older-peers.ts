@@ -46,7 +46,7 @@ export interface PeerForms {
 /** The message as the peer can read it, or why the peer must not get it. */
 export function adapt(to: NodeId, message: Message, forms: PeerForms): Message | Failure {
   const { lacks } = forms
-  if (message.type === 'pong' && lacks(to, FORMS.clockOff)) {
+  if (message.type === 'pong' && !forms.reads(to, FORMS.clockOff)) {
     const { wall: _, ...untimed } = message
     return untimed
   }

@@ -23,9 +23,9 @@ const connected = (forms: number): Input => ({
 })
 
 it('a pong has no time for the first release, whose RPCs are pings with high ids', () => {
-  for (const forms of [FIRST_RELEASE.forms, FORMS.clockOff]) {
+  for (const forms of [undefined, FIRST_RELEASE.forms, FORMS.clockOff]) {
     const feed = start()
-    feed(connected(forms))
+    if (forms !== undefined) feed(connected(forms))
     const [pong] = feed(from({ type: 'ping', id: 2_000 * TIMED_PING }))
     assert.equal(pong?.type, 'pong')
     assert.equal('wall' in pong, forms === FORMS.clockOff)
