@@ -5,7 +5,7 @@ import { Cluster } from '../../../test/force/cluster.ts'
 import { eventually, until } from '../../../test/support/wait.ts'
 import { count, figure, median, percent, table } from '../figures.ts'
 import { usageOf, watch } from '../network/usage.ts'
-import { type HttpClient, httpClient } from '../systems/program.ts'
+import { type HttpConnection, openHttp } from '../systems/http-connection.ts'
 
 const NAMES = ['a', 'b', 'c']
 const CLIENTS = 64
@@ -107,7 +107,7 @@ function change(cluster: Cluster, forSeconds: number): Promise<Omit<Served, 'rea
   return withClients(cluster, names, async (clients) => {
     const end = performance.now() + 1_000 * forSeconds
     let changes = 0
-    const work = async (client: HttpClient): Promise<void> => {
+    const work = async (client: HttpConnection): Promise<void> => {
       for (; performance.now() < end; changes++) await ask(client, 'PUT', PATH, { value: 0 })
     }
     const { cpuSeconds, seconds } = await watch(pidsOf(cluster), () => Promise.all(clients.map(work)))
@@ -139,15 +139,15 @@ async function untilLeadersSpread(cluster: Cluster): Promise<void> {
 }
 
 function put(cluster: Cluster, name: string, path: string, body: object): Promise<void> {
-  return withClients(cluster, [name], ([client]) => ask(client as HttpClient, 'PUT', path, body))
+  return withClients(cluster, [name], ([client]) => ask(client as HttpConnection, 'PUT', path, body))
 }
 
 async function withClients<Result>(
   cluster: Cluster,
   names: readonly string[],
-  use: (clients: HttpClient[]) => Promise<Result>
+  use: (clients: HttpConnection[]) => Promise<Result>
 ): Promise<Result> {
-  const clients = names.map((name) => httpClient(cluster.http(name) as string))
+  const clients = await Promise.all(names.map((name) => openHttp(cluster.http(name) as string)))
   try {
     return await use(clients)
   } finally {
@@ -155,9 +155,13 @@ async function withClients<Result>(
   }
 }
 
-async function ask(client: HttpClient, method: 'GET' | 'PUT', path: string, body?: object): Promise<void> {
-  const headers = body === undefined ? {} : { 'content-type': 'application/json' }
-  const answer = await client.ask(method, path, body && JSON.stringify(body), headers)
+async function ask(
+  client: HttpConnection,
+  method: 'GET' | 'PUT',
+  path: string,
+  body?: object
+): Promise<void> {
+  const answer = await client.ask(method, path, body)
   if (answer.status !== 200) throw new Error(`${method} ${path}: ${answer.body}`)
 }
 

@@ -241,7 +241,7 @@ export class Store {
     if (wasDue !== isDue && isDue !== undefined) changes.push([KEYS.wake + numberKey(isDue) + name, MARK])
     for (const [counter, growth] of growthOf(draft)) {
       const bytes = countOf(this.view.read(counter)) + growth
-      if (growth !== 0) changes.push([counter, bytes > 0 ? BYTES.encode(bytes) : null])
+      changes.push([counter, bytes > 0 ? BYTES.encode(bytes) : null])
     }
     return changes
   }
@@ -271,6 +271,8 @@ function growthOf({ before, after }: Draft): Map<string, number> {
     for (const key of new Set([KEYS.usage, KEYS.usage + textKey(version.owner ?? '')]))
       growth.set(key, (growth.get(key) ?? 0) + sign * siblingBytes(version))
   }
+  // Most events keep the size, and then need not read any counter.
+  for (const [key, bytes] of growth) if (bytes === 0) growth.delete(key)
   return growth
 }
 

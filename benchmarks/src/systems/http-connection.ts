@@ -1,0 +1,48 @@
+// One HTTP connection for a load generator. It parses responses by hand, because Node's own client uses more CPU per request than the node
+// does, and would dominate the measurement.
+import { once } from 'node:events'
+import { connect } from 'node:net'
+
+export interface HttpConnection {
+  /** False once either side has closed it. The server may do so while it is idle. */
+  readonly isOpen: boolean
+  /** Takes one request at a time, with a body that is sent as JSON. */
+  ask(
+    method: string,
+    path: string,
+    body?: object
+  ): Promise<{ readonly status: number; readonly body: string }>
+  close(): void
+}
+
+export async function openHttp(url: string): Promise<HttpConnection> {
+  const { hostname, port, host } = new URL(url)
+  const socket = connect({ host: hostname, port: Number(port), noDelay: true }).setEncoding('latin1')
+  await once(socket, 'connect')
+  let text = ''
+  let asked: PromiseWithResolvers<{ status: number; body: string }> | undefined
+  socket.on('data', (part: string) => {
+    text += part
+    const body = text.indexOf('\r\n\r\n') + 4
+    if (body < 4 || text.length < body + Number(/content-length: (\d+)/i.exec(text)?.[1])) return
+    asked?.resolve({ status: Number(text.slice(9, 12)), body: text.slice(body) })
+    text = ''
+  })
+  // The event `close` follows.
+  socket.on('error', () => {})
+  socket.on('close', () => asked?.reject(new Error('the connection was closed')))
+  return {
+    get isOpen() {
+      return socket.writable
+    },
+    ask(method, path, body) {
+      if (!socket.writable) return Promise.reject(new Error('the connection was closed'))
+      asked = Promise.withResolvers()
+      const json = body === undefined ? '' : JSON.stringify(body)
+      const about = json && `content-type: application/json\r\ncontent-length: ${Buffer.byteLength(json)}\r\n`
+      socket.write(`${method} ${path} HTTP/1.1\r\nhost: ${host}\r\n${about}\r\n${json}`)
+      return asked.promise
+    },
+    close: () => socket.destroy()
+  }
+}
