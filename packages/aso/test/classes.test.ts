@@ -151,7 +151,28 @@ const TYPES = `import type { Far } from './far.ts'
   type Id = string & { brand: 'id' }
   interface Named { name: string }
   interface Tree extends Named { children?: Tree[] }
-  type T = number`
+  type T = number
+  import type { Packaged } from 'package'
+  import type { Broken } from './broken.ts'
+  import { type Card as Note, Size } from './model/index.js'
+  import type * as model from './model'
+  import type Point from './model/point.ts'
+  enum Level { Low, Mid = 5, High, Off = -1 }
+  enum Flags { None = 0, Read = 1, Write = 2 }
+  enum Computed { A = 1 << 2 }
+  interface Patch extends Named { next?: Partial<Patch> }`
+
+const IMPORTED = {
+  'broken.ts': 'export type Broken = {',
+  'model/index.ts':
+    "export * from './card.ts'\nexport * from './index.ts'\nexport { Unit as Size } from './card.ts'",
+  'model/card.ts': `import type Point from './point.ts'
+    type T = string
+    export enum Unit { Small = 's', Large = 'l' }
+    export interface Card { title: T; at?: Point }
+    export type Maybe = Card | undefined`,
+  'model/point.ts': 'export default interface Point { x: number }'
+}
 
 const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong: Value[][]])[] = [
   ['a: number, b?: string', [[1], [1, 'x'], [1, null]], [[], ['1'], [null], [1, 2], [1, 'x', 3]]],
@@ -175,14 +196,38 @@ const PARAMETERS: readonly (readonly [declared: string, right: Value[][], wrong:
   ],
   ['a: Uint8Array, ...b: T[]', [[new Uint8Array(1), 1, 2]], [[[0]], [new Uint8Array(1), 1, '2']]],
   ['a: string | undefined, b = 1', [[null], ['x', 2]], [[], ['x', 'y']]],
-  ['a: Far, b: unknown', [[1, null]], [[1]]]
+  ['a: Far, b: unknown', [[1, null]], [[1]]],
+  ['a: Packaged, b: Broken, c: model.Missing', [[1, 1, 1]], []],
+  ['a: Note', [[{ title: 'x', at: { x: 1 } }]], [[{ title: 1 }], [{ title: 'x', at: {} }]]],
+  [
+    'a: model.Maybe, b: Point',
+    [[null, { x: 1 }]],
+    [
+      [{}, { x: 1 }],
+      [null, 1]
+    ]
+  ],
+  ['a: Size', [['s'], ['l']], [['Small'], [0]]],
+  ['a: Level', [[0], [5], [6], [-1]], [[1], ['Low']]],
+  [
+    'a: Flags, b: Computed',
+    [[3, 4]],
+    [
+      ['Read', 4],
+      [1, null]
+    ]
+  ],
+  ['a: Partial<Patch>', [[{}], [{ next: { name: 'x' } }]], [[1], [{ next: { name: 1 } }]]],
+  ["a: Pick<Note, 'title'>", [[{ title: 'x', at: 1 }]], [[{}]]],
+  ["a: Omit<Note, 'title'>", [[{}], [{ title: 1 }]], [[{ at: 1 }]]],
+  ['a: Partial<string>, b: Omit<Note, keyof Far>', [['x', {}]], []]
 ]
 
 it('arguments are checked against the declared parameters', async (t) => {
   const methods = PARAMETERS.map(([declared], index) => `m${index}(${declared}) {}`).join('\n')
   const others = 'same<T>(a: T) { return a }\nnulls(a?: string, b?: string | null) { return [typeof a, b] }'
   const instance = await instanceOf(
-    await bundled(t, { 'a.ts': `${TYPES}\nexport default class { ${methods}\n${others} }` })
+    await bundled(t, { 'a.ts': `${TYPES}\nexport default class { ${methods}\n${others} }`, ...IMPORTED })
   )
   for (const [index, [declared, right, wrong]] of PARAMETERS.entries()) {
     for (const args of right) await instance.call(`m${index}`, ...args)

@@ -68,7 +68,7 @@ export class Module {
     }
     if (node.type !== 'Identifier' || seen.has(node)) return undefined
     const declared = this.declarations.map((one) => initialiserIn(one, node.name)).find(Boolean)
-    return declared ? this.binding(declared, new Set([...seen, node])) : this.#imported(node.name)
+    return declared ? this.binding(declared, new Set([...seen, node])) : this.imported(node.name)
   }
 
   /** The node's text, on one line. */
@@ -83,7 +83,8 @@ export class Module {
     )
   }
 
-  #imported(local: string): Binding | undefined {
+  /** The export behind an imported name: `*` for a whole module. */
+  imported(local: string): { readonly from: string; readonly name: string } | undefined {
     for (const node of this.statements) {
       if (node.type !== 'ImportDeclaration') continue
       const specifier = node.specifiers.find((one) => one.local.name === local)
@@ -121,7 +122,7 @@ function initialiserIn(node: Node, name: string): Node | undefined {
   return node.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name)?.init ?? undefined
 }
 
-function nameOf(node: Identifier | StringLiteral): string {
+export function nameOf(node: Identifier | StringLiteral): string {
   return node.type === 'Identifier' ? node.name : node.value
 }
 

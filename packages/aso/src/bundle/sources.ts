@@ -52,14 +52,16 @@ export class Sources {
     return module
   }
 
-  /** The module that another one imports; undefined if there is no such script. */
+  /** The module that another one imports; undefined if there is no such script. @param onlyOwn leaves out packages */
   async imported(
     bundler: PluginBuild,
     specifier: string,
-    { path: importer }: Module
+    { path: importer }: Module,
+    onlyOwn = false
   ): Promise<Module | undefined> {
     const options = { kind: 'import-statement', resolveDir: dirname(importer), namespace: 'file' } as const
     const { path, namespace } = await bundler.resolve(specifier, options)
-    return namespace === 'file' && /\.[cm]?[jt]s$/i.test(path) ? this.module(path) : undefined
+    const isScript = namespace === 'file' && /\.[cm]?[jt]s$/i.test(path)
+    return isScript && (!onlyOwn || this.isOwn(path)) ? this.module(path) : undefined
   }
 }

@@ -1,17 +1,12 @@
 // Generates the code that checks a method's arguments against its declared parameters.
 //
-// There is no type checker, so a type is followed only within its file. Whatever cannot be read there, such as an imported, generic or
-// mapped type, accepts every value: a check must never refuse what the compiler accepts.
-import type { ClassMethod, Node, TSTypeElement, TSTypeReference } from '@babel/types'
+// There is no type checker, so a type is followed only through the author's files (types.ts). Whatever cannot be read there, such as a
+// generic or conditional type, accepts every value: a check must never refuse what the compiler accepts.
+import type { ClassMethod, Node, TSEnumDeclaration, TSTypeElement, TSTypeReference } from '@babel/types'
 import { keyOf, type Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
 import type { Declared } from './fields.ts'
-
-interface Scope {
-  readonly module: Module
-  /** The type parameters, which hide the file's types of the same name. */
-  readonly generics: readonly string[]
-}
+import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
 const ANY = 'true'
 
@@ -32,6 +27,11 @@ export class ArgumentChecks {
   /** The declarations that the entries call: one function for each named type. */
   readonly functions: string[] = []
   readonly #named = new Map<Node, string>()
+  readonly #names: TypeNames
+
+  constructor(names: TypeNames) {
+    this.#names = names
+  }
 
   /** The method's entry in the adapter's table (adapter.ts), as source. */
   entryOf(method: ClassMethod, { module, node }: Declared): string {
@@ -43,7 +43,8 @@ export class ArgumentChecks {
       const value = isRest ? `a.slice(${index})` : `a[${index}]`
       const test = this.#test(type, value, scope)
       // JSON has no undefined, so null stands for it, unless the type has a null of its own.
-      const admits = (keyword: Node['type']) => alternatives(type, scope).some((one) => one.type === keyword)
+      const admits = (keyword: Node['type']) =>
+        this.#alternatives(type, scope).some((one) => one.node.type === keyword)
       const mayBeOmitted = !isRest && (isOptional || admits('TSUndefinedKeyword'))
       const omit = mayBeOmitted && !admits('TSNullKeyword') ? `${value} ??= undefined;` : ''
       if (test === ANY) return omit
@@ -77,7 +78,7 @@ export class ArgumentChecks {
         return type.types.map(test).includes(ANY) ? ANY : `(${type.types.map(test).join(' || ')})`
       case 'TSIntersectionType': {
         // In `string & { brand: 'id' }` the object exists only for the compiler.
-        const others = type.types.filter((one) => !alternatives(one, scope).every(isObjectType))
+        const others = type.types.filter((one) => !this.#alternatives(one, scope).every(isObjectType))
         return all((others.length > 0 ? others : type.types).map(test))
       }
       case 'TSArrayType':
@@ -120,23 +121,27 @@ export class ArgumentChecks {
 
   #members(members: readonly TSTypeElement[], value: string, scope: Scope): string {
     if (members.length === 0) return ANY
-    const tests = members.map((member) => {
-      const type = member.typeAnnotation?.typeAnnotation
-      if (member.type === 'TSIndexSignature') return this.#every(`Object.values(${value})`, type, scope)
-      const name = member.type === 'TSPropertySignature' ? keyOf(member) : undefined
-      const isOptional = 'optional' in member && member.optional === true
-      return name === undefined
-        ? ANY
-        : this.#optional(type, isOptional, `${value}[${JSON.stringify(name)}]`, scope)
-    })
-    return all([`isRecord(${value})`, ...tests])
+    return all([`isRecord(${value})`, ...members.map((member) => this.#member(member, value, scope))])
   }
 
-  #reference({ typeName, typeParameters }: TSTypeReference, value: string, scope: Scope): string {
-    const declarations = declarationsOf(typeName, scope)
-    if (declarations.length > 0) return all(declarations.map((one) => this.#call(one, value, scope.module)))
+  #member(member: TSTypeElement, value: string, scope: Scope): string {
+    const type = member.typeAnnotation?.typeAnnotation
+    if (member.type === 'TSIndexSignature') return this.#every(`Object.values(${value})`, type, scope)
+    const name = member.type === 'TSPropertySignature' ? keyOf(member) : undefined
+    const isOptional = 'optional' in member && member.optional === true
+    return name === undefined
+      ? ANY
+      : this.#optional(type, isOptional, `${value}[${JSON.stringify(name)}]`, scope)
+  }
+
+  #reference(type: TSTypeReference, value: string, scope: Scope): string {
+    const { typeName, typeParameters } = type
+    const declarations = this.#names.declarationsOf(typeName, scope)
+    if (declarations.length > 0) return this.#declared(declarations, value)
+    const name = scope.module.textOf(typeName)
+    if (scope.module.imported(name) !== undefined) return ANY
     const [first, second] = typeParameters?.params ?? []
-    switch (scope.module.textOf(typeName)) {
+    switch (name) {
       case 'Array':
       case 'ReadonlyArray':
         return all([`Array.isArray(${value})`, this.#every(value, first, scope)])
@@ -150,6 +155,10 @@ export class ArgumentChecks {
       }
       case 'Readonly':
         return this.#test(first, value, scope)
+      case 'Partial':
+      case 'Pick':
+      case 'Omit':
+        return this.#call(type, value, () => this.#mapped(name, first, second, scope))
       case 'Uint8Array':
         return `${value} instanceof Uint8Array`
       default:
@@ -157,29 +166,80 @@ export class ArgumentChecks {
     }
   }
 
-  // A named type gets a function, because it may be recursive.
-  #call(declaration: Node, value: string, module: Module): string {
-    let name = this.#named.get(declaration)
+  /** Partial, Pick and Omit of an object type whose members are all known. */
+  #mapped(name: string, of: Node | undefined, keys: Node | undefined, scope: Scope): string {
+    const members = this.#membersOf(this.#alternatives(of, scope))
+    const named = this.#alternatives(keys, scope).map(({ node }) =>
+      node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral' ? node.literal.value : undefined
+    )
+    if (members === undefined || named.includes(undefined)) return ANY
+    const tests = members.map(({ node, scope }) => {
+      const key = node.type === 'TSPropertySignature' ? keyOf(node) : undefined
+      if (key === undefined || named.includes(key) !== (name === 'Pick')) return ANY
+      return this.#member(
+        name === 'Partial' ? ({ ...node, optional: true } as TSTypeElement) : node,
+        'v',
+        scope
+      )
+    })
+    return all(['isRecord(v)', ...tests])
+  }
+
+  /** Undefined unless this is one object type, with all its bases. */
+  #membersOf(found: readonly Scoped[], seen: readonly Node[] = []): Scoped<TSTypeElement>[] | undefined {
+    const [only] = found
+    if (only === undefined || found.length > 1 || seen.includes(only.node)) return undefined
+    const { node, scope } = only
+    if (node.type === 'TSTypeLiteral') return node.members.map((member) => ({ node: member, scope }))
+    if (node.type !== 'TSInterfaceDeclaration') return undefined
+    const members = node.body.body.map((member) => ({ node: member, scope }))
+    for (const { expression } of node.extends ?? []) {
+      const inherited = this.#membersOf(this.#names.declarationsOf(expression, scope), [...seen, node])
+      if (inherited === undefined) return undefined
+      members.push(...inherited)
+    }
+    return members
+  }
+
+  /** Calls the function that tests `v`, which is generated once. A type needs one if it may be recursive. */
+  #call(type: Node, value: string, test: () => string): string {
+    let name = this.#named.get(type)
     if (name === undefined) {
       name = `isType${this.#named.size}`
-      this.#named.set(declaration, name)
-      this.functions.push(
-        `const ${name} = (v) => ${this.#declared(declaration, { module, generics: genericsOf(declaration) })};`
-      )
+      this.#named.set(type, name)
+      this.functions.push(`const ${name} = (v) => ${test()};`)
     }
     return `${name}(${value})`
   }
 
-  #declared(node: Node, scope: Scope): string {
+  #declared(declarations: readonly Scoped[], value: string): string {
+    const tests = declarations.map((one) => this.#call(one.node, value, () => this.#declaration(one)))
+    // The declarations of an enum each add values, and those of an interface each add members.
+    return declarations[0]?.node.type === 'TSEnumDeclaration' ? `(${tests.join(' || ')})` : all(tests)
+  }
+
+  #declaration({ node, scope }: Scoped): string {
     if (node.type === 'TSTypeAliasDeclaration') return this.#test(node.typeAnnotation, 'v', scope)
+    if (node.type === 'TSEnumDeclaration') return enumTest(node, scope.module)
     if (node.type !== 'TSInterfaceDeclaration') return ANY
-    const bases = (node.extends ?? []).map(({ expression }) => declarationsOf(expression, scope))
+    const bases = (node.extends ?? []).map(({ expression }) => this.#names.declarationsOf(expression, scope))
     // An unknown base may be an array.
     if (bases.some((found) => found.length === 0) && node.body.body.length === 0) return ANY
-    return all([
-      ...bases.flat().map((one) => this.#call(one, 'v', scope.module)),
-      this.#members(node.body.body, 'v', scope)
-    ])
+    return all([this.#declared(bases.flat(), 'v'), this.#members(node.body.body, 'v', scope)])
+  }
+
+  /** The members of a union, with aliases resolved. */
+  #alternatives(node: Node | undefined, scope: Scope, seen: readonly Node[] = []): Scoped[] {
+    if (node === undefined || seen.includes(node)) return []
+    const of = (inner: Node, within = scope) => this.#alternatives(inner, within, [...seen, node])
+    if (node.type === 'TSUnionType') return node.types.flatMap((one) => of(one))
+    if (node.type === 'TSParenthesizedType' || node.type === 'TSTypeAliasDeclaration')
+      return of(node.typeAnnotation)
+    const declarations =
+      node.type === 'TSTypeReference' ? this.#names.declarationsOf(node.typeName, scope) : []
+    return declarations.length > 0
+      ? declarations.flatMap((one) => of(one.node, one.scope))
+      : [{ node, scope }]
   }
 }
 
@@ -206,32 +266,20 @@ function all(tests: readonly string[]): string {
   return tests.filter((test) => test !== ANY).join(' && ') || ANY
 }
 
-function genericsOf(node: Node): string[] {
-  const declared = ('typeParameters' in node ? node.typeParameters : undefined) as Node | undefined
-  return declared?.type === 'TSTypeParameterDeclaration' ? declared.params.map(({ name }) => name) : []
+/** The test of an enum. The numbers of one that looks like a set of flags may be combined. */
+function enumTest({ members }: TSEnumDeclaration, module: Module): string {
+  const values: (string | number)[] = []
+  for (const { initializer } of members) {
+    if (initializer?.type === 'StringLiteral' || initializer?.type === 'NumericLiteral')
+      values.push(initializer.value)
+    else values.push(initializer ? Number(module.textOf(initializer)) : Number(values.at(-1) ?? -1) + 1)
+  }
+  if (values.includes(Number.NaN)) return "(typeof v === 'number' || typeof v === 'string')"
+  const isFlag = (value: string | number, at: number): boolean =>
+    Boolean(members[at]?.initializer) && typeof value === 'number' && (value & (value - 1)) === 0
+  return values.every(isFlag) ? "typeof v === 'number'" : `${JSON.stringify(values)}.includes(v)`
 }
 
-/** The aliases and interfaces of this name. An interface may be declared several times. */
-function declarationsOf(name: Node, { module, generics }: Scope): Node[] {
-  if (name.type !== 'Identifier' || generics.includes(name.name)) return []
-  return module.declarations.filter(
-    (node) =>
-      (node.type === 'TSTypeAliasDeclaration' || node.type === 'TSInterfaceDeclaration') &&
-      node.id.name === name.name
-  )
-}
-
-/** The members of a union, with aliases resolved. */
-function alternatives(type: Node | undefined, scope: Scope, seen: readonly Node[] = []): Node[] {
-  if (type === undefined || seen.includes(type)) return []
-  const of = (inner: Node) => alternatives(inner, scope, [...seen, type])
-  if (type.type === 'TSUnionType') return type.types.flatMap(of)
-  if (type.type === 'TSParenthesizedType' || type.type === 'TSTypeAliasDeclaration')
-    return of(type.typeAnnotation)
-  const declarations = type.type === 'TSTypeReference' ? declarationsOf(type.typeName, scope) : []
-  return declarations.length > 0 ? declarations.flatMap(of) : [type]
-}
-
-function isObjectType({ type }: Node): boolean {
+function isObjectType({ node: { type } }: Scoped): boolean {
   return type === 'TSTypeLiteral' || type === 'TSInterfaceDeclaration'
 }

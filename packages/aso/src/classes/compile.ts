@@ -9,6 +9,7 @@ import type { Sources } from '../bundle/sources.ts'
 import { isTypeScript } from '../files.ts'
 import { ArgumentChecks } from './arguments.ts'
 import { checkFields, clearableFields, type Declared, renamePrivates } from './fields.ts'
+import { TypeNames } from './types.ts'
 
 export interface CompiledClass {
   readonly name: string
@@ -42,7 +43,9 @@ export async function compileClass(
   const chain = await finder.withBases(exported)
   checkFields(chain)
   for (const [{ path }, text] of renamePrivates(chain)) sources.rewritten.set(path, text)
-  const checks = new ArgumentChecks()
+  const names = new TypeNames()
+  for (const { module } of chain) await names.read(module, sources, bundler)
+  const checks = new ArgumentChecks(names)
   const methods = publicMethods(chain, sources).map(
     ({ name, method, owner }) => `${JSON.stringify(name)}: ${checks.entryOf(method, owner)}`
   )

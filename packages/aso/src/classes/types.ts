@@ -1,0 +1,100 @@
+// Finds the declarations behind the name of a type, in its own file or in those of the author that it imports. Packages are not read: their
+// types are mostly generic, and a check could make nothing of them.
+import type { Node } from '@babel/types'
+import type { PluginBuild } from 'esbuild'
+import { type Module, nameOf } from '../bundle/module.ts'
+import type { Sources } from '../bundle/sources.ts'
+import { SourceError } from '../errors.ts'
+import { isTypeScript } from '../files.ts'
+
+export interface Scope {
+  readonly module: Module
+  /** The type parameters, which hide the file's types of the same name. */
+  readonly generics: readonly string[]
+}
+
+export interface Scoped<T extends Node = Node> {
+  readonly node: T
+  readonly scope: Scope
+}
+
+export class TypeNames {
+  /** For each module, the author's modules that it imports, by their specifiers. */
+  readonly #imports = new Map<Module, Map<string, Module>>()
+
+  /** Reads the files that the module may take types from. */
+  async read(module: Module, sources: Sources, bundler: PluginBuild): Promise<void> {
+    if (this.#imports.has(module) || !isTypeScript(module.path)) return
+    const imports = new Map<string, Module>()
+    this.#imports.set(module, imports)
+    for (const node of module.statements) {
+      const from = 'source' in node ? node.source?.value : undefined
+      if (from === undefined) continue
+      // The bundler reports a faulty file if the class needs more of it than types.
+      const other = await sources.imported(bundler, from, module, true).catch((error: unknown) => {
+        if (!(error instanceof SourceError)) throw error
+      })
+      if (other === undefined) continue
+      imports.set(from, other)
+      await this.read(other, sources, bundler)
+    }
+  }
+
+  /** The aliases, interfaces and enums of this name. The last two may be declared several times. */
+  declarationsOf(name: Node, { module, generics }: Scope): Scoped[] {
+    if (name.type === 'Identifier')
+      return generics.includes(name.name) ? [] : this.#local(module, name.name, [])
+    if (name.type !== 'TSQualifiedName' || name.left.type !== 'Identifier') return []
+    const namespace = module.imported(name.left.name)
+    return namespace?.name === '*' ? this.#exported(module, namespace.from, name.right.name, []) : []
+  }
+
+  /** @param way the modules that have passed the name on, which may form a cycle */
+  #local(module: Module, name: string, way: readonly Module[]): Scoped[] {
+    const imported = module.imported(name)
+    if (imported !== undefined) return this.#exported(module, imported.from, imported.name, way)
+    return module.declarations
+      .filter((node) => declaredName(node) === name)
+      .map((node) => ({ node, scope: { module, generics: genericsOf(node) } }))
+  }
+
+  #exported(importer: Module, from: string, name: string, way: readonly Module[]): Scoped[] {
+    const module = this.#imports.get(importer)?.get(from)
+    if (module === undefined || way.includes(module)) return []
+    const further = [...way, module]
+    for (const node of module.statements) {
+      if (node.type === 'ExportDefaultDeclaration' && name === 'default')
+        return this.#local(module, declaredName(node.declaration) ?? module.textOf(node.declaration), further)
+      if (node.type !== 'ExportNamedDeclaration') continue
+      if (node.declaration && declaredName(node.declaration) === name)
+        return this.#local(module, name, further)
+      const specifier = node.specifiers.find(({ exported }) => nameOf(exported) === name)
+      if (specifier?.type !== 'ExportSpecifier') continue
+      const local = nameOf(specifier.local)
+      return node.source
+        ? this.#exported(module, node.source.value, local, further)
+        : this.#local(module, local, further)
+    }
+    return module.statements.flatMap((node) =>
+      node.type === 'ExportAllDeclaration' ? this.#exported(module, node.source.value, name, further) : []
+    )
+  }
+}
+
+/** A class counts, because it hides a type of its name that comes from `export *`. */
+function declaredName(node: Node): string | undefined {
+  switch (node.type) {
+    case 'TSTypeAliasDeclaration':
+    case 'TSInterfaceDeclaration':
+    case 'TSEnumDeclaration':
+    case 'ClassDeclaration':
+      return node.id?.name
+    default:
+      return undefined
+  }
+}
+
+export function genericsOf(node: Node): string[] {
+  const declared = ('typeParameters' in node ? node.typeParameters : undefined) as Node | undefined
+  return declared?.type === 'TSTypeParameterDeclaration' ? declared.params.map(({ name }) => name) : []
+}
