@@ -103,6 +103,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     options: chosen,
     disk: orderDisk(storage),
     sources: diskSources(storage),
+    classOf: (key) => classes.catalog.classOf(key),
     verifier: { isSigned, isOwnCluster: (name) => audience.includes(name) }
   })
   const requests = new OperatorRequests()

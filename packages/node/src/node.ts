@@ -12,6 +12,7 @@ import { isGossip, Membership, type MembershipEffect, Peers, type PeersEffect } 
 import {
   type Actor,
   type Caller,
+  type ClassVersion,
   type ClientRequest,
   type ClientResponse,
   type Coordinate,
@@ -81,6 +82,8 @@ export interface NodeInit {
   readonly disk?: OrderDisk
   /** Read directly as well. If absent, this node sends all code whole. */
   readonly sources?: StoredSources
+  /** The version of the class that a key belongs to, from this node's copy of the catalog. */
+  readonly classOf?: (key: Key) => ClassVersion | undefined
 }
 
 /**
@@ -137,7 +140,8 @@ export class Node {
     options,
     verifier,
     disk = NO_DISK,
-    sources = NO_SOURCES
+    sources = NO_SOURCES,
+    classOf
   }: NodeInit) {
     const wall = (): Millis => this.#wall
     const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
@@ -164,6 +168,7 @@ export class Node {
       options,
       wall,
       clockAhead,
+      classOf,
       owe: (debts) => this.#out({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)

@@ -14,7 +14,7 @@ import { conditionsOf, pinMismatch, preconditionFailure, withImpliedContext } fr
 import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
-import { bypassFailure, instanceStep } from './events/instance.ts'
+import { afterUpgrade, bypassFailure, instanceStep } from './events/instance.ts'
 import { keepStep, mergeStep } from './events/merge.ts'
 import { orderedStep } from './events/ordered.ts'
 import { replicate } from './events/own-replication.ts'
@@ -82,9 +82,13 @@ function dryRunStep({ live }: EventContext, { edits, quorum }: Step & { do: 'com
 }
 
 function stepOf(ctx: EventContext): Step {
-  const { request, record } = ctx
   const mismatch = preconditionFailure(ctx) ?? pinMismatch(ctx) ?? bypassFailure(ctx)
   if (mismatch !== undefined) return { do: 'fail', failure: mismatch }
+  return afterUpgrade(ctx, eventStep)
+}
+
+function eventStep(ctx: EventContext): Step {
+  const { request, record } = ctx
   switch (request.op) {
     case 'put': {
       if (request.restored !== undefined) return restoreStep({ ...ctx, request }, request.restored)

@@ -11,6 +11,7 @@
 // that fails releases nothing but its failure. The next event may read the object meanwhile, but decides only when this one is over.
 import {
   type Caller,
+  type ClassVersion,
   type ClientResponse,
   type Commit,
   Counts,
@@ -85,6 +86,8 @@ export interface ObjectsInit {
   readonly owe?: (debts: readonly Debt[]) => void
   /** Storage that the objects of an owner use at this node. Default: none. */
   readonly room?: (owner: NodeId) => OwnerStorage
+  /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
+  readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
 }
 
 export class Objects {
@@ -124,6 +127,7 @@ export class Objects {
       caller,
       startedAt: now,
       options: this.#init.options,
+      target: 'instance' in request ? undefined : this.#init.classOf?.(request.key),
       seenChanges,
       phase: 'reading',
       askedEveryone: false,
@@ -156,7 +160,8 @@ export class Objects {
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
     const { live } = turn.ctx
-    if (shouldDecline(request, object, live, this.#init.self)) return this.#end(turn, DECLINED, false)
+    if (shouldDecline(request, object, live, this.#init.self, turn.target))
+      return this.#end(turn, DECLINED, false)
     if (request.op === 'get' && needsNoHandler(request, live)) return this.#advance(turn)
     turn.phase = 'waiting'
     if (this.#mailboxes.enter(request.key, id)) this.#begin(turn)

@@ -3,6 +3,7 @@
 import {
   applyEdits,
   type Caller,
+  type ClassVersion,
   type ClientRequest,
   type Code,
   type Content,
@@ -108,6 +109,8 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   readonly ticks: Ticks
   readonly setting: TimerContext
   readonly bounds: ReplicationBounds & { readonly limits: ObjectLimits; readonly isClosed?: boolean }
+  /** If the key belongs to a class, the version that this node's catalog names for it. Absent in a call, which names its own. */
+  readonly target?: ClassVersion | undefined
   readonly quorum: Quorum
   readonly now: Millis
   /** The seed of the event's randomness. It is computed on demand, which most events never need. */

@@ -61,6 +61,8 @@ export interface Turn {
   readonly caller: Caller
   readonly startedAt: Millis
   readonly options: TimersOptions & EventContext['bounds']
+  /** Looked up once, so that all steps see the same. */
+  readonly target: EventContext['target']
   /** The object's number of changes when this turn began to read. */
   readonly seenChanges: number
   phase: TurnPhase
@@ -92,7 +94,7 @@ export function eventContextOf(
   secret: string,
   now: Millis
 ): EventContext {
-  const { request, caller, options, outcomes } = turn
+  const { request, caller, options, outcomes, target } = turn
   const there = correctForClockRollback(liveSiblings(record, now), now)
   const live = distinctSiblings(there).map((sibling) => withTimersOfEquals(sibling, there))
   const incarnations = live.map(({ born }) => born)
@@ -106,6 +108,7 @@ export function eventContextOf(
     ticks: unpackTicks(incarnations, local),
     setting: { key: request.key, now, options },
     bounds: options,
+    target,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
     now,

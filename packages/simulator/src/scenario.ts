@@ -10,6 +10,7 @@
 //   simulation.lines()                            // the trace as text
 import {
   type Caller,
+  type ClassVersion,
   type ClientRequest,
   type ClientResponse,
   type Coordinate,
@@ -24,9 +25,10 @@ import {
   type PutRequest,
   SHARED_CODE_CHARACTERS
 } from '@halley/model'
-import { NODE_DEFAULTS, type NodeOptions, recordOnDisk, type WatchCursor } from '@halley/node'
+import { NODE_DEFAULTS, Node, type NodeOptions, recordOnDisk, type WatchCursor } from '@halley/node'
 import { EPOCH_MS } from './world/clock.ts'
 import type { Copy } from './world/disk.ts'
+import type { Build } from './world/host.ts'
 import { exactly } from './world/latency.ts'
 import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
 import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
@@ -68,6 +70,8 @@ export interface SimulationOptions {
   readonly handle?: Handle
   /** Is told which outcomes of handlers a node rejects. Default: they are ignored. */
   readonly rejecting?: OnRejected
+  /** The version of the class that a key belongs to, as a node knows it. Default: there are no classes. */
+  readonly classOf?: (node: NodeId, key: Key) => ClassVersion | undefined
 }
 
 /** One request of a client. */
@@ -159,7 +163,8 @@ export function createSimulation({
   bytes = true,
   story = true,
   handle = handleAtOnce,
-  rejecting
+  rejecting,
+  classOf
 }: SimulationOptions = {}): Simulation {
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : nodes
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
@@ -196,7 +201,8 @@ export function createSimulation({
     handling: exactly(1),
     bytes
   }
-  const world = new World(seed, worldOptions, undefined, { handle, rejecting })
+  const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
+  const world = new World(seed, worldOptions, build, { handle, rejecting })
   if (!story) world.trace.listen(() => {})
   // Nodes behind NAT start last, so that they can dial all others.
   const isBehind = (name: NodeId): boolean => behindNat.includes(name)

@@ -10,6 +10,7 @@
 //
 // All randomness comes from one seed, also that of handlers. So a test gives the same result each time.
 import {
+  type ClassVersion,
   checkDuration,
   DEFAULT_QUORUM,
   HIGHEST_OBJECT_LIMITS,
@@ -160,6 +161,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     ...(begin === undefined ? {} : { time: moment(begin) }),
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
+    classOf: (id, key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
     // Messages are passed on without encoding them, which saves half of the time.
     bytes: false,
     story

@@ -141,17 +141,18 @@ for (const { kind, members, placement } of KINDS) {
     await using world = await start('onDelete() { return false }')
     const { network, a, c, space } = world
     await counter(a).add(7)
+    const remove = async (): Promise<void> => {
+      await a.classes.remove('counter')
+      await assert.rejects(counter(c).add(), { code: 'CLASS_UNKNOWN' })
+      await network.until(async () => (await a.classes.list()).length === 0)
+      assert.equal((await space.get('counter/c')).found, false)
+    }
+    await remove()
     await space.put('counter/foreign', { value: 'mine' })
-    await a.classes.remove('counter')
-    await assert.rejects(counter(c).add(), { code: 'CLASS_UNKNOWN' })
-    await network.until(async () => (await a.classes.list()).length === 0)
-    assert.deepEqual(
-      [(await space.get('counter/c')).found, (await space.get('counter/foreign')).value],
-      [false, 'mine']
-    )
     await world.deploy(2)
     assert.equal(await counter(c).add(), 1)
-    await assert.rejects(counter(c, 'foreign').add(), { code: 'NOT_AN_INSTANCE' })
+    await remove()
+    assert.equal((await space.get('counter/foreign')).value, 'mine')
   })
 
   it('a watcher gets each different result, also of new code, and cannot watch a method that writes', async () => {
@@ -190,11 +191,61 @@ for (const { kind, members, placement } of KINDS) {
     await assert.rejects(space.get('counter/c'), { code: 'HANDLER_THREW' })
     await assert.rejects(space.put('counter/c', { value: { count: 9 } }), { code: 'REFUSED' })
     const code = stubOf((await a.classes.list())[0]!.versions[0]!)
-    await space.put('counter/forged', { value: 0 })
-    await assert.rejects(space.put('counter/forged', { code, value: { count: 9 } }), { code: 'CODE_INVALID' })
+    await space.put('forged', { value: 0 })
+    await assert.rejects(space.put('forged', { code, value: { count: 9 } }), { code: 'CODE_INVALID' })
     for (const ask of [a.ordered.get('halley:classes'), a.ordered.put('halley:classes', { value: 0 })])
       await assert.rejects(ask, { code: 'KEY_INVALID' })
     assert.equal(await counter(a).read(), 1)
+  })
+
+  it('no other object takes the key of an instance, and those that were there first keep working', async () => {
+    await using world = await start('onUpdate(incoming) { return incoming }')
+    const { network, a, c, space } = world
+    await network.advance('1s')
+    await counter(a).add()
+    const taken = { code: 'REFUSED', message: /instance of a class/ }
+    const code = 'export default {}'
+    await assert.rejects(space.put('counter/c', { code }), taken)
+    await space.delete('counter/c')
+    for (const node of network.nodes) {
+      const inSpace = space === c ? node : node.ordered
+      for (const key of ['counter/c', 'counter/next'])
+        for (const put of [{ code }, { value: 0 }]) await assert.rejects(inSpace.put(key, put), taken)
+    }
+    assert.deepEqual([await counter(a).add(), await counter(a, 'next').add()], [1, 1])
+
+    await (space === c ? c.ordered : c).set('counter/other-space', 1)
+    for (const key of ['counter', 'counters/c', 'later/c']) await space.set(key, 1)
+    await a.classes.deploy('later', { code: await counterCode(1, members) })
+    await network.advance('1s')
+    await space.set('later/c', 2)
+    await assert.rejects(a.classes.call('later', 'c', 'add'), { code: 'NOT_AN_INSTANCE' })
+    assert.equal((await space.get('later/c')).value, 2)
+  })
+
+  it('an instance that the sweep has left behind upgrades at a tick, a get, a put and a delete', async () => {
+    const later = `later() { comet.setTimer('t', { after: '1m' }) }`
+    await using world = await start(`${later}\n onTimer() {}\n onDelete() { return null }`)
+    const { network, a, space } = world
+    await a.classes.call('counter', 'tick', 'later')
+    for (const id of ['get', 'put', 'delete']) await counter(a, id).add()
+    await world.deploy(
+      2,
+      `onUpgrade() { if (Date.now() < ${network.time + 30_000}) throw new Error('too early'); this.count += 10 }
+      onTimer() { this.count += 100 }
+      onGet() { return this.count }
+      onUpdate(by) { this.count += by }`
+    )
+    await untilSwept(network)
+    assert.deepEqual(await countsOf(a), { 1: 4, 2: 0 })
+    await network.advance('2m')
+    assert.deepEqual(await countsOf(a), { 1: 3, 2: 1 })
+    assert.equal((await space.get('counter/get')).value, 11)
+    await space.put('counter/put', { value: 5 })
+    await space.delete('counter/delete')
+    assert.deepEqual(await countsOf(a), { 1: 0, 2: 3 })
+    const counts = await Promise.all(['tick', 'get', 'put'].map((id) => counter(a, id).read()))
+    assert.deepEqual(counts, [110, 11, 16])
   })
 
   it('timers run, survive an upgrade, and exist only if a method has set them', async () => {
@@ -225,6 +276,24 @@ test('always-writable instances work on each side of a split, and merge across v
   await untilSwept(network)
   assert.ok((await counter(large).read()) >= 50)
   assert.deepEqual(await countsOf(small), { 1: 0, 2: 2 })
+})
+
+test('concurrent versions of an instance are upgraded before a merge that no call causes', async () => {
+  await using network = await createTestNetwork({ story: false })
+  const [small, , large] = network.nodes as [TestNode, TestNode, TestNode]
+  await large.classes.deploy('counter', { code: await counterCode(1, MERGING) })
+  await counter(large).add()
+  const summing = `onUpgrade() { if (Date.now() < ${network.time + 600_000}) throw new Error('too early') }
+    onMerge(siblings) { this.count = siblings.reduce((sum, { state }) => sum + state.count, 0) }`
+  await large.classes.deploy('counter', { code: await counterCode(2, summing) })
+  await untilSwept(network)
+  network.partition(network.nodes.slice(0, 2))
+  await network.advance('1m')
+  const counts = [await counter(small).add(50), await counter(large).add(5)] as const
+  await network.advance('10m')
+  network.heal()
+  await network.until(async () => (await countsOf(large))[2] === 1)
+  assert.equal(await counter(large).read(), counts[0] + counts[1])
 })
 
 test('a visitor creates instances at a limited rate, and keeps using those that exist', async () => {

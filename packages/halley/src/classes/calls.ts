@@ -18,7 +18,7 @@ import type { Change, GetResult } from '../requests.ts'
 import type { CallResult, Classes } from './api.ts'
 import type { Catalog, Records } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, targetOf } from './record.ts'
+import { type ClassRecord, takesCalls, targetOf } from './record.ts'
 
 /** Instances that the visitors at one address may create through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
@@ -125,12 +125,6 @@ export class Calls {
 
 export function clientOf({ clients }: ClassParts, { ordered }: ClassRecord): Client {
   return ordered ? clients.ordered : clients.plain
-}
-
-function takesCalls(
-  record: ClassRecord | undefined
-): record is ClassRecord & { state: 'current' | 'upgrading' } {
-  return record?.state === 'current' || record?.state === 'upgrading'
 }
 
 /** @throws HalleyError CLASS_UNKNOWN unless the class takes calls */

@@ -3,11 +3,21 @@
 //
 // A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog, and their
 // calls wait for that. In case an announcement is lost, a call also refreshes a copy that has not been checked for a while.
-import { CodedError, isClassName, RESERVED_PREFIX, toJson, type Value } from '@halley/model'
+import {
+  bareKey,
+  type ClassVersion,
+  CodedError,
+  isClassName,
+  isOrdered,
+  type Key,
+  RESERVED_PREFIX,
+  toJson,
+  type Value
+} from '@halley/model'
 import { HalleyError } from '../errors.ts'
 import type { WriteResult } from '../requests.ts'
 import type { ClassParts } from './parts.ts'
-import { type ClassRecord, imported, isClassRecord } from './record.ts'
+import { type ClassRecord, imported, isClassRecord, takesCalls, targetOf } from './record.ts'
 
 export type Records = ReadonlyMap<string, ClassRecord>
 
@@ -64,6 +74,14 @@ export class Catalog {
     if (this.#awaited !== undefined) return this.#awaited.then(() => this.#records.get(name))
     if (!this.#isRefreshing && this.#parts.steady() - this.#checkedAt > CHECK_MS) void this.refresh()
     return record
+  }
+
+  /** The version that an instance under this key should have, by this node's copy. Undefined if no class has the key. */
+  classOf(key: Key): ClassVersion | undefined {
+    if (this.#records.size === 0) return undefined
+    const bare = bareKey(key)
+    const record = this.#records.get(bare.slice(0, Math.max(0, bare.indexOf('/'))))
+    return takesCalls(record) && record.ordered === isOrdered(key) ? targetOf(record, bare) : undefined
   }
 
   /** Calls `listener` with each new revision, until the returned function is called. */

@@ -44,6 +44,12 @@ export function latestOf({ versions }: Pick<ClassView, 'versions'>): VersionView
   return versions.at(-1) as VersionView
 }
 
+export function takesCalls(
+  record: ClassRecord | undefined
+): record is ClassRecord & { state: 'current' | 'upgrading' } {
+  return record?.state === 'current' || record?.state === 'upgrading'
+}
+
 /** The version that an instance should have at least. */
 export function targetOf(record: ClassRecord, key: string): ClassVersion {
   const { versions, percent, stable } = record

@@ -11,7 +11,7 @@
 //   4.5).
 //
 // `no-handlers`: a get is answered only if no handler has to run.
-import { type NodeId, ownQuorum, type ReadObject, type Sibling } from '@halley/model'
+import { type ClassVersion, type NodeId, ownQuorum, type ReadObject, type Sibling } from '@halley/model'
 import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
 import { isForWatcher, type TurnRequest } from '../step.ts'
 import { DECLINED, needsNoHandler } from './get.ts'
@@ -23,7 +23,8 @@ export function shouldDecline(
   request: TurnRequest,
   { record, list, quorum: { n, r, w } }: Pick<ReadObject, 'record' | 'list' | 'quorum'>,
   live: readonly Sibling[],
-  self: NodeId
+  self: NodeId,
+  target?: ClassVersion
 ): boolean {
   if (request.op !== 'get' && request.op !== 'put') return false
   const isPlain = request.op === 'get' && needsNoHandler(request, live)
@@ -31,6 +32,7 @@ export function shouldDecline(
   if (request.restriction === undefined) return false
   const terms = request.op === 'get' && !isForWatcher(request) ? request.instance : undefined
   if (terms !== undefined && (terms.mode === 'remove' || isBehind(live, terms))) return true
+  if (target !== undefined && !isForWatcher(request) && isBehind(live, target)) return true
   // A checked get (plan.ts) sees only two copies. They cannot prove that an object does not exist, nor meet a quorum that the object has
   // chosen.
   if (request.op === 'get' && request.alone)

@@ -6,7 +6,9 @@
 //
 // - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
 // - If [upgrade] fails, the instance keeps its version, and the method runs on that.
+// - Other events of an instance, such as a tick or a merge, begin with the same [upgrade].
 import {
+  type ClassVersion,
   type Dot,
   type Failure,
   type GetRequest,
@@ -21,6 +23,7 @@ import {
 } from '@halley/model'
 import { hasSideEffects, type Outcome, type Succeeded } from '../invocation.ts'
 import {
+  deploys,
   dotsOf,
   type EventContext,
   invoke,
@@ -29,6 +32,7 @@ import {
   newIncarnation,
   refused,
   type Step,
+  type TurnRequest,
   tombstone
 } from '../step.ts'
 import { getStep } from './get.ts'
@@ -42,11 +46,11 @@ function isInstance({ code }: Sibling): boolean {
 }
 
 /** Whether the event may have to create or upgrade the instance. */
-export function isBehind(live: readonly Sibling[], terms: InstanceTerms): boolean {
+export function isBehind(live: readonly Sibling[], terms: ClassVersion): boolean {
   return live.length === 0 || live.some((version) => isOlder(version, terms))
 }
 
-function isOlder({ code }: Sibling, { version }: InstanceTerms): boolean {
+function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
   return (parseStub(code?.source)?.version ?? version) < version
 }
 
@@ -55,8 +59,29 @@ export function instanceStep(whole: Context, terms: InstanceTerms): Step {
   const ctx = { ...whole, live: whole.live.filter(isInstance) }
   if (ctx.live.length === 0 && whole.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
   if (terms.mode === 'remove') return removeStep(ctx, terms)
-  if (ctx.live.length > 0) return upgradeStep(ctx, terms)
+  if (ctx.live.length > 0)
+    return upgradeStep(ctx, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
   return terms.mode === 'upgrade' ? keepStep(ctx) : createStep(ctx, terms)
+}
+
+/** Runs an event that is not a call, after the upgrade of an instance that is behind this node's catalog. */
+export function afterUpgrade(ctx: EventContext, event: (ctx: EventContext) => Step): Step {
+  const { target, request } = ctx
+  return target !== undefined && mayUpgrade(request) ? upgradeStep(ctx, target, event) : event(ctx)
+}
+
+/** Events at a single replica cannot change the state, and some requests run no handler of the instance. */
+function mayUpgrade(request: TurnRequest): boolean {
+  switch (request.op) {
+    case 'get':
+      return !request.alone && !request.source
+    case 'put':
+      return request.restored === undefined && !deploys(request)
+    case 'tick':
+      return request.on === 'primary'
+    default:
+      return request.op === 'merge' || request.op === 'delete'
+  }
 }
 
 function createStep(ctx: Context, terms: InstanceTerms): Step {
@@ -81,28 +106,33 @@ function createStep(ctx: Context, terms: InstanceTerms): Step {
   const isKept = called?.ok === true && hasSideEffects(called) && !isForWatcher(ctx.request)
   if (isKept && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
   const made = new Map(isKept ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
-  return methodStep(ctx, 1, { live: [instance], made }, terms)
+  return nextStage({ ...ctx, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
 }
 
-function upgradeStep(ctx: Context, terms: InstanceTerms): Step {
+/** @param isRequired whether the event fails if the upgrade does */
+function upgradeStep<C extends EventContext>(
+  ctx: C,
+  terms: ClassVersion,
+  event: (ctx: C) => Step,
+  isRequired = false
+): Step {
   const { live, outcomes } = ctx
   const older = live.filter((version) => isOlder(version, terms))
   const next = older[outcomes.length]
-  if (older.length === 0) return methodStep(ctx, 0, ctx, terms)
+  if (older.length === 0) return event(ctx)
   if (next !== undefined) return invoke(ctx, codeOf(terms), 'upgrade', { incoming: next.state })
   const made = new Map<Sibling, readonly Dot[]>()
   const after = [...live]
   for (const [at, version] of older.entries()) {
     const outcome = outcomes[at] as Outcome
     const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
-    if (failure !== undefined && (terms.mode === 'upgrade' || isPassing(failure)))
-      return { do: 'fail', failure }
+    if (failure !== undefined && (isRequired || isPassing(failure))) return { do: 'fail', failure }
     if (failure !== undefined) continue
     const upgraded = upgradedVersion(ctx, version, outcome as Succeeded, terms)
     after[live.indexOf(version)] = upgraded
     made.set(upgraded, dotsOf(ctx, version))
   }
-  return methodStep(ctx, older.length, { live: after, made }, terms)
+  return nextStage({ ...ctx, live: after, made }, older.length, event)
 }
 
 /** Whether the failure says nothing about the new code. */
@@ -111,10 +141,10 @@ function isPassing({ code }: Failure): boolean {
 }
 
 function upgradedVersion(
-  { now, setting }: Context,
+  { now, setting }: EventContext,
   { timers, ...version }: Sibling,
   outcome: Succeeded,
-  terms: InstanceTerms
+  terms: ClassVersion
 ): Sibling {
   const { handlers, state } = outcome
   // Naming onTimer here keeps the timer `tick` away.
@@ -124,22 +154,21 @@ function upgradedVersion(
 }
 
 /** The rest of the event, on the versions that its first `ran` invocations have made. */
-function methodStep(
-  ctx: Context,
-  ran: number,
-  { live, made }: Pick<Context, 'live' | 'made'>,
-  { mode }: InstanceTerms
-): Step {
+function nextStage<C extends EventContext>(ctx: C, ran: number, event: (ctx: C) => Step): Step {
   const local = localChange({ ...ctx, outcomes: ctx.outcomes.slice(0, ran) })
   // Invocations are seeded by their number, which begins at 0 again.
-  const seed = ran === 0 ? ctx.seed : (): string => `${ctx.seed()}+`
-  const merged = mergeStep({ ...ctx, ...local, live, made, seed, outcomes: ctx.outcomes.slice(ran) })
+  const seed = (): string => `${ctx.seed()}+`
+  const step = event({ ...ctx, ...local, seed, outcomes: ctx.outcomes.slice(ran) })
+  return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
+}
+
+function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
+  const merged = mergeStep(ctx)
   if ('next' in merged) return merged.next
   const { outcomes, request } = merged.ctx
   if (isForWatcher(request) && outcomes.some((outcome) => outcome.ok && hasSideEffects(outcome)))
     return { do: 'fail', failure: METHOD_WRITES, rejected: METHOD_WRITES }
-  const step = mode === 'upgrade' ? keepStep(merged.ctx) : getStep(merged.ctx)
-  return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
+  return mode === 'upgrade' ? keepStep(merged.ctx) : getStep(merged.ctx)
 }
 
 /** A later version belongs to a new class of the same name, which a slow sweep must not touch. */
@@ -151,7 +180,7 @@ function removeStep(ctx: Context, terms: InstanceTerms): Step {
   return { do: 'commit', edits, quorum, answer: ({ context }) => ({ context }) }
 }
 
-function codeOf(terms: InstanceTerms): { readonly source: string; readonly hash: string } {
+function codeOf(terms: ClassVersion): { readonly source: string; readonly hash: string } {
   const source = stubOf(terms)
   return { source, hash: sha256(source) }
 }
@@ -159,6 +188,12 @@ function codeOf(terms: InstanceTerms): { readonly source: string; readonly hash:
 const NOT_AN_INSTANCE: Failure = {
   code: 'NOT_AN_INSTANCE',
   message: 'the key of this instance is taken by an object that does not belong to the class'
+}
+
+const KEY_OF_A_CLASS: Failure = {
+  code: 'REFUSED',
+  message:
+    'the key is that of an instance of a class, which only its methods create and only a deploy of the class gives code. Call a method, or use a key that does not begin with the name of the class and a slash'
 }
 
 const MAY_NOT_CREATE: Failure = {
@@ -177,10 +212,14 @@ const NOT_UPGRADED: Failure = {
   details: { handler: 'onUpgrade' }
 }
 
-/** Requests that would get around the class: its methods are called only as such, and only a call creates an instance. */
-export function bypassFailure({ request, live }: EventContext): Failure | undefined {
+/** Requests that would get around the class: its methods are called only as such, and only a call creates an object under its keys. */
+export function bypassFailure({ request, live, target }: EventContext): Failure | undefined {
   if (request.op === 'put' && parseStub(request.code) !== undefined)
     return { code: 'CODE_INVALID', message: 'this is the code of an instance, which only a call can create' }
+  if (request.op === 'put' && request.restored === undefined) {
+    if (target !== undefined && live.length === 0 && !request.update) return KEY_OF_A_CLASS
+    if (request.code !== undefined && !deploys(request) && live.some(isInstance)) return KEY_OF_A_CLASS
+  }
   const isRaw = request.op === 'get' && request.payload !== undefined && request.instance === undefined
   if (!isRaw || !live.some(isInstance)) return undefined
   return { code: 'REFUSED', message: 'an instance of a class takes no payload; call one of its methods' }
