@@ -1,4 +1,6 @@
-// The messages between nodes. Most are RPCs: a request has an id, and its answer has the same id.
+// The messages between nodes. Most are RPCs: a request has an id, and its answer has the same id. A key's homes are its N replicas, its
+// coordinator is the node that runs its handlers, and a request's origin is the node that the client asked. wire/message.ts has the
+// encoding.
 import type { Coordinate } from './coordinate.ts'
 import type { Failure } from './failure.ts'
 import type { Key } from './key.ts'

@@ -46,8 +46,8 @@ export async function removeDraft(file: string): Promise<void> {
 }
 
 /**
- * Compacts a database that nobody uses. The log stays, because the copy has the same note about it. If the copy fails, the file is as
- * before.
+ * Compacts a database that is not open. The write-ahead log stays valid, because the copy has the same note about it. If the copy fails,
+ * the file is unchanged.
  */
 export async function compactFile(file: string, open: () => Promise<LmdbEngine>): Promise<void> {
   const engine = await open()
@@ -65,7 +65,7 @@ export async function compactFile(file: string, open: () => Promise<LmdbEngine>)
   await renameFile(draftPath(file), file)
 }
 
-/** The draft replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts). */
+/** The copy (the draft) replaces the original, so the next start must not mistake it for a restored backup (folder/stamp.ts). */
 async function stampDraft(draft: string): Promise<void> {
   const copy = await openLmdbEngine(draft, MAP_BYTES)
   try {
@@ -80,7 +80,7 @@ export class Compaction {
   /** A wrapper of the old database that records which keys change. The caller must use it instead of the old one. */
   readonly source: LmdbEngine
   readonly #file: string
-  /** Each key, prefixed with the number of its space. */
+  /** The keys that changed during the copy, each prefixed with the number of its table (space). */
   #changed = new Set<string>()
   #copy: LmdbEngine | undefined
 

@@ -4,11 +4,13 @@
 //   2. No other process uses the folder.
 //   3. The database file is complete and undamaged, and has a format that this version knows.
 //   4. The database belongs to this node.
-//   5. The log belongs to the database. What only the log has, for example after a crash, is written to the database.
+//   5. The write-ahead log belongs to the database. Commits that only the log has, as after a crash, are replayed.
 //   6. If the database is a backup or a copy of its node's file, `whenCopied` prepares it.
 //
 // A new database is created under another name, and renamed when it is complete. So after a power cut there is either a complete database
 // or none.
+//
+// Each database has a random id, called its actor, from which the ids of the node's writes are derived.
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
-// The storage port: the interface through which a node uses its database. The database consists of six ordered maps from bytes to bytes,
-// and makes one promise: what `write` has acknowledged survives `kill -9` and a power cut.
+// The interface (or "port") through which a node uses its database. The database consists of six "spaces", which are ordered maps from
+// bytes to bytes, and makes one promise: what `write` has acknowledged survives `kill -9` and a power cut.
 //
 //   const storage = await openLmdbStorage({ folder: '/var/lib/halley', owner: nodeId })
 //   await storage.write([

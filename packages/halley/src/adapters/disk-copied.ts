@@ -1,5 +1,6 @@
-// Prepares a database that is a backup, or a copy of a data folder. The node may have continued after the copy was taken. Replicated
-// records catch up from the other homes, but nothing brings the replica-local state (`local`) up to date, so handlers begin without it.
+// Prepares a database that was restored from a backup, or copied from another data folder. The node may have kept running after the copy
+// was taken. Replicated records catch up from the other replicas, but nothing brings the replica-local state (`local`) up to date, so
+// handlers begin without it.
 import {
   bytesByOwner,
   indexKey,

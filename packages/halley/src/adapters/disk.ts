@@ -1,4 +1,5 @@
-// The storage adapter: executes the cores' storage effects. It turns bytes into records, and exceptions into failures.
+// The storage adapter: carries out the disk reads and writes that the node's state machines (the cores) request as effects, and returns
+// each result as their next input. It turns bytes into records, and exceptions into failures.
 import {
   decodeRecord,
   EMPTY_RECORD,
@@ -200,7 +201,7 @@ const UPTIME = new TextEncoder().encode('attendance')
 /** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
 const ABSENCE = new TextEncoder().encode('absence')
 
-/** Without these entries a database is refused: it could issue dots twice, or answer for writes that it has missed. */
+/** Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch for writes that it has missed. */
 export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, ABSENCE]
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).

@@ -1,4 +1,5 @@
-// Cache of decoded copies that were recently read or written. A put, for example, needs each home's copy twice: to read it and to write it.
+// Cache of this node's copies of objects that were recently read or written, in decoded form. A put, for example, needs each replica's copy
+// twice: to read it and to write it.
 //
 // The cache holds only what is durable: a write takes its copy out and puts the new one back when it is on the disk. Disk corruption is
 // found by reads that bypass the cache (`fresh`).

@@ -1,4 +1,5 @@
-// Wire encoding of the messages for anti-entropy, leases and watching. The comment above each write function lists the fields in order.
+// Wire encoding of the messages for anti-entropy, leases and watching. ../message.ts says what they mean. The comment above each write
+// function lists the fields in order.
 
 import type { Key } from '../key.ts'
 import {

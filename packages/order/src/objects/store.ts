@@ -1,5 +1,5 @@
-// The objects of one group, as its leader reads and writes them. Each write is one entry of the log, whose index gives the object's
-// revision. Methods that read throw Damaged.
+// The ordered objects of one Raft group, as its leader reads and writes them. Each write is one entry of the log, whose index gives the
+// object's revision. Methods that read throw Damaged.
 //
 // A group has two clocks, and every entry records both:
 //

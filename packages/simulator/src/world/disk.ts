@@ -1,4 +1,4 @@
-// A simulated disk.
+// A simulated disk. It holds a node's copies of objects, and a "store" is one atomic write to it.
 //
 // 1. A store that was acknowledged survives every crash.
 // 2. A store that was in progress during a crash is there completely, or not at all.
@@ -70,7 +70,7 @@ export class Disk {
   order = new OrderMap()
   /** Whether the disk was restored from a backup, or replaced by an empty one. */
   isReplaced = false
-  /** When the node last noted that it was up. */
+  /** When the node last recorded that it was up. */
   uptime: Extract<Effect, { type: 'storage.remember' }>['uptime'] | undefined
   membership: Membership | undefined
   /** The highest epoch of any copy. */
@@ -84,7 +84,7 @@ export class Disk {
   readonly #syncs = new Set<Sync>()
   /** Stores for the next batch. */
   #waiting: Pending[] = []
-  /** Stores that failed on a broken disk. They may be there after the next start nevertheless. */
+  /** Stores that failed on a broken disk. They may still be there after the next start. */
   readonly #unsure: Pending[] = []
   #addMs: Millis = 0
   #full = false
@@ -245,7 +245,7 @@ export class Disk {
     return this.#damaged.has(key)
   }
 
-  /** Stores the overdrafts of objects. This takes no time, because no node waits for it. */
+  /** Stores the overdrafts of objects' CPU budgets. This takes no time, because no node waits for it. */
   owe(debts: readonly Debt[]): void {
     if (this.#full || this.#broken) return
     for (const debt of debts) {
@@ -259,7 +259,7 @@ export class Disk {
     return [...this.#debts.values()]
   }
 
-  /** For each home, the keys that are kept for it. */
+  /** The hints: for each unreachable replica, the keys whose copies are kept for it. */
   hints(): ReadonlyMap<NodeId, ReadonlySet<Key>> {
     return this.#hints
   }

@@ -65,7 +65,7 @@ export interface HostInit {
 export class Host {
   readonly id: NodeId
   readonly disk: Disk
-  /** Counts the starts. An answer to an earlier incarnation of the node is dropped. */
+  /** The node's incarnation, which counts its starts. An answer to an earlier incarnation is dropped. */
   life = 0
   /** Whether the machine died, and its disk with it. */
   gone = false
@@ -99,7 +99,7 @@ export class Host {
     return this.#node?.groups
   }
 
-  /** The ways that requests have taken at this node, in all its lives. */
+  /** The ways (node/src/request/plan.ts) that requests have taken at this node, in all its incarnations. */
   get ways(): readonly Way[] {
     return [...this.#earlierWays, ...(this.#node?.waysTaken ?? [])]
   }

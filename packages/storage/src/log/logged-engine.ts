@@ -1,5 +1,5 @@
-// An engine that writes to a write-ahead log first and to the LMDB database later. A commit to the log needs one trip to the disk. A commit
-// to the database needs two, and copies several pages for each key. With the log, the database gets about a thousand commits at once.
+// An engine that writes to a write-ahead log first and to the LMDB database later. A commit to the log needs one disk sync. A commit to the
+// database needs two, and copies several pages for each key. With the log, the database gets about a thousand commits at once.
 //
 //   commit → one durable write to the log → kept in memory as pending, and readable → acknowledged
 //                                              ⋮ a second later, or when the segment is full
@@ -13,10 +13,10 @@
 //
 // Full log. If both segments are full, a commit waits for the checkpoint. Then writers wait as well, in a queue of limited size.
 //
-// Failed disk. If a write to the log or a checkpoint fails, nothing is written until `recover` succeeds. Nobody knows what the disk has
+// Failed disk. If a write to the log or a checkpoint fails, nothing is written until `recover` succeeds. It is unknown what the disk has
 // really stored, but all acknowledged changes are in the log and in memory. `recover` writes them to the database, and ends the log: it may
-// have a frame that was refused. Commits then continue as in a new folder. A refused commit can come back only if the process ends before
-// that.
+// contain the frame of a commit that was reported as failed. Commits then continue as in a new folder. Such a commit can reappear only if
+// the process ends before the recovery.
 
 import { dirname } from 'node:path'
 import { steadyMs } from '@halley/clock'
