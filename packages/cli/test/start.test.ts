@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createServer, request } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import test, { type TestContext } from 'node:test'
 import { temporaryFolder } from '../../../test/support/folder.ts'
-import { LAUNCHER, type Program } from '../../../test/support/program.ts'
+import { LAUNCHER, Program } from '../../../test/support/program.ts'
 import { captured, GREETING, running } from './captured.ts'
 
 const ALONE = ['--n', '1', '--r', '1', '--w', '1', '--workers', '1', '--json']
@@ -74,15 +71,13 @@ test('the log has a line for each event, with its time, also as text', async (t)
 const full = process.platform !== 'linux' && 'only Linux has a file that is always full'
 test('a node continues if its log cannot be written', { skip: full }, async (t) => {
   const data = join(temporaryFolder(t), 'data')
-  const words = [LAUNCHER, 'start', '--data', data, '--http', '127.0.0.1:0', ...ALONE]
-  const child = spawn('sh', ['-c', 'exec "$0" "$@" 2>/dev/full', process.execPath, ...words])
-  t.after(() => child.kill('SIGKILL'))
-  const [line] = await once(createInterface(child.stdout), 'line')
-  const { http } = JSON.parse(line)
+  const args = [LAUNCHER, 'start', '--data', data, '--http', '127.0.0.1:0', ...ALONE]
+  const node = new Program('sh', ['-c', 'exec "$0" "$@" 2>/dev/full', process.execPath, ...args])
+  t.after(() => node.stop('SIGKILL'))
+  const { http } = JSON.parse(await node.says('http'))
   assert.equal((await fetch(`${http}/v1/objects/k`)).status, 404)
   assert.equal((await fetch(`${http}/healthz`)).status, 200)
-  child.kill('SIGTERM')
-  assert.deepEqual(await once(child, 'exit'), [0, null])
+  assert.equal(await node.stop(), 0)
 })
 
 test('concurrent versions are shown with the command that replaces them', async (t) => {

@@ -2,6 +2,7 @@
 // real nodes (local/) follow the same script, so a file and a seed mean the same for both. The overlay model generates its own events,
 // because it has millions.
 import { createPrng, type Prng } from '@halley/model'
+import { nextArrival } from './arrivals.ts'
 import { MAX_BYTES, MAX_STATE_BYTES, type Phase, type Settings } from './experiment/settings.ts'
 import { createDraw, createSessions, type Draw, drawFirst, readTrace, type Session } from './overlay/churn.ts'
 import { Queue } from './overlay/queue.ts'
@@ -177,17 +178,9 @@ export class Script {
   }
 
   #scheduleRequest(number: number): void {
-    const { lookups, rate, every } = this.#phase.workload
-    const { duration } = this.#phase
-    const { now } = this.#queue
-    if (lookups !== undefined) {
-      if (this.#issued < lookups)
-        this.#queue.add(this.#phaseBeganAt + ((this.#issued + 0.5) * duration) / lookups, WORK, number)
-      return
-    }
-    const perMs = rate === undefined ? Math.max(1, this.#online.length) / every : rate / 1_000
-    const next = now - Math.log(1 - this.#random.work.next()) / perMs
-    if (next < this.#phaseBeganAt + duration) this.#queue.add(next, WORK, number)
+    const progress = { beganAt: this.#phaseBeganAt, now: this.#queue.now, issued: this.#issued }
+    const at = nextArrival(this.#phase, progress, this.#online.length, this.#random.work)
+    if (at !== undefined) this.#queue.add(at, WORK, number)
   }
 
   *#work(number: number): Generator<ScriptStep> {

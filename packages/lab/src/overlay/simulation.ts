@@ -9,6 +9,7 @@
 // routing table (tables.ts, chord.ts), and its siblings are the contacts nearest to it. A Sybil is an adversary that chooses its position.
 // The sections below are membership, workload, lookups, table maintenance and results.
 import { createPrng, type Prng } from '@halley/model'
+import { nextArrival } from '../arrivals.ts'
 import type { Phase, Settings } from '../experiment/settings.ts'
 import { createPopularity } from '../popularity.ts'
 import type { NodeRow, Recorder } from '../rows.ts'
@@ -538,18 +539,9 @@ export class Simulation {
   // Workload
 
   #scheduleRequest(number: number): void {
-    const { lookups, rate, every } = this.#phase.workload
-    const { duration } = this.#phase
-    const { now } = this.#queue
-    const end = this.#phaseBeganAt + duration
-    if (lookups !== undefined) {
-      if (this.#issued < lookups)
-        this.#queue.add(this.#phaseBeganAt + ((this.#issued + 0.5) * duration) / lookups, WORK, number)
-      return
-    }
-    const perMs = rate === undefined ? Math.max(1, this.#online.length) / every : rate / 1_000
-    const next = now - Math.log(1 - this.#random.work.next()) / perMs
-    if (next < end) this.#queue.add(next, WORK, number)
+    const progress = { beganAt: this.#phaseBeganAt, now: this.#queue.now, issued: this.#issued }
+    const at = nextArrival(this.#phase, progress, this.#online.length, this.#random.work)
+    if (at !== undefined) this.#queue.add(at, WORK, number)
   }
 
   #issueRequest(number: number): void {
