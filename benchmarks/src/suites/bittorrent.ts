@@ -106,7 +106,7 @@ export async function bench(_input?: string, isShort = false): Promise<Bittorren
 
 export function show({ rounds, seconds, cases, residentMb }: BittorrentResult): string {
   return [
-    `What one gateway of a network of ${NODES} nodes answers, for ${SWARMS} swarms of ${PEERS} peers. Announcements come by UDP, and are answered when they are on the disks of two nodes; \`get_peers\` comes by the Mainline DHT. ${rounds} rounds of ${seconds} s; the gateway had ${count(residentMb)} MB at the end.`,
+    `What one gateway of a network of ${NODES} nodes answers, for ${SWARMS} swarms of ${PEERS} peers. UDP announcements are answered once they are on two disks; \`get_peers\` uses the Mainline DHT. ${rounds} rounds of ${seconds} s; the gateway had ${count(residentMb)} MB at the end.`,
     table(
       ['', 'in flight', 'a second', 'p50 ms', 'p99 ms', 'lost', 'refused', 'CPU µs'],
       cases.map(({ what, inFlight, perSecond, p50Ms, p99Ms, lostShare, faults, cpuUs }) => [

@@ -33,13 +33,13 @@ export const PEERS: readonly Peer[] = [
   {
     name: 'halley-http',
     acknowledged: 'on 2 disks',
-    differs: 'The same nodes as programs, `halley start`, asked over HTTP by a client in another process.'
+    differs: 'The same, as `halley start`, with an HTTP client in another process.'
   },
   {
     name: 'kad-dht',
     acknowledged: 'in memory',
     differs:
-      'Up to 20 copies without versions. Each request walks the network. It uses the same libp2p connections as Halley.',
+      'Up to 20 copies without versions. Each request walks the network. Same libp2p connections as Halley.',
     package: '@libp2p/kad-dht'
   },
   {
@@ -58,14 +58,13 @@ export const PEERS: readonly Peer[] = [
   {
     name: 'opendht',
     acknowledged: 'in memory',
-    differs:
-      'Up to 8 copies, kept for minutes. Asked over HTTP by a client in another process, as `halley-http` is.',
+    differs: 'Up to 8 copies, kept for minutes. Asked like `halley-http`.',
     program: 'dhtnode'
   },
   {
     name: 'redis',
     acknowledged: 'on 1 disk',
-    differs: 'One server without copies, asked over an open connection. Clients are trusted.',
+    differs: 'One server without copies, which trusts its clients.',
     isSingle: true,
     program: 'redis-server'
   }
@@ -259,7 +258,7 @@ export function show({ networks, rounds, seconds, versions }: PeersResult): stri
       ...(networks.length > 1 ? [`### ${network.nodes} nodes`] : []),
       tableOf(network)
     ]),
-    'What the systems do is not the same:',
+    'The systems differ:',
     there
       .map(({ name, differs }) => `- **${[name, versions[name] ?? []].flat().join(' ')}**: ${differs}`)
       .join('\n')

@@ -203,7 +203,7 @@ export function show(result: ScaleResult): string {
     })
   })
   return [
-    `What one request costs all nodes together: milliseconds of CPU, and bytes. Factors are relative to the first row of each group. Unless the first column says otherwise, there are 3 nodes with 3 copies of 1,000 objects of 128 bytes; copies vary among ${NODES_FOR_COPIES} nodes, and objects on a single node. A put creates an object.`,
+    `What one request costs all nodes together: milliseconds of CPU, and bytes. Factors are relative to the first row of each group. By default there are 3 nodes with 3 copies of 1,000 objects of 128 bytes; copies vary among ${NODES_FOR_COPIES} nodes, and objects on a single node. A put creates an object.`,
     table(['', 'get: CPU ms', '', 'sent', 'put: CPU ms', '', 'sent', 'to disks'], lines)
   ].join('\n\n')
 }

@@ -177,7 +177,7 @@ export function show({ minutes, perSecond, slices, beside }: SoakResult): string
     ...(beside === undefined
       ? []
       : [
-          'At the end, these nodes and those of a new network were asked in turn, under the same load:',
+          'Afterwards, beside a new network under the same load:',
           table(
             ['', `after ${count(minutes)} minutes`, 'new'],
             [

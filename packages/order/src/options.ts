@@ -8,7 +8,7 @@ export interface OrderTuning extends RaftTimes, LogLimits {
   readonly orderedGroups: number
   /** Milliseconds after which a silent member of a group is replaced, if there is a node to take its place. */
   readonly replaceAfterMs: number
-  /** The same in a ring, whose members are expected back unless an operator removes them. */
+  /** Replaces `replaceAfterMs` in a ring, whose members are expected back unless an operator removes them. */
   readonly ringReplaceAfterMs: number
   /** Milliseconds for which the receipt of an ordered request is kept at least. Older retries are refused. */
   readonly receiptMs: number

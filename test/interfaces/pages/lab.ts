@@ -42,7 +42,9 @@ function list(fields: readonly (readonly [path: string, field: Field<unknown>])[
       `${anchor(`field-${path}`)}\`${path.replace('phases.', '')}\``,
       shownDefault(field),
       // The page says once how quantities are written.
-      field.allowed.replace(/^an? (\w+) such as .*?(, (?:up to|below|or) .*)?$/, '$1$2'),
+      field.allowed
+        .replace(/^an? (\w+) such as .*?(, (?:up to|below|or) .*)?$/, '$1$2')
+        .replace(/^a whole number from /, ''),
       field.text
     ])
   )
@@ -50,8 +52,8 @@ function list(fields: readonly (readonly [path: string, field: Field<unknown>])[
 
 /** `20; pastry: 1` */
 function shownDefault({ fallback, show }: Field<unknown>): string {
-  const usual =
-    fallback.like === undefined ? show(fallback.value) : `as \`${fallback.like.split('.').at(-1)}\``
+  const own = fallback.value === undefined ? '' : show(fallback.value)
+  const usual = fallback.like === undefined ? own : `as \`${fallback.like.split('.').at(-1)}\``
   return [
     usual,
     ...Object.entries(fallback.per ?? {}).map(([name, value]) => `${name}: ${show(value)}`)

@@ -207,8 +207,8 @@ export const FIELDS = {
     'overlay',
     '`overlay`: a model of routing alone, for up to 100,000 nodes. `nodes`: whole nodes with their objects, up to 1,000.'
   ),
-  nodes: count(1_000, 2, 100_000, 'Nodes that are online, on average if they come and go.'),
-  warmup: time(0, [0, 365 * DAYS], 'How long the network runs before anything is measured.'),
+  nodes: count(1_000, 2, 100_000, 'Nodes online, on average.'),
+  warmup: time(0, [0, 365 * DAYS], 'Time before the measurement.'),
   duration: time(3_600_000, [1, 365 * DAYS], 'How long it is measured.'),
   failures: share(0, [0, 0.99], 'Share of the nodes that fail together when the measurement begins.'),
   latency: {
@@ -233,20 +233,16 @@ export const FIELDS = {
   loss: share(
     0,
     [0, 0.99, 'below 100 %'],
-    'Share of the requests that are lost. Whole and real nodes use TCP, which sends them again, so that they are late.'
+    'Share of the requests that are lost. With whole or real nodes, TCP retransmits them.'
   ),
   bandwidth: speed(
     undefined,
     [1, 1e12],
-    'What a node can send. Messages wait until those before them have left. Without it: no limit.',
+    'Upload rate of a node, behind which messages queue. Unlimited by default.',
     { only: NODES }
   ),
   nat: {
-    share: share(
-      0,
-      [0, 0.95, 'up to 95 %'],
-      'Share of the nodes behind NAT: they ask others, and cannot be asked.'
-    ),
+    share: share(0, [0, 0.95, 'up to 95 %'], 'Share of the nodes behind NAT, which cannot be dialled.'),
     listed: yesNo(false, 'Whether other nodes add them to their routing tables anyway.')
   },
   adversaries: {
@@ -260,13 +256,12 @@ export const FIELDS = {
     answer: choice(
       ['adversaries', 'forged', 'nothing'],
       'adversaries',
-      '`adversaries`: they name those of them that are nearest to the key. `forged`: nodes that they have made up, right beside the key, so that the path is lost. `nothing`: they are silent.'
+      '`adversaries`: they name the adversaries nearest to the key. `forged`: they invent nodes beside the key, which derails the path. `nothing`: they are silent.'
     )
   },
-  program: file(
-    'The code of the stored objects, which then runs in the nodes: a module as for `halley deploy`. Without it, objects are values.',
-    { only: NODES }
-  ),
+  program: file('The code of the objects, as for `halley deploy`. Without it, they are plain values.', {
+    only: NODES
+  }),
   quorum: {
     n: count(undefined, 1, 20, 'Copies of an object. Without it: 3.', { only: NODES }),
     r: count(undefined, 1, 20, 'Copies that a get waits for. Without it: 2, or `n` if that is less.', {
@@ -330,11 +325,9 @@ export const FIELDS = {
       '`iterative`: the asking node contacts each node itself. `recursive`: each node passes the request on.',
       { per: { pastry: 'recursive' } }
     ),
-    detours: yesNo(
-      true,
-      'Whether a node tries its other contacts if the best one does not answer. With `no`, the lookup is lost with the request.',
-      { only: ['overlay.routing', 'recursive'] }
-    ),
+    detours: yesNo(true, 'Whether a node tries other contacts if the best one is silent.', {
+      only: ['overlay.routing', 'recursive']
+    }),
     alpha: count(3, 1, 100, 'Requests of a lookup in flight (α).', {
       per: { 'kad-dht': 10, chord: 1, pastry: 1, ring: 1 },
       only: ['overlay.routing', 'iterative']
@@ -342,7 +335,7 @@ export const FIELDS = {
     parallel: choice(
       ['bounded', 'loose', 'rounds', 'first'],
       'bounded',
-      '`bounded`: a new request leaves when one has ended. `loose`: α new ones when an answer names nearer nodes, however many are in flight. `rounds`: α new ones when all have ended. `first`: α new ones when the first has answered, and what the others name is ignored (OverSim).',
+      '`bounded`: a new request when one ends. `loose`: α new ones when an answer names nearer nodes, however many are in flight. `rounds`: α new ones when all have ended. `first`: α new ones when the first has answered, and what the others name is ignored (OverSim).',
       { only: ['overlay.routing', 'iterative'] }
     ),
     paths: count(1, 1, 32, 'Disjoint paths of a lookup, each with α requests.', {
@@ -352,7 +345,7 @@ export const FIELDS = {
     end: choice(
       ['reached', 'settled', 'together'],
       'settled',
-      '`settled`: a path of the lookup ends when the nearest nodes that it has heard of have answered. `together`: all paths do when the nearest nodes that any of them has heard of have. `reached`: the lookup ends when a node responsible for the key has answered.',
+      '`settled`: a path ends when the nearest nodes that it knows have answered. `together`: the same, for all paths at once. `reached`: the lookup ends when a node responsible for the key has answered.',
       { per: { chord: 'reached', pastry: 'reached', ring: 'reached' }, only: XOR }
     ),
     answers: count(
@@ -379,13 +372,13 @@ export const FIELDS = {
       0,
       0,
       10,
-      'Round trips that a request takes longer if its receiver is not a contact, because a connection has to be made: 3 for TCP with encryption.'
+      'Extra round trips to connect to a node that is not a contact: 3 for TCP with encryption.'
     ),
     attempts: count(1, 1, 100, 'Unanswered requests after which a contact leaves the table.'),
     replacement: choice(
       ['keep', 'ping', 'newest'],
       'keep',
-      'For a full bucket that meets a new node. `keep`: the old contacts stay. `ping`: the one that was silent for longest is asked, and stays if it answers. `newest`: it goes.',
+      'For a full bucket that meets a new node. `keep`: the old contacts stay. `ping`: the least recently seen stays if it answers a ping. `newest`: it is evicted.',
       { only: XOR }
     ),
     learn: choice(
@@ -412,41 +405,31 @@ export const FIELDS = {
     ids: choice(
       ['random', 'even'],
       'random',
-      'Where the nodes of the start are: `even`: at equal distances, as in an id space that is full.'
+      'The initial ids. `even`: equally spaced, as in a full id space.'
     ),
-    static: yesNo(
-      false,
-      'Tables stay as they are at the start: nobody enters or leaves them, whoever fails. This is how papers measure static resilience.',
-      { only: TABLES }
-    ),
+    static: yesNo(false, 'Tables never change, whoever fails. Papers measure static resilience this way.', {
+      only: TABLES
+    }),
     coordinates: yesNo(
       false,
-      'Whether nodes learn from their requests how far away others are, by network coordinates (Vivaldi). `overlay.proximity` then goes by these, and otherwise by the true round trips.'
+      'Whether nodes learn network coordinates (Vivaldi), which `overlay.proximity` then uses instead of true round trips.'
     ),
-    successors: count(16, 1, 1_000, 'Nodes after it on the circle that a node knows.', { only: CHORD }),
+    successors: count(16, 1, 1_000, 'Length of a node’s successor list.', { only: CHORD }),
     base: count(2, 2, 256, 'Fingers divide the circle by this number: 2 for the fingers of the paper.', {
       only: CHORD
     }),
-    stabilize: interval(
-      0,
-      'How often a node asks its successor (Chord), or one of its siblings, whom it knows near it.',
-      {
-        per: { chord: 30_000, pastry: 30_000 },
-        only: ['overlay.protocol', 'chord', 'pastry', 'kademlia', 'kad-dht']
-      }
-    ),
+    stabilize: interval(0, 'How often a node asks its successor (Chord), or a sibling, for its neighbours.', {
+      per: { chord: 30_000, pastry: 30_000 },
+      only: ['overlay.protocol', 'chord', 'pastry', 'kademlia', 'kad-dht']
+    }),
     fixFingers: interval(600_000, 'How often a node looks all its fingers up again.', { only: CHORD }),
-    spread: time(5_000, [0, 365 * DAYS], 'How long it takes until all nodes know who came or left.', {
+    spread: time(5_000, [0, 365 * DAYS], 'Time until all nodes know of a join or departure.', {
       only: ['overlay.protocol', 'ring']
     })
   },
   churn: {
-    sessions: random('churn.sessions', 'the times for which nodes stay', 'nobody leaves'),
-    absences: random(
-      'churn.absences',
-      'the times for which they are away',
-      'a new node replaces them at once'
-    ),
+    sessions: random('churn.sessions', 'session lengths', 'nobody leaves'),
+    absences: random('churn.absences', 'absences', 'a new node replaces them at once'),
     rate: rate(
       undefined,
       [1e-6, 1e4],
@@ -460,7 +443,7 @@ export const FIELDS = {
     start: choice(
       ['steady', 'fresh'],
       'steady',
-      '`steady`: the first sessions are those of a network that has run for long. `fresh`: all begin at the start.'
+      '`steady`: the first sessions are already in progress. `fresh`: all begin at the start.'
     ),
     trace: file(
       'Sessions from a file, in place of the distributions: lines with a node, and the seconds at which it comes and leaves.'
@@ -491,19 +474,15 @@ export const FIELDS = {
       0,
       0,
       1_000_000,
-      'Objects that are stored before the run, each at the nodes that a lookup finds. Requests are then gets of these, and succeed if they reach such a node.'
+      'Objects stored before the run, at the nodes that a lookup finds. Requests are then gets, which succeed if they reach a holder.'
     ),
-    popularity: real(
-      0,
-      [0, 5, 'from 0 to 5'],
-      'The exponent of Zipf’s law for how often each object is asked for; 0: all alike.'
-    ),
+    popularity: real(0, [0, 5, 'from 0 to 5'], 'The Zipf exponent of the objects’ popularity; 0: uniform.'),
     republish: interval(0, 'How often each object is stored again, at the nodes that a lookup then finds.'),
     puts: share(0, [0, 1, 'up to 100 %'], 'Share of the requests that are puts.', {
       only: NODES
     }),
     payload: field<string | undefined>(
-      'What gets tell the program of an object, as text or JSON: its `caller.payload`.',
+      'The argument of each get, as text or JSON. The handler reads it as `caller.payload`.',
       'a text that does not begin with /',
       (value) => (value.startsWith('/') ? { wrong: '' } : { value }),
       undefined,
@@ -523,7 +502,7 @@ export const FIELDS = {
     at: choice(
       ['none', 'asker', 'nearest', 'path'],
       'none',
-      'Who keeps a copy after a get, and answers later ones. `asker`: the asking node. `nearest`: of the nodes that were asked and did not have the object, the nearest to its key (Kademlia). `path`: the asking node, and all that were asked (PAST, CFS).'
+      'Who caches an object after a get. `asker`: the asking node. `nearest`: the nearest node that was asked in vain (Kademlia). `path`: the asking node, and all that were asked (PAST, CFS).'
     ),
     lifetime: time(3_600_000, [1, 365 * DAYS], 'How long they keep it.', {
       only: ['cache.at', 'asker', 'nearest', 'path']
@@ -554,7 +533,7 @@ export const FIELDS = {
     )
   },
   messages: {
-    header: size(60, [0, 65_536, 'up to 64 KiB'], 'Size of a request, and of an answer that names nobody.'),
+    header: size(60, [0, 65_536, 'up to 64 KiB'], 'Size of a request, or of an empty answer.'),
     contact: size(26, [0, 65_536, 'up to 64 KiB'], 'What each contact adds to an answer.')
   }
 }
@@ -564,11 +543,7 @@ export const PHASE_FIELDS = {
   duration: time(600_000, [1, 365 * DAYS], 'How long the phase lasts.'),
   measured: yesNo(true, 'Whether its lookups are reported.'),
   failures: share(0, [0, 0.99], 'Share of the nodes that fail together when it begins.'),
-  joins: share(
-    0,
-    [0, 100],
-    'New nodes that join together when it begins, as a share of those that are there.'
-  ),
+  joins: share(0, [0, 100], 'Nodes that join together when it begins, as a share of the network.'),
   churn: FIELDS.churn,
   workload: FIELDS.workload
 }

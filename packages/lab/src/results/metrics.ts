@@ -37,23 +37,23 @@ const OF_LOOKUPS: Readonly<Record<string, Quantity<LookupRow, readonly number[]>
   timeouts: { unit: '', text: 'Requests of a lookup that got no answer.', of: ({ timeouts }) => timeouts },
   holders: {
     unit: '',
-    text: 'Nodes that are online and hold the object, when a get of it ends.',
+    text: 'Online nodes that hold the object when a get ends.',
     of: ({ kind, wanted, holders = wanted }) => (kind === 'get' ? holders : undefined)
   },
   missed: {
     unit: '',
-    text: 'Puts that a get did not see, although they were acknowledged before it began.',
+    text: 'Puts acknowledged before a get began that it missed.',
     of: ({ missed }) => missed
   },
   versions: { unit: '', text: 'Concurrent versions that a get returned.', of: ({ versions }) => versions },
   numbers: {
     unit: '',
-    text: 'Numbers that the program of an object answered: one, or a list.',
+    text: 'Numbers that an object’s program answered.',
     of: ({ numbers }) => numbers
   },
   named: {
     unit: 'ms',
-    text: 'Round trips from the asking node to the nodes that a program named in its answer.',
+    text: 'Round trips from the asking node to those that a program named.',
     of: ({ named }) => named
   }
 }
@@ -67,17 +67,17 @@ const OF_NODES: Readonly<Record<string, Quantity<NodeRow, readonly number[]>>> =
   },
   bandwidth: {
     unit: 'bytes/s',
-    text: 'Bytes that a node sent and received in a second.',
+    text: 'Bytes that a node sent and received per second.',
     of: ({ ms, sentBytes, receivedBytes }) => (ms ? ((sentBytes + receivedBytes) * 1_000) / ms : undefined)
   },
   traffic: {
     unit: '/s',
-    text: 'Requests that a node answered in a second.',
+    text: 'Requests that a node answered per second.',
     of: ({ ms, served }) => (ms ? (served * 1_000) / ms : undefined)
   },
   known: {
     unit: '',
-    text: 'How many nodes have a node in their routing tables at the end of the run: its in-degree.',
+    text: 'A node’s in-degree in the routing tables, at the end.',
     of: ({ known }) => known
   },
   near: {
@@ -93,30 +93,29 @@ const OF_NODES: Readonly<Record<string, Quantity<NodeRow, readonly number[]>>> =
   },
   keys: {
     unit: '',
-    text: 'Keys that a node is responsible for at the end, as a multiple of the mean: 1 is a fair share.',
+    text: 'Keys that a node is responsible for at the end, relative to the mean.',
     of: ({ keys }) => keys
   },
   prediction: {
     unit: '%',
-    text: 'Relative error of the round trips that a node predicts by its network coordinates: its median over other nodes.',
+    text: 'Median relative error of a node’s round-trip predictions from coordinates.',
     of: ({ misjudged }) => misjudged
   },
-  entries: { unit: '', text: 'Entries in the routing table of a node.', of: ({ entries }) => sum(entries) },
+  entries: { unit: '', text: 'Entries in a node’s routing table.', of: ({ entries }) => sum(entries) },
   instructions: {
     unit: '',
-    text: 'Instructions that the programs of objects used on a node.',
+    text: 'Instructions that programs used on a node.',
     of: ({ instructions = 0 }) => instructions
   }
 }
 
 const SHARES: Readonly<Record<string, string>> = {
-  success: 'Share of the lookups that succeeded.',
-  failed: 'Share of the lookups that did not.',
-  found: 'Share of the truly closest nodes, or of the holders of the object, that lookups found.',
-  'found.all': 'Share of the lookups that found all of them.',
-  'stale.gets':
-    'Share of the successful gets that missed a put which had been acknowledged before they began.',
-  stale: 'Share of the entries in routing tables whose node is gone. `stale.bucket9`: in bucket 9 alone.'
+  success: 'Lookups that succeeded.',
+  failed: 'Lookups that did not.',
+  found: 'The truly closest nodes, or the object’s holders, that lookups found.',
+  'found.all': 'Lookups that found them all.',
+  'stale.gets': 'Successful gets that missed a put acknowledged before they began.',
+  stale: 'Routing table entries whose node is gone. `stale.bucket9`: in bucket 9 alone.'
 }
 
 /** Per-second rates of a node. Their means are time-weighted: a node that stays for an hour counts as much as sixty that stay a minute. */

@@ -28,7 +28,7 @@ import type { Checkpoint, Entry, Position } from './messages.ts'
 export interface LogLimits {
   /** Applied entries that a group keeps for a member that lags. One that lags further gets a snapshot. */
   readonly logEntries: number
-  /** The same in bytes. */
+  /** Bytes of applied entries that a group keeps for a member that lags. */
   readonly logBytes: number
   /** Bytes in one message of a group's entries, or in one piece of its snapshot. A single entry or value may be larger. */
   readonly pieceBytes: number
