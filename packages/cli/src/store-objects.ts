@@ -55,16 +55,16 @@ export async function storeObjects(
   options: StoreOptions,
   terminal: Terminal
 ): Promise<void> {
-  const storing = new Upload(options, terminal)
+  const upload = new Upload(options, terminal)
   const stop = stopRequest()
   const interrupted = stop.requested.then(() => Promise.reject(new CliError('INTERRUPTED', 'interrupted')))
   try {
     await Promise.race([
-      storing.all(options.after === undefined ? objects : behind(options.after, objects)),
+      upload.all(options.after === undefined ? objects : skipThrough(options.after, objects)),
       interrupted
     ])
   } catch (error) {
-    const { done, doneUpTo: after } = storing
+    const { done, doneUpTo: after } = upload
     if (after === options.after && done.imported === 0) throw error
     const resume = after === undefined ? '' : `; to resume, add --after ${quoted(after)}`
     throw resumable(error, `${plural(done.imported, 'object')} had been imported${resume}`, {
@@ -74,12 +74,15 @@ export async function storeObjects(
   } finally {
     stop.dispose()
   }
-  const { done } = storing
+  const { done } = upload
   terminal.out(options.json ? JSON.stringify(done) : show(done))
   if (done.imported + done.kept + done.expired === 0) terminal.err('halley: there were no objects to import')
 }
 
-async function* behind(key: string, objects: AsyncIterable<ObjectToStore>): AsyncGenerator<ObjectToStore> {
+async function* skipThrough(
+  key: string,
+  objects: AsyncIterable<ObjectToStore>
+): AsyncGenerator<ObjectToStore> {
   let isFound = false
   for await (const object of objects) {
     if (isFound) yield object
@@ -133,7 +136,7 @@ class Upload {
       this.done[outcome]++
       this.#unfinished.delete(object)
     } catch (error) {
-      this.#failure ??= { error: located(error, object) }
+      this.#failure ??= { error: withLocation(error, object) }
     }
     this.#inFlight.delete(object.key)
   }
@@ -150,7 +153,7 @@ class Upload {
   }
 }
 
-function located(error: unknown, { key, line }: ObjectToStore): unknown {
+function withLocation(error: unknown, { key, line }: ObjectToStore): unknown {
   if (!(error instanceof CliError)) return error
   const where = line === undefined ? key : `line ${line} (${key})`
   return new CliError(error.code, `${where}: ${error.message}`, { ...error.details, key, line }, error)

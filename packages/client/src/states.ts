@@ -1,14 +1,14 @@
 // The async iterator of a watch. It buffers one state: if the consumer is slow, only the latest state is kept.
 
 export class States<T> implements AsyncGenerator<T, void, void> {
-  readonly #left: () => void
+  readonly #onReturn: () => void
   #last: { readonly state: T } | undefined
   #end: { readonly error?: unknown } | undefined
   #wake = () => {}
 
   /** @param onReturn called when the consumer leaves the loop */
   constructor(onReturn: () => void) {
-    this.#left = onReturn
+    this.#onReturn = onReturn
   }
 
   show(state: T): void {
@@ -42,7 +42,7 @@ export class States<T> implements AsyncGenerator<T, void, void> {
   async return(): Promise<IteratorResult<T, void>> {
     this.end()
     this.#last = undefined
-    this.#left()
+    this.#onReturn()
     return { done: true, value: undefined }
   }
 

@@ -1,4 +1,5 @@
-// This node's version, and a view of the versions that other nodes run. See model/src/peer-version.ts.
+// This node's version of Halley, and a summary of the versions that its peers run, for `halley status`. Besides its version, each node
+// announces the highest protocol level ("form") that it can read (model/src/peer-version.ts).
 import { type NodeId, ownPeerVersion, type PeerVersion } from '@halley/model'
 import type { Network } from '@halley/network'
 import type { Node } from '@halley/node'
@@ -11,16 +12,16 @@ export const OWN_VERSION = ownPeerVersion(manifest.version)
 /** In a ring, all other members count, including those that are down. In the overlay, the connected nodes count. */
 export function programsView({ membership, peers }: Node, network: Network): ProgramsView {
   const others = othersOf(membership, network)
-  const alike = Map.groupBy(others, (id) => JSON.stringify(peers.versions.of(id) ?? {}))
+  const byVersion = Map.groupBy(others, (id) => JSON.stringify(peers.versions.of(id) ?? {}))
   return {
     ...OWN_VERSION,
     readByAll: Math.min(OWN_VERSION.forms, peers.versions.formsOf(others)),
-    others: [...alike].map(([program, { length }]) => ({ ...JSON.parse(program), nodes: length }))
+    others: [...byVersion].map(([json, { length }]) => ({ ...JSON.parse(json), nodes: length }))
   }
 }
 
-export function versionOf(program: PeerVersion | undefined): { readonly version?: string } {
-  return program === undefined ? {} : { version: program.version }
+export function versionOf(peer: PeerVersion | undefined): { readonly version?: string } {
+  return peer === undefined ? {} : { version: peer.version }
 }
 
 function othersOf(membership: Node['membership'], network: Network): readonly NodeId[] {

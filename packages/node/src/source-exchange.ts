@@ -1,5 +1,5 @@
-// Keeps code out of the messages that carry copies. A source that this node has stored is sent as its hash. A receiver that lacks it holds
-// the message back, and fetches the source from the sender:
+// Keeps the source code of objects out of replication messages, which would otherwise repeat it with every write. A source that this node
+// has stored is sent as its hash. A receiver that lacks it holds the message back, and fetches the source from the sender:
 //
 //   ── write, with the hash ──►      the receiver's cores get the whole record, so what they acknowledge includes the code
 //   ◄── fetch ──

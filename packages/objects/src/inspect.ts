@@ -1,4 +1,7 @@
 // The answer to `halley inspect`: an object's versions, replicas, and budgets at this node. It never contains the state or the source.
+//
+// A replica is a "home" if it is among the key's first N nodes, "leased" if the object chose it for an extra copy, and otherwise a
+// "fallback".
 import {
   type BudgetUsage,
   bytesByOwner,

@@ -1,5 +1,6 @@
-// A turn is one execution of an event at the object's coordinator. This file has the state of a turn, and what is derived from it.
-// The phase of a turn says what it is waiting for.
+// A turn is one execution of an event, such as a get, a put or a timer's tick, at the node that runs the object's handlers (its
+// coordinator). It reads the object from a quorum, runs the handlers, and commits their changes. This file has the state of a turn, and
+// what is derived from it; objects.ts advances it. A turn's phase says what it is waiting for.
 import {
   type Caller,
   type ClientResponse,
@@ -95,8 +96,8 @@ export function eventContextOf(
   now: Millis
 ): EventContext {
   const { request, caller, options, outcomes, target } = turn
-  const there = correctForClockRollback(liveSiblings(record, now), now)
-  const live = distinctSiblings(there).map((sibling) => withTimersOfEquals(sibling, there))
+  const alive = correctForClockRollback(liveSiblings(record, now), now)
+  const live = distinctSiblings(alive).map((sibling) => withTimersOfEquals(sibling, alive))
   const incarnations = live.map(({ born }) => born)
   return {
     request,
@@ -124,11 +125,11 @@ function seedOf(turn: Turn, secret: string): string {
 }
 
 // Equal versions may have different timers, because each coordinator sets them by its own clock.
-function withTimersOfEquals(sibling: Sibling, there: readonly Sibling[]): Sibling {
-  if (there.length < 2) return sibling
-  const dots = dotsOfEquals(there, sibling)
+function withTimersOfEquals(sibling: Sibling, alive: readonly Sibling[]): Sibling {
+  if (alive.length < 2) return sibling
+  const dots = dotsOfEquals(alive, sibling)
   if (dots.length < 2) return sibling
-  const timers = mergeTimers(there.filter(({ dot }) => dots.some((equal) => sameDot(equal, dot))))
+  const timers = mergeTimers(alive.filter(({ dot }) => dots.some((equal) => sameDot(equal, dot))))
   return timers.length === 0 ? sibling : { ...sibling, timers }
 }
 

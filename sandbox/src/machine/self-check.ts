@@ -18,6 +18,7 @@ const INSTRUCTIONS = 1321
 
 /** @throws RewriteError MISCOUNTS */
 export function selfCheck(machine: Machine): void {
+  // The smallest input of a get: an empty state, a caller without details, and no coordinates.
   const [object, event, coordinates] = [[{}, '', ''], [{}, undefined, undefined, false], []].map(
     (parts) => encodeParts(parts.map((value) => ({ name: 'a part', value, maxBytes: 100 }))).bytes
   )

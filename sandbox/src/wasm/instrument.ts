@@ -1,5 +1,8 @@
 // The last pass of the rewriter (rewrite.ts): writes the body of each WebAssembly function with its probes (metering code) inserted. The
 // code between two probes is copied unchanged.
+//
+// There are three kinds of insertions: counters of steps and instructions, checks of the stack's depth, and "dirty marks", which record the
+// blocks of the heap that a call has modified, so that only those need to be restored.
 import { Reader, u32, Writer } from './bytes.ts'
 import { type Code, endOf, type FunctionCode } from './code.ts'
 import type { ProbeSite } from './coverage.ts'

@@ -1,5 +1,5 @@
-// The outer structure of a WebAssembly binary, as far as the rewriter needs it: the sections in order, the signatures,
-// what is imported and exported, and where each function's body lies.
+// Parses the outer structure of a WebAssembly binary: its sections, signatures, imports and exports, and where each function's body lies.
+// This is the first step of the rewriter (rewrite.ts), which inserts metering code into the QuickJS binary.
 import { Reader } from './bytes.ts'
 import { RewriteError } from './errors.ts'
 

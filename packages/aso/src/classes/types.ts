@@ -1,5 +1,5 @@
-// Finds the declarations behind the name of a type, in its own file or in those of the author that it imports. Packages are not read: their
-// types are mostly generic, and a check could make nothing of them.
+// Resolves the name of a TypeScript type to its declarations, so that the arguments of a class's methods can be checked at run time. It
+// follows imports among the author's own files. npm packages are not read: their types are mostly generic, and could not be checked anyway.
 import type { Node } from '@babel/types'
 import type { PluginBuild } from 'esbuild'
 import { type Module, nameOf } from '../bundle/module.ts'
@@ -49,7 +49,7 @@ export class TypeNames {
     return namespace?.name === '*' ? this.#exported(module, namespace.from, name.right.name, []) : []
   }
 
-  /** @param way the modules that have passed the name on, which may form a cycle */
+  /** @param way the modules that have re-exported the name so far, to detect cycles */
   #local(module: Module, name: string, way: readonly Module[]): Scoped[] {
     const imported = module.imported(name)
     if (imported !== undefined) return this.#exported(module, imported.from, imported.name, way)

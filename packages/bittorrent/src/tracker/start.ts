@@ -44,11 +44,11 @@ export interface Tracker {
 /** @throws BittorrentError ADDRESS_INVALID, PORT_IN_USE, LISTEN_FAILED */
 export async function startTracker(options: TrackerOptions): Promise<Tracker> {
   const { swarms, listen, proxies = [], rates, counts } = options
-  const named = new Proxies(proxies)
-  const places = await Promise.all([...new Set([listen].flat())].map(placeOf))
-  if (places.length === 0)
+  const trustedProxies = new Proxies(proxies)
+  const endpoints = await Promise.all([...new Set([listen].flat())].map(resolveEndpoint))
+  if (endpoints.length === 0)
     throw new BittorrentError('ADDRESS_INVALID', 'a tracker needs an address', { address: '' })
-  const core = new TrackerCore(swarms, privatePeers(places, steadyMs), steadyMs, counts, rates)
+  const core = new TrackerCore(swarms, privatePeers(endpoints, steadyMs), steadyMs, counts, rates)
   const tracker = new UdpTracker(core, new ConnectionIds(randomBytes(16)))
   const opened: Listening[] = []
   let stopped: Promise<void> | undefined
@@ -57,10 +57,12 @@ export async function startTracker(options: TrackerOptions): Promise<Tracker> {
     return stopped
   }
   try {
-    for (const place of places) {
-      const isTaken = places.some(({ ip, port }) => familyOf(ip) === 4 && port === place.port && port !== 0)
-      const isBoth = place.ip === '::' && !isTaken
-      opened.push(await listenBoth(httpTracker(core, named), tracker, place, isBoth))
+    for (const endpoint of endpoints) {
+      const isTaken = endpoints.some(
+        ({ ip, port }) => familyOf(ip) === 4 && port === endpoint.port && port !== 0
+      )
+      const isDualStack = endpoint.ip === '::' && !isTaken
+      opened.push(await listenBoth(httpTracker(core, trustedProxies), tracker, endpoint, isDualStack))
     }
   } catch (error) {
     await stop()
@@ -79,18 +81,18 @@ interface Listening {
 /**
  * Opens the TCP and the UDP port. With port 0 the system chooses one that is free for TCP, but it may be in use for UDP. So several are
  * tried.
- * @param isBoth whether an IPv6 address also serves IPv4
+ * @param isDualStack whether an IPv6 address also serves IPv4
  */
 async function listenBoth(
   server: Server,
   tracker: UdpTracker,
   { ip, port }: Endpoint,
-  isBoth: boolean
+  isDualStack: boolean
 ): Promise<Listening> {
   for (let tries = 1; ; tries++) {
-    const at = { ip, port: await listenHttp(server, { ip, port }, isBoth) }
+    const at = { ip, port: await listenHttp(server, { ip, port }, isDualStack) }
     try {
-      const socket = await listenTracker(tracker, at, isBoth)
+      const socket = await listenTracker(tracker, at, isDualStack)
       return { at, stop: () => stopBoth(server, socket) }
     } catch (error) {
       await new Promise((resolve) => server.close(resolve))
@@ -108,7 +110,7 @@ async function stopBoth(server: Server, socket: UdpSocket): Promise<void> {
 
 const PORT_TRIES = 5
 
-async function listenTracker(tracker: UdpTracker, at: Endpoint, isBoth: boolean): Promise<UdpSocket> {
+async function listenTracker(tracker: UdpTracker, at: Endpoint, isDualStack: boolean): Promise<UdpSocket> {
   const received = async (
     packet: Buffer,
     { address, port }: { readonly address: string; readonly port: number }
@@ -117,11 +119,11 @@ async function listenTracker(tracker: UdpTracker, at: Endpoint, isBoth: boolean)
     const answer = await tracker.receive(packet, { ip: canonicalIp(address), port }, steadyMs())
     if (answer !== undefined) socket.send(answer, { ip: address, port })
   }
-  const socket = await listenUdp(at, received, tracker.counts.fault, isBoth)
+  const socket = await listenUdp(at, received, tracker.counts.fault, isDualStack)
   return socket
 }
 
-function listenHttp(server: Server, { ip, port }: Endpoint, isBoth: boolean): Promise<number> {
+function listenHttp(server: Server, { ip, port }: Endpoint, isDualStack: boolean): Promise<number> {
   return new Promise((resolve, reject) => {
     const failed = (error: NodeJS.ErrnoException) => {
       const address = showEndpoint({ ip, port })
@@ -138,14 +140,14 @@ function listenHttp(server: Server, { ip, port }: Endpoint, isBoth: boolean): Pr
         )
     }
     server.once('error', failed)
-    server.listen({ host: ip, port, ipv6Only: ip.includes(':') && !isBoth }, () => {
+    server.listen({ host: ip, port, ipv6Only: ip.includes(':') && !isDualStack }, () => {
       server.off('error', failed)
       resolve((server.address() as AddressInfo).port)
     })
   })
 }
 
-async function placeOf(text: string): Promise<Endpoint> {
+async function resolveEndpoint(text: string): Promise<Endpoint> {
   const { host, port } = parseEndpoint(text)
   try {
     return { ip: canonicalIp((await lookup(host)).address), port }

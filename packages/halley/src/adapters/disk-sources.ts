@@ -1,4 +1,5 @@
-// Stores each source of the always-writable objects once, and frees it when no copy uses it. These entries are in `meta`:
+// Deduplicates code on disk. Many always-writable objects have the same source code, so this node's copies name it by its hash, and each
+// source is stored once and freed when no copy uses it. The entries are in the database's `meta` table:
 //
 //   code HASH             the source
 //   code-use HASH KEY     the copy of this key names the source

@@ -1,4 +1,5 @@
-// `node.classes` and `node.object`: the public types (docs/classes.md).
+// The public types of `node.classes`, which deploys and manages classes, and of `node.object`, which calls their instances
+// (docs/classes.md).
 import type { Watched } from '@halley/aso/remote'
 import type { Value } from '@halley/model'
 import type { GetOptions, GetResult, WatchOptions } from '../requests.ts'

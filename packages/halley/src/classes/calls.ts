@@ -1,5 +1,6 @@
-// Calls and watches of methods. A call is a get of the instance's key with the payload `[method, ...arguments]`, and with the version that the
-// catalog names for it (objects/src/events/instance.ts).
+// Calls and watches the methods of class instances, at the client's node. An instance is an ordinary object, so a call is a get of its key
+// with the payload `[method, ...arguments]`. The get also names the version of the class that the instance should have, according to the
+// catalog (catalog.ts). The object's coordinator creates or upgrades the instance if needed (objects/src/events/instance.ts).
 import {
   encodeValue,
   type InstanceTerms,
@@ -20,7 +21,7 @@ import type { Catalog, Records } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
 import { type ClassRecord, takesCalls, targetOf } from './record.ts'
 
-/** Instances that the visitors at one address may create through one node. */
+/** The rate at which visitors (clients with a page's shared token) at one address may create instances through one node. */
 const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
 const ADDRESSES = 10_000
 
@@ -78,7 +79,7 @@ export class Calls {
     }
   }
 
-  /** Begins again with each version of the class. An instance that does not exist yet has no change by which it would notice one. */
+  /** Restarts the watch with each new version of the class, because an instance that does not exist yet would not notice the deploy. */
   async *#changes(
     ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
   ): AsyncGenerator<Change> {
@@ -148,7 +149,7 @@ function resultOf({ value = null, revision, usage, coordinator }: GetResult): Ca
   return { value, ...(revision === undefined ? {} : { revision }), usage, coordinator }
 }
 
-/** An error that the class threw, with its own code and message. `details.method` tells it from Halley's errors, whatever its code. */
+/** An error that the class threw, with its own code and message. `details.method` distinguishes it from Halley's own errors. */
 function ownError(error: HalleyError, method: string): HalleyError {
   if (error.code !== 'HANDLER_THREW') return error
   const { thrown = 'METHOD_THREW', thrownMessage = error.message, handler: _, ...details } = error.details

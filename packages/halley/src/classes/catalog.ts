@@ -1,5 +1,6 @@
-// The catalog: the records of all classes, as one ordered value, so that deploys have one order. Each node keeps a copy on its disk, so a call
-// needs no read of it, and always-writable instances keep working without a majority.
+// The catalog lists the deployed classes and their versions (record.ts). It is stored as one ordered (linearizable) value, so all nodes see
+// deploys in the same order. Each node caches it on disk: a call then needs no extra read, and instances of always-writable classes keep
+// working without a majority.
 //
 // A node that gets a new revision announces it to its peers, and to each peer that connects later. They then read the catalog, and their
 // calls wait for that. In case an announcement is lost, a call also refreshes a copy that has not been checked for a while.
@@ -66,7 +67,7 @@ export class Catalog {
     return this.#revision
   }
 
-  /** The record for a call, synchronously if the copy will do. */
+  /** The record for a call. Returns synchronously if the cached copy is fresh enough. */
   find(name: string): ClassRecord | undefined | Promise<ClassRecord | undefined> {
     const record = this.#records.get(name)
     if (record === undefined || record.state === 'removed' || record.state === 'removing')
@@ -90,7 +91,7 @@ export class Catalog {
     return () => this.#listeners.delete(listener)
   }
 
-  /** A peer has this revision. */
+  /** A peer has announced this revision. */
   heard(revision: number): void {
     if (revision <= this.#revision) return
     void this.refresh()
@@ -206,7 +207,7 @@ interface Snapshot {
   readonly context: string
 }
 
-/** Any admitted node can write the catalog, and what it writes must not end the others. */
+/** Any admitted node can write the catalog, so a malformed one must not crash the other nodes. */
 function recordsOf(value: object | null): Records {
   return new Map(
     Object.entries(value ?? {}).filter(([name, record]) => isClassName(name) && isClassRecord(record))

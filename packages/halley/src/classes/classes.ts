@@ -1,4 +1,6 @@
-// Classes at one node (docs/classes.md). This file has the operator's commands, and connects the parts:
+// Classes at one node (docs/classes.md). A class is code that is deployed once and shared by many objects, its instances. This file has the
+// operator's commands, such as deploy and rollback, and connects the parts: the catalog of classes and versions, their source code, calls,
+// and the sweep that upgrades idle instances.
 //
 //   deploy ──► sources, catalog ──announcement──► the catalogs of the other nodes ──► their sources, and a sweep
 //   call ──► catalog: which version? ──► a get of the instance ──► at its coordinator, sources: which code?
@@ -67,7 +69,7 @@ export class NodeClasses {
     this.#sweeps.review()
   }
 
-  /** Each node fetches the code that new events need, so that it has that when the network splits. */
+  /** Prefetches the code of current versions, so that the node has it during a partition. */
   async #changed(before: Records): Promise<void> {
     const { records } = this.catalog
     const { sleep, stopping } = this.#parts
@@ -79,7 +81,7 @@ export class NodeClasses {
     )
     while (records === this.catalog.records && !stopping.aborted) {
       const fetched = await Promise.allSettled(needed.map(({ hash }) => this.sources.get(hash)))
-      // A call that needs a source which is still missing says why.
+      // A call that needs the missing source will report the error.
       if (fetched.every((one) => one.status === 'fulfilled' || one.reason.code === 'CLASS_UNKNOWN')) return
       await sleep(PREFETCH_MS)
     }
@@ -158,7 +160,7 @@ export class NodeClasses {
   }
 
   async #list(): Promise<readonly ClassView[]> {
-    // A read of the catalog would found the groups of a cluster that has none.
+    // Reading the catalog would create the Raft groups in a cluster that has none.
     if (!(await this.#parts.hasGroups())) return []
     const { records } = await this.catalog.read()
     const present = [...records].filter(([, { state }]) => state !== 'removed')

@@ -1,14 +1,15 @@
-// What classes need of a node. A real node and a node of the test network provide it differently.
+// The services that the implementation of classes (classes.ts) needs from its node: clients, key scans, the sandbox, a cache and clocks. A
+// real node and a simulated one (halley-dht/testing) each provide them.
 import type { Invocation, Outcome, Waiting } from '@halley/objects'
 import type { Client } from '../client.ts'
 
 export interface ClassParts {
   readonly self: string
-  /** For each key space. The ordered one accepts reserved keys. */
+  /** Clients for always-writable and for ordered objects. The latter may use reserved keys, such as the catalog's. */
   readonly clients: { readonly plain: Client; readonly ordered: Client }
   readonly scanOrdered: Scan
   readonly scanPlain: Scan
-  /** Whether the cluster has ordered objects. Asking does not found their groups. */
+  /** Whether the cluster has ordered objects. Asking does not create their Raft groups. */
   readonly hasGroups: () => Promise<boolean>
   /** Runs an invocation in this node's sandbox. */
   readonly evaluate: (invocation: Invocation) => Outcome | Waiting | Promise<Outcome | Waiting>
@@ -21,6 +22,7 @@ export interface ClassParts {
   readonly announce: (revision: number) => void
   /** Reports a failure of work in the background. */
   readonly warn: (message: string) => void
+  /** The monotonic clock, in milliseconds. */
   readonly steady: () => number
   readonly wall: () => number
   /** Resolves early when the node stops. */

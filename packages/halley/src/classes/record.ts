@@ -1,4 +1,8 @@
-// The record of one class in the catalog, and how deploys change it. All functions are pure.
+// The record of one class in the catalog (catalog.ts), and the pure functions by which deploys, rollbacks and imports change it.
+//
+// A rollout gives the latest version to `percent` of the instances, chosen by the hash of their keys; the rest keep the `stable` version. A
+// "sweep" upgrades idle instances in the background (sweep.ts). Instead of the class's source, an instance stores a "stub" with the
+// version's number and hash.
 import { type ClassVersion, sha256, stubOf } from '@halley/model'
 import { HalleyError } from '../errors.ts'
 import type { ClassView, FailedUpgrade, MethodView, VersionView } from './api.ts'
@@ -6,7 +10,7 @@ import type { ClassView, FailedUpgrade, MethodView, VersionView } from './api.ts
 export interface ClassRecord extends Omit<ClassView, 'name' | 'state'> {
   /** A removed class keeps its latest version, so that a new class of that name continues the count. */
   readonly state: ClassView['state'] | 'removed'
-  /** Of the last sweep. */
+  /** The instances that the last sweep failed to upgrade. */
   readonly failures: readonly FailedUpgrade[]
 }
 
@@ -59,7 +63,7 @@ export function targetOf(record: ClassRecord, key: string): ClassVersion {
   return { version, hash }
 }
 
-/** Tells the version of an instance from the hashes of its code. That is undefined for an object that is no instance. */
+/** Returns a function that finds an instance's version from the hashes of its stubs, or undefined if the object is not an instance. */
 export function versionReader({
   versions
 }: ClassRecord): (codeHashes: readonly string[]) => number | undefined {
@@ -70,7 +74,7 @@ export function versionReader({
   }
 }
 
-/** @throws HalleyError CODE_INVALID, REQUEST_INVALID */
+/** The record after a deploy. @throws HalleyError CODE_INVALID, REQUEST_INVALID */
 export function deployed(
   before: ClassRecord | undefined,
   { ordered, methods }: Description,
@@ -103,7 +107,7 @@ export function deployed(
   return { ordered, methods, versions, percent, stable, state: 'upgrading', failures: [] }
 }
 
-/** The version that a rollback goes to by default. Skipping those that were taken back keeps a second rollback from undoing the first. */
+/** The version that a rollback goes to by default. Skipping those that were rolled back keeps a second rollback from undoing the first. */
 export function rollbackTarget(record: ClassRecord): number | undefined {
   const { versions, percent, stable } = record
   if (percent < 100) return stable
@@ -111,7 +115,7 @@ export function rollbackTarget(record: ClassRecord): number | undefined {
     ?.version
 }
 
-/** The record in which the latest code counts as taken back. */
+/** The record with the latest code marked as rolled back. */
 export function rolledBack(record: ClassRecord): ClassRecord {
   const { hash } = latestOf(record)
   return {

@@ -1,11 +1,13 @@
-// The sources of classes, by their hashes. Each is one ordered value, and a node keeps each that it has needed once on its disk.
+// Stores and fetches the source code of classes. An instance holds only a stub with the hash of its class's source, which is resolved here
+// before a handler runs. Each source is an ordered value in the cluster, and each node caches those that it has needed, in memory and on
+// disk.
 import { CodedError, type Failure, LruMap, NO_USAGE, parseStub, RESERVED_PREFIX, sha256 } from '@halley/model'
 import type { Failed, Invocation } from '@halley/objects'
 import { HalleyError } from '../errors.ts'
 import type { ClassParts } from './parts.ts'
 import { unlessUnmet } from './unmet.ts'
 
-/** Sources in memory. */
+/** How many sources are cached in memory. */
 const REMEMBERED = 32
 
 export class Sources {

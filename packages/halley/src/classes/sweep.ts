@@ -1,5 +1,6 @@
-// Upgrades the idle instances of a class after a deploy, or deletes all after a removal. Every node that knows of an unfinished sweep tries to
-// take its lease, so another one continues if the holder dies. Each step is idempotent: the lease only saves work.
+// A sweep is the background job that upgrades the idle instances of a class after a deploy, or deletes all instances after a removal. Every
+// node that knows of an unfinished sweep tries to take its lease, so another node continues if the holder dies. Each step is idempotent:
+// the lease only avoids duplicate work.
 import { CodedError, FAILURES, type FailureCode, RESERVED_PREFIX } from '@halley/model'
 import { HalleyError } from '../errors.ts'
 import type { FailedUpgrade } from './api.ts'
@@ -11,7 +12,7 @@ import type { Sources } from './sources.ts'
 import { unlessUnmet } from './unmet.ts'
 
 const LEASE_MS = 15_000
-/** Instances in flight. It leaves most of a node to its clients. */
+/** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */
 const AT_ONCE = 16
 /** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
 const PAUSE_MS = { first: 2_000, longest: 300_000 }
@@ -36,7 +37,7 @@ export class Sweeps {
   readonly #parts: ClassParts
   readonly #catalog: Catalog
   readonly #sources: Sources
-  /** For each class that this node sweeps or waits to, what ends its pause. */
+  /** For each class that this node is sweeping or waiting to sweep, the function that ends its pause. */
   readonly #running = new Map<string, () => void>()
 
   constructor(parts: ClassParts, catalog: Catalog, sources: Sources) {

@@ -1,4 +1,4 @@
-// For conditional writes whose failure is an answer.
+// A helper for conditional writes (`ifAbsent`, `ifMatch`) where losing the race is an expected outcome rather than an error.
 import type { HalleyError } from '../errors.ts'
 
 /** The result of the write, or undefined if its condition did not hold. */

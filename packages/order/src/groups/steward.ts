@@ -1,5 +1,6 @@
-// Manages a Raft group's membership changes: keeps its members in line with the placement, for one term of its leader. The placement only
-// says who they should be: the first N nodes of the preference list of the group's name. Who they are is in the log.
+// The steward changes the members of a Raft group, for one term of its leader. The placement says who they should be: the first N nodes of
+// the preference list of the group's name. The log says who they are. A node goes through these stages ("seated" means that it has created
+// its local state for the group):
 //
 //   wanted ──invite──► seated ──snapshot, log──► caught up ──joint consensus──► voter ──no longer wanted──► removed ──► dismissed
 //

@@ -1,5 +1,6 @@
-// The code of a group's objects. Each distinct code is stored once, with the number of objects that have it, and an object names it by an id.
-// Both keys sort before the objects. So the first part of a snapshot, from which a recovery may continue, has the code of its objects.
+// Deduplicates the source code of a Raft group's objects. Each distinct source is stored once, with a reference count, and objects name it
+// by an id (format.ts has the keys). These keys sort before the objects, so even a partial snapshot, from which a recovery may continue,
+// has the code of all its objects.
 import { type Code, LruMap, sha256 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'

@@ -1,5 +1,5 @@
-// Asks the nodes for the state of all Raft groups: for `health`, for listings, and before a founding or a recovery. A survey changes
-// nothing.
+// A survey asks the nodes for the state of all Raft groups. It is read-only, and is used for `halley health`, for listings, and before the
+// groups are first created (the founding) or forcibly recovered.
 import { type Millis, type NodeId, revisionAt } from '@halley/model'
 import type { Founding } from '../disk/layout.ts'
 import type { GroupStatus, MemberState, NoteOf } from '../notes.ts'

@@ -1,4 +1,4 @@
-// Raft's entries and messages as bytes. The comment above each function that writes lists the parts in their order.
+// Wire encoding of Raft's log entries and messages (../raft/messages.ts). The comment above each write function lists the fields in order.
 import {
   KEY_BYTES,
   LARGE_RECORD_BYTES,

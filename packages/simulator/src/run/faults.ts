@@ -8,6 +8,7 @@ import type { Report, World } from '../world/world.ts'
 /** How long after the last fault an operator removes the dead nodes of a ring. */
 const OPERATOR_MS = 10_000
 
+/** The faults by which a node loses data. */
 const HARMS: ReadonlySet<FaultStep['do']> = new Set(['die', 'remove', 'restore', 'wipe', 'damage'])
 
 /** An operator has forced a recovery of these groups of ordered objects, or has founded all of them. */
