@@ -99,7 +99,7 @@ async function ensureNode() {
 Halley needs Node ${NEEDED} or newer, and this is ${process.version}. A newer one could not be installed into this checkout:
 ${error.message}
 
-Everything else is installed. Do one of these to go on:
+Everything else is installed. To continue, do one of these:
 - Install Node 24 from https://nodejs.org.
 - Run "npm run prepare", which installs it from conda-forge. It needs micromamba (https://mamba.readthedocs.io), mamba or conda.
 `)

@@ -104,7 +104,7 @@ function proofOf(challenge: string, method: string, name: string, password: stri
   return `Digest username="${name}", realm="halley", nonce="${nonce}", uri="sip:home", qop=auth, nc=${nc}, cnonce="c", response="${response}"`
 }
 
-test('a call rings at all telephones of a user, and ends at those that did not answer', async (t) => {
+test('a call rings at all phones of a user, and ends at those that did not answer', async (t) => {
   const url = await serveAlone(t, 'telephone')
   const ann = await Phone.udp(t, url, 'ann')
   const [home, office] = [await Phone.udp(t, url, 'bob'), await Phone.udp(t, url, 'bob')]
@@ -114,7 +114,7 @@ test('a call rings at all telephones of a user, and ends at those that did not a
   const invite = ann.ask('INVITE', 'sip:bob@home')
   const [atHome, atOffice] = [await home.gets('INVITE'), await office.gets('INVITE')]
   assert.equal(atHome.uri, home.contact)
-  assert.deepEqual(atHome.all('Record-Route'), [], 'the telephones reach each other')
+  assert.deepEqual(atHome.all('Record-Route'), [], 'the phones reach each other')
   home.answer(atHome, 180)
   office.answer(atOffice, 180)
   await ann.gets(180)
@@ -229,7 +229,7 @@ test('requests that are wrong or not allowed get the answer of SIP', async (t) =
   await caller.gets(513)
 })
 
-test('with --redirect callers are told where the telephones are', async (t) => {
+test('with --redirect callers are told where the phones are', async (t) => {
   const url = await serveAlone(t, 'telephone', '--redirect')
   const [ann, bob] = [await Phone.udp(t, url, 'ann'), await Phone.udp(t, url, 'bob')]
   await bob.register()

@@ -13,7 +13,7 @@ const contact = (call: string, until = 3_600_000, sequence = 1) => ({
   sequence
 })
 
-test('each side of a split network registers telephones, and all are known after it', async () => {
+test('each side of a split network registers phones, and all are known after it', async () => {
   await using network = await createTestNetwork({ nodes: 6, r: 1, w: 1 })
   const all = network.nodes.map((node) => new Users(node))
   const [here, there] = [all[0]!, all[5]!]

@@ -17,7 +17,7 @@ const CORRECTED: Readonly<Record<string, string>> = {
   'error STEPS_EXCEEDED': 'the same',
   'error MEMORY_EXCEEDED': 'the same',
   'error STACK_EXCEEDED': 'the same',
-  'error WALL_CLOCK_EXCEEDED': 'the node stood still, and the client did not ask too much'
+  'error WALL_CLOCK_EXCEEDED': 'the node was paused, and the client did not ask too much'
 }
 
 /** Classes with private fields. No program can supply a look-alike, so a new method demands nothing of one. */

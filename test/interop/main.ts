@@ -41,7 +41,7 @@ async function main(wanted: readonly string[]): Promise<boolean> {
   if (wanted.length === 0 || first === 'telephone') {
     const clients = telephones()
     if (clients.length < 2)
-      console.log('skipped telephones that are not installed: apt install sip-tester baresip')
+      console.log('skipped SIP phones that are not installed: apt install sip-tester baresip')
     if (clients.length > 0) await runTelephones(clients)
     if (wanted.length > 0) return true
   }

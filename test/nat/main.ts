@@ -255,15 +255,15 @@ async function during(what: string, node: TestNode, change: () => void, reader: 
   const tally = new Tally()
   const put = (key: string): Promise<void> =>
     tally.put(node, `${what}: ${key}`, { value: 'a value' }, 'a value')
-  const underWay = Promise.all(Array.from({ length: PUTS }, (_, at) => put(`under way ${at}`)))
+  const inFlight = Promise.all(Array.from({ length: PUTS }, (_, at) => put(`in flight ${at}`)))
   const from = performance.now()
   const isLate = (): boolean => performance.now() - from > CHANGE_MS
   change()
   const isServed = (): boolean => [...tally.acknowledged.keys()].some((key) => key.includes('after'))
   for (let at = 0; !isServed() && !isLate(); at++) await put(`after ${at}`)
   const tookMs = Math.round(performance.now() - from)
-  await underWay
-  const kept = [...tally.acknowledged.keys()].filter((key) => key.includes('under way')).length
+  await inFlight
+  const kept = [...tally.acknowledged.keys()].filter((key) => key.includes('in flight')).length
   // Copies for nodes that were out of reach get there a moment later.
   const missing = new Map(tally.acknowledged)
   const readUntil = performance.now() + SETTLE_MS
@@ -277,7 +277,7 @@ async function during(what: string, node: TestNode, change: () => void, reader: 
   const codes = new Set(tally.failures.map((text) => /[A-Z_]{6,}/.exec(text)?.[0]))
   const others = kept === PUTS ? '' : `, the others failed with ${[...codes].join(', ')}`
   console.log(
-    `${node.machine.name} ${what}: ${isServed() ? `served again after ${tookMs} ms` : 'not served again'}; of ${PUTS} puts under way ${kept} were acknowledged${others}; ${missing.size} acknowledged ones were lost`
+    `${node.machine.name} ${what}: ${isServed() ? `served again after ${tookMs} ms` : 'not served again'}; of ${PUTS} puts in flight ${kept} were acknowledged${others}; ${missing.size} acknowledged ones were lost`
   )
   return isServed() && missing.size === 0
 }

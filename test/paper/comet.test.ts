@@ -210,7 +210,7 @@ describe('Comet, ASO Example: each replica counts the gets that it served', () =
     cluster.kill('A')
     assert.deepEqual(values(cluster.get('B', 'k')), [['hi', 1]])
     cluster.restart('A')
-    assert.deepEqual(values(cluster.get('B', 'k')), [['hi', 2]], 'A goes on from its own')
+    assert.deepEqual(values(cluster.get('B', 'k')), [['hi', 2]], 'A continues from its own')
   })
 
   it('the count survives a restart of its node, and two gets at once count twice', () => {

@@ -9,7 +9,7 @@ export interface Proxy {
   connections: number
   /** The connection breaks in place of the next request, or of the next answer. */
   loses?: 'request' | 'answer' | undefined
-  /** So many connections are answered with 502. */
+  /** This many connections are answered with 502. */
   badGateways: number
 }
 

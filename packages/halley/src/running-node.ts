@@ -1,4 +1,5 @@
-// Implements HalleyNode (api.ts) on top of the parts of a running node.
+// The object that `createNode` returns. It implements the library's public interface (HalleyNode, api.ts) by delegating to the parts that
+// assemble-node.ts has built: the client for requests, and the driver, network and storage for status and operators' commands.
 import type { Remote } from '@halley/aso/remote'
 import { steadyMs, wallMs } from '@halley/clock'
 import {

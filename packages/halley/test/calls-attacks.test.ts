@@ -46,7 +46,7 @@ async function idle({ member }: Cluster): Promise<void> {
   const end = performance.now() + 60_000
   const turns = () => Array.from({ length: NODES }, (_, at) => member(at).node.load.turns)
   while (turns().some((count) => count > 0)) {
-    assert.ok(performance.now() < end, 'it goes on and on')
+    assert.ok(performance.now() < end, 'it never ends')
     await setImmediate()
   }
 }

@@ -123,7 +123,7 @@ async function applyPrecious(nodes: Nodes, members: number): Promise<void> {
   const { ordered } = nodes.at('a')
   await ordered.put('precious', { value: PRECIOUS })
   await nodes.whole(members)
-  // A checkpoint is due after 1,000 entries at the latest.
+  // A checkpoint is due within 1,000 entries.
   for (let round = 0; round < 11; round++)
     await Promise.all(Array.from({ length: 100 }, (_, at) => ordered.set(`filler ${at}`, round)))
 }

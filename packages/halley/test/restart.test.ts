@@ -67,7 +67,7 @@ function network(t: TestContext, placement: string) {
   const folder = (name: string): string => join(room, name)
   const running: HalleyNode[] = []
   const stopAll = async (): Promise<void> => {
-    // One after the other, so that the last ones know nobody who is still there.
+    // One at a time, so that the last ones know nobody who is still there.
     for (const node of running.splice(0)) await node.stop()
   }
   t.after(async () => {

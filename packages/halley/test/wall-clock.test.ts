@@ -38,12 +38,15 @@ test('dates, lifetimes and timers follow the wall clock while the node runs', as
 
   ahead = -HOUR
   const before = await ticks()
-  await until(async () => (await ticks()) >= before + 2, 'it goes on every second, whatever the clock says')
+  await until(
+    async () => (await ticks()) >= before + 2,
+    'it keeps ticking every second, whatever the clock says'
+  )
   assert.ok(Math.abs((await dateOf()) - Date.now()) < HOUR / 60)
   assert.equal((await node.get('short')).found, true, 'by this clock its hour is not over')
 })
 
-test('a standstill is noticed once, before the next input', (t) => {
+test('a pause is noticed once, before the next input', (t) => {
   const real = performance.now.bind(performance)
   let stoodMs = 0
   t.mock.method(performance, 'now', () => real() + stoodMs)

@@ -29,7 +29,7 @@ class Village {
     this.nodes = this.places.map((_, at) => new Coordinates(createPrng(`${seed} ${at}`)))
   }
 
-  /** Each node measures one other, so many times. `says` may lie for a node, `takes` may delay its answer. */
+  /** Each node measures one other, this many times. `says` may lie for a node, `takes` may delay its answer. */
   rounds(
     count: number,
     {

@@ -186,7 +186,7 @@ describe('a message is refused', () => {
       'with a detail of a name that is none',
       failed({ code: 'X', message: '', details: JSON.parse('{"__proto__":1}') })
     ],
-    ['of a ring of so many parts', { type: 'members', id: 1, partitions: 3, members: [] }],
+    ['of a ring of this many parts', { type: 'members', id: 1, partitions: 3, members: [] }],
     ['that compares too many copies', { type: 'versions', id: 1, n: 21, key: 'k' }],
     ['that compares nowhere', { type: 'list', id: 1, n: 3, regions: [2 ** 21] }],
     ['that has half a sum', { type: 'sums', id: 1, parts: [new Uint8Array(13)] }],

@@ -62,7 +62,7 @@ describe('a timer at every replica', () => {
   it('is due next after the last tick that has run', () => {
     assert.equal(dueAtReplica('A\nk', beat, first), first + 100)
     assert.equal(dueAtReplica('A\nk', beat, first + 300), first + 400)
-    assert.equal(dueAtReplica('A\nk', beat, 500), first, 'done before it was set anew')
+    assert.equal(dueAtReplica('A\nk', beat, 500), first, 'done before it was set again')
   })
 
   it('that runs once is not due again after it has run', () => {

@@ -48,7 +48,7 @@ async function pair() {
   return { raw: raw as unknown as MessageStream, rawKept: raw, inner, connection, encrypter }
 }
 
-/** A window update: so many bytes more of room for this stream. */
+/** A window update: this many bytes more of room for this stream. */
 function update(stream: number, room: number): Uint8Array {
   const header = Buffer.alloc(12)
   header[1] = 1

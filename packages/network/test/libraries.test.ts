@@ -103,7 +103,7 @@ describe('kad-dht', () => {
     return Buffer.concat([Uint8Array.of(number * 8 + 2, value.length), value])
   }
 
-  /** Asks a peer that names so many others, each at these addresses. */
+  /** Asks a peer that names this many others, each at these addresses. */
   async function ask(t: TestContext, count: number, addresses: readonly string[]) {
     const { host, peer, faults } = await pair(t)
     const named = Array.from({ length: count }, () => peerIdFromPublicKey(publicKeyFromRaw(randomBytes(32))))

@@ -1,4 +1,4 @@
-// The counters that this package reports as metrics, each with its help text.
+// The counters of the objects core, which runs handlers. Each is reported as a metric, with the help text given here.
 import type { Counts } from '@halley/model'
 
 export const OBJECTS_COUNTS = {

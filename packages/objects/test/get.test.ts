@@ -248,7 +248,7 @@ describe('get: where there are too many versions', () => {
 })
 
 describe('get: the replies of many versions', () => {
-  /** A get of 40 versions, each of which has answered with so many bytes. */
+  /** A get of 40 versions, each of which has answered with this many bytes. */
   function step(replyBytes: number) {
     const object = record(`{a40} ${Array.from({ length: 40 }, (_, at) => `a${at + 1}=v${at}!get`).join(' ')}`)
     const outcome: Outcome = {

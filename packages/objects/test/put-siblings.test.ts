@@ -141,7 +141,7 @@ describe('put: the number of siblings is bounded', () => {
 })
 
 describe('put: the bytes of siblings are bounded', () => {
-  /** So many versions, each as large as it may be. */
+  /** This many versions, each as large as it may be. */
   function large(count: number): ObjectRecord {
     const source = 'x'.repeat(CODE_BYTES)
     const code = { source, hash: sha256(source), handlers: [] }

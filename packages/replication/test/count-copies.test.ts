@@ -7,7 +7,7 @@ import { Homes, type HomesOptions } from './homes.ts'
 
 const OPTIONS: HomesOptions = { quorum: { n: 3, r: 2, w: 2 }, exchangeEveryMs: 1_000_000 }
 
-/** Nodes A, B, C …, each with so many of the same objects. */
+/** Nodes A, B, C …, each with this many of the same objects. */
 function homesWith(...counts: readonly number[]): Homes {
   const names = 'ABCDE'.slice(0, counts.length)
   const homes = new Homes(names, OPTIONS)

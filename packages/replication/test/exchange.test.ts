@@ -87,7 +87,7 @@ describe('an exchange', () => {
 
   for (const [what, requests, min, max] of [
     ['gives way to many requests', 400, 1, 2 * 2 * (1_000 / 25)],
-    ['goes on beside a few', 1, 400, 500]
+    ['continues beside a few', 1, 400, 500]
   ] as const)
     it(what, () => {
       const homes = new Homes('AB', { quorum: { n: 2, r: 1, w: 1 } })

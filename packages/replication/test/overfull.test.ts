@@ -16,7 +16,7 @@ import { Homes } from './homes.ts'
 
 const MANY = 40
 
-/** So many versions of one actor, none of which has seen another. */
+/** This many versions of one actor, none of which has seen another. */
 function many(letter: string): ObjectRecord {
   const siblings = Array.from({ length: MANY }, (_, at) => sibling(`${letter}${at + 1}=${letter}${at}`))
   return { context: { [actor(letter)]: MANY }, siblings }

@@ -44,7 +44,7 @@ describe('the throttle of background work', () => {
 
   for (const [what, busy] of [
     ['a thousand requests a second begin', ({ throttle }) => requests(throttle, 2_000)],
-    ['more than a few operations are under way', ({ clock }) => clock.work(5)]
+    ['more than a few operations are in flight', ({ clock }) => clock.work(5)]
   ] as [string, (of: ReturnType<typeof throttled>) => void][]) {
     it(`one piece at a time while ${what}`, () => {
       const all = throttled()

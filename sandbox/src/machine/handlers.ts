@@ -1,4 +1,4 @@
-// Which handler each event runs, and what the handler's result means. docs/sandbox.md has the same as a table.
+// Which handler each event runs, and what the handler's result means. sandbox/README.md has this as a table.
 import type { Interpreter, Pointer } from './interpreter.ts'
 import { same } from './interpreter.ts'
 import type { Decision, EventType } from './outcome.ts'

@@ -1,4 +1,5 @@
-// Reading and writing WebAssembly's bytes: LEB128 integers, names, vectors.
+// Reads and writes the primitive encodings of the WebAssembly binary format: LEB128 integers, names and vectors. The rewriter (rewrite.ts)
+// uses them to insert metering code into the QuickJS binary.
 import { RewriteError } from './errors.ts'
 
 export class Reader {

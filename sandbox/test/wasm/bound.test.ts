@@ -47,7 +47,7 @@ const ENDLESS: Readonly<Record<string, readonly string[]>> = {
   'a loop': ['loop br 0 end'],
   'a loop with a condition': ['loop i32.const 1 br_if 0 end'],
   'a loop by a table': ['loop i32.const 7 br_table 1 0 0 end'],
-  'a loop that goes on from its middle': ['loop i32.const 1 if br 1 end unreachable end'],
+  'a loop that continues from its middle': ['loop i32.const 1 if br 1 end unreachable end'],
   'two loops in turn': ['loop loop i32.const 1 br_if 1 br 0 end end'],
   recursion: [`call ${A}`],
   'recursion behind a way out': [`local.get 0 br_if 0 call ${A}`],

@@ -37,7 +37,7 @@ test('connection ids: are valid for one address and two minutes, and show their 
     assert.ok(ids.age(id, FROM, now + 119_000) !== undefined)
     assert.equal(ids.age(id, FROM, now + 125_000), undefined)
     assert.equal(ids.age(id, FROM, now + 65_536 * 4), undefined, 'nor when its time comes round again')
-    assert.equal(ids.age(id, { ...FROM, port: 6882 }, now), 0, 'a router chooses ports anew')
+    assert.equal(ids.age(id, { ...FROM, port: 6882 }, now), 0, 'a router may choose another port')
     assert.equal(ids.age(id, { ...FROM, ip: '192.0.2.8' }, now), undefined)
     assert.equal(ids.age(id, { ip: '::c000:207', port: FROM.port }, now), undefined)
     assert.equal(new ConnectionIds(Buffer.alloc(16, 6)).age(id, FROM, now), undefined)

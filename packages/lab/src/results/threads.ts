@@ -1,4 +1,5 @@
-// Executes simulated runs on several threads, the largest first, so that all threads end at about the same time.
+// Runs the simulations of a lab experiment on several worker threads (thread.ts). The largest start first, so that all threads finish at
+// about the same time.
 import { Worker } from 'node:worker_threads'
 import { sizeOf } from './progress.ts'
 import { type Finished, failureOf, type Task } from './runs.ts'

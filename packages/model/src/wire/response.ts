@@ -1,4 +1,5 @@
-// Wire encoding of responses. The comment above each write function lists the fields in order.
+// Wire encoding of the responses to clients' requests, as a coordinator sends them to the client's node. The comment above each write
+// function lists the fields in order.
 import type { Failure } from '../failure.ts'
 import { HANDLERS, PLAIN_VALUE_BYTES, RECORD_SIBLINGS, REPLICAS, VALUE_BYTES } from '../limits.ts'
 import type {

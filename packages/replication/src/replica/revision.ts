@@ -24,9 +24,9 @@ export interface VectorOptions {
   /** Entries of an object's version vector that are kept however old they are. The same at all nodes. */
   readonly vectorKeep: number
   /**
-   * Milliseconds by which any other entry may lie behind the latest one before it is pruned. A copy may be away for so long before
-   * versions that were superseded meanwhile come back with it as siblings. The same at all nodes, and not less than the grace time:
-   * until then hinted copies are handed over without asking the homes. A clock that is ahead shortens it by as much.
+   * Milliseconds by which a version vector's entry must be older than the latest one to be pruned. A copy that is away for longer can
+   * bring superseded versions back as siblings. Use the same value at all nodes, and at least the grace time, within which hints are
+   * handed off without asking the homes. A clock that is ahead shortens it by as much.
    */
   readonly vectorGraceMs: number
 }

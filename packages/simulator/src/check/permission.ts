@@ -87,7 +87,7 @@ export const late: Checker = ({ only, operations, byCall }, plan) => {
       tagOf(request) === tag &&
       (answers[0]?.at ?? Number.POSITIVE_INFINITY) > askedAt
     if (byCall.values().some(isAwaited)) return
-    const message = `${node} stood still, and then makes ${tag} under ${key}, though its client had been answered`
+    const message = `${node} was paused, and then makes ${tag} under ${key}, though its client had been answered`
     violations.push({ check: 'late', message, at: askedAt })
   }
   for (const event of only('paused', 'crashed', 'phase', 'sent', 'received', 'stored')) {

@@ -139,7 +139,7 @@ const REPLICATION: readonly Mutation[] = [
     replace: 'for (const { writer, dots } of refused) writer.stored((entry.durable as Copy).record, dots)'
   },
   {
-    what: 'goes on counting under the same name after its disk refused a write',
+    what: 'keeps counting under the same name after its disk refused a write',
     file: 'replication/src/replica/replica.ts',
     find: 'actorOfStart(this.#rules.actor, 1)',
     replace: 'this.#rules.actor'
@@ -255,7 +255,7 @@ const WATCHING: readonly Mutation[] = [
 
 const OBJECTS: readonly Mutation[] = [
   {
-    what: 'carries out what was given up while it stood still',
+    what: 'carries out what was abandoned while it was paused',
     file: 'objects/src/objects.ts',
     find: '(isOld || needsPermission(',
     replace: '(needsPermission('
