@@ -50,7 +50,7 @@ import { DiskHealth } from './health/disk-health.ts'
 import { Health } from './health/health.ts'
 import { Logs } from './logs.ts'
 import { Operators } from './operators.ts'
-import { type CreateNodeOptions, nodeOptions, withAddressLists } from './options.ts'
+import { type CreateNodeOptions, isPrivate, nodeOptions, withAddressLists } from './options.ts'
 import { orderedObjects } from './ordered.ts'
 import { RunningNode } from './running-node.ts'
 import type { Provider } from './sign-in/provider.ts'
@@ -90,6 +90,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   const sandbox = new SandboxOnDemand(() => beginSandbox(options, chosen.limits))
   closers.push(() => sandbox.close())
 
+  const book = new AddressBook(storage, () => counters.add('addressBookFailures'))
   const boot = drawBoot()
   const node = new Node({
     self: identity.id,
@@ -100,7 +101,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     uptime: readUptime(storage),
-    options: chosen,
+    options: { ...chosen, trustsClasses: isPrivate(options, [...book.nodes.values()].flat()) },
     disk: orderDisk(storage),
     sources: diskSources(storage),
     classOf: (key) => classes.catalog.classOf(key),
@@ -160,7 +161,6 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   })
   const stopClasses = async (): Promise<void> => stopping.abort()
   closers.push(stopClasses)
-  const book = new AddressBook(storage, () => counters.add('addressBookFailures'))
   const lastPorts = book.ports ?? portsInRing(identity.id, known)
   const cluster = await clusterOptions({
     self: identity.id,

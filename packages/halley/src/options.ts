@@ -34,7 +34,9 @@ export interface CreateNodeOptions extends DeclaredOptions {
   /** Called with each line that a handler or a method logs at this node, and with each of their failures. Default: none. */
   readonly onObjectLog?: (key: string, line: Omit<LogLine, 'seq'>) => void
   /** Advanced options: docs/options.md lists them. */
-  readonly tuning?: Partial<Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed'>>
+  readonly tuning?: Partial<
+    Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed' | 'trustsClasses'>
+  >
 }
 
 const ADDRESS_LISTS = ['listen', 'announce', 'bootstrap'] as const
@@ -103,6 +105,20 @@ export function nodeOptions(options: CreateNodeOptions): NodeOptions {
 /** Whether other nodes need the cluster's secret. */
 function isClosed({ secrets = [], secretOptional = false }: CreateNodeOptions): boolean {
   return secrets.length > 0 && !secretOptional
+}
+
+/**
+ * Whether no stranger can run a node of the cluster: others need the secret, or this node neither listens nor dials beyond its machine.
+ * @param remembered the addresses of nodes from earlier runs
+ */
+export function isPrivate(options: CreateNodeOptions, remembered: readonly string[]): boolean {
+  const { listen = [], announce = [], bootstrap = [], mdns } = options
+  const addresses = [...listen, ...announce, ...bootstrap, ...remembered]
+  return isClosed(options) || (mdns !== true && addresses.every(isLoopback))
+}
+
+export function isLoopback(address: string): boolean {
+  return /^\/(ip4\/127\.|ip6\/::1\/)/.test(address)
 }
 
 function limitsOf(given: Partial<ObjectLimits>): ObjectLimits {

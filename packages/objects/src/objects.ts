@@ -63,13 +63,13 @@ import {
 import {
   eventContextOf,
   isBackground,
-  isOwnerWrite,
   isSingleReplica,
   responseOf,
   SINGLE_REPLICA,
   scopeOf,
   spenderOf,
-  type Turn
+  type Turn,
+  triggerOf
 } from './turn.ts'
 
 export interface ObjectsInit {
@@ -199,16 +199,16 @@ export class Objects {
     this.spending.returned(id)
     const { invocation } = turn
     if (invocation === undefined) throw new Error(`turn ${id} decides without a handler`)
-    const spender = spenderOf(turn.ctx, invocation)
+    const [spender, trigger] = [spenderOf(turn.ctx, invocation), triggerOf(turn.ctx, invocation.source)]
     turn.measured += found.micros ?? 0
-    if ('chain' in found) this.spending.chargeBytes(spender, bytesOf(found.calls), now)
+    if ('chain' in found) this.spending.chargeBytes(spender, trigger, bytesOf(found.calls), now)
     const outcome =
       'chain' in found
         ? this.#chains.wait(turn, found, now)
         : withoutLocal(turn.request, enforceRestriction(turn.request, found))
     if (outcome === undefined) return
     this.#chains.ended(id)
-    this.spending.charge(spender, priceOf(invocation, outcome, turn.measured), now)
+    this.spending.charge(spender, trigger, priceOf(invocation, outcome, turn.measured), now)
     turn.measured = 0
     const judged = checkOutcome(invocation, outcome, this.#init.options)
     if (outcome.ok && !judged.ok) this.#emit(rejected(id, invocation, judged.failure))
@@ -276,7 +276,7 @@ export class Objects {
 
   /** Bytes of the object were sent to other nodes, as its handlers asked. */
   sent(key: Key, bytes: number, now: Millis): void {
-    this.spending.chargeBytes({ key }, bytes, now)
+    this.spending.chargeBytes({ key }, { isGet: false, isTrusted: false }, bytes, now)
   }
 
   /** The time of an ordered object is its group's, which is corrected already. */
@@ -304,7 +304,9 @@ export class Objects {
       return cached
     }
     // Checked before the read: hundreds of ticks that are over the CPU share would otherwise keep the node busy with reads.
-    const noShare = isBackground(request) ? this.spending.shareRefusal(true, now) : undefined
+    const noShare = isBackground(request)
+      ? this.spending.shareRefusal({ isBackground: true, isGet: false }, now)
+      : undefined
     if (noShare !== undefined) return noShare
     const { turns, mailboxEvents } = this.#init.options
     if (this.#turns.size >= turns) {
@@ -350,7 +352,7 @@ export class Objects {
       case 'invoke':
         turn.phase = 'deciding'
         turn.invocation = step.invocation
-        this.spending.begun(turn.id)
+        this.spending.begun(turn.id, triggerOf(turn.ctx as EventContext, step.invocation.source))
         this.#emit({ type: 'sandbox.invoke', turn: turn.id, invocation: step.invocation })
         return
       case 'fail':
@@ -365,24 +367,28 @@ export class Objects {
   #nextStep(ctx: EventContext): Step {
     const step = nextStep(ctx)
     const { request, outcomes } = ctx
-    const unasked = isBackground(request)
-    if (step.do === 'commit' && unasked) this.#chargeCopies(request.key, step)
+    if (step.do === 'commit' && isBackground(request)) this.#chargeCopies(ctx, step)
     if (step.do !== 'invoke' || outcomes.length > 0) return step
     const spender = spenderOf(ctx, step.invocation)
-    const trigger = { isOwnerWrite: isOwnerWrite(ctx), isBackground: unasked }
-    const failure = this.spending.refusal(spender, trigger, this.#now)
+    const failure = this.spending.refusal(spender, triggerOf(ctx, step.invocation.source), this.#now)
     if (failure === undefined) return step
     if (failure.code === BUDGET_EXCEEDED) this.#refusals.note(request, spender.owner, failure, this.#now)
     return { do: 'fail', failure }
   }
 
   // A client pays for its writes with a request each. Nobody requests a timer's event, so its object pays for the copies it sends.
-  #chargeCopies(key: Key, { edits, quorum }: Step & { do: 'commit' }): void {
+  #chargeCopies(ctx: EventContext, { edits, quorum }: Step & { do: 'commit' }): void {
+    const { key } = ctx.request
     for (const { content } of edits) {
       if (content === undefined) continue
       const { owner } = content
       const spender = owner === undefined ? { key } : { key, owner }
-      this.spending.chargeBytes(spender, sentBytes(content) * (quorum.n - 1), this.#now)
+      this.spending.chargeBytes(
+        spender,
+        triggerOf(ctx, content.code?.source),
+        sentBytes(content) * (quorum.n - 1),
+        this.#now
+      )
     }
   }
 

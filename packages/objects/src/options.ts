@@ -13,6 +13,8 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly limits: ObjectLimits
   /** Only nodes with the cluster's secret are admitted, so a deploy through any of them is an operator's. */
   readonly isClosed?: boolean
+  /** No stranger can run a node of the cluster, so each class is an operator's. */
+  readonly trustsClasses?: boolean
 }
 
 export const OBJECTS_DEFAULTS: ObjectsOptions = {

@@ -108,7 +108,11 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
   readonly setting: TimerContext
-  readonly bounds: ReplicationBounds & { readonly limits: ObjectLimits; readonly isClosed?: boolean }
+  readonly bounds: ReplicationBounds & {
+    readonly limits: ObjectLimits
+    readonly isClosed?: boolean
+    readonly trustsClasses?: boolean
+  }
   /** If the key belongs to a class, the version that this node's catalog names for it. Absent in a call, which names its own. */
   readonly target?: ClassVersion | undefined
   readonly quorum: Quorum

@@ -15,6 +15,7 @@ import {
   type ObjectRecord,
   ownQuorum,
   type PutRequest,
+  parseStub,
   type ReadObject,
   type ReadScope,
   type Sibling,
@@ -25,7 +26,7 @@ import {
   type WriteResponse
 } from '@halley/model'
 import { bringsCode } from './budgets/price.ts'
-import type { Spender } from './budgets/spending.ts'
+import type { Spender, Trigger } from './budgets/spending.ts'
 import { conditionsOf } from './events/conditions.ts'
 import type { TimersOptions } from './events/timers.ts'
 import type { Invocation, Outcome } from './invocation.ts'
@@ -148,8 +149,19 @@ export function ownedBy(
   return { key: request.key, owner: (latest?.code === undefined ? undefined : latest.owner) ?? caller.id }
 }
 
+/** What the budgets need to know about an event that runs this code. */
+export function triggerOf(ctx: EventContext, source: string | undefined): Trigger {
+  const { request, bounds } = ctx
+  return {
+    isGet: request.op === 'get',
+    isTrusted: bounds.trustsClasses === true && parseStub(source) !== undefined,
+    isOwnerWrite: isOwnerWrite(ctx),
+    isBackground: isBackground(request)
+  }
+}
+
 /** Whether the owner itself, and not another object, puts or deletes the object. */
-export function isOwnerWrite(ctx: EventContext): boolean {
+function isOwnerWrite(ctx: EventContext): boolean {
   const { live, caller, request } = ctx
   if ((request.op !== 'put' && request.op !== 'delete') || caller.object !== undefined) return false
   return live.length > 0 && actsAsOwner(ctx, live.at(-1)?.owner)

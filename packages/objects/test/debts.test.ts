@@ -91,6 +91,12 @@ class Node {
     return last.response.ok ? 'ok' : last.response.failure.code
   }
 
+  /** Has a stranger's delete run its handler, and then give up. */
+  spendOnWrite(): void {
+    assert.equal(this.event(DELETE), 'permit')
+    this.core.permitted(this.#turns, false)
+  }
+
   get count() {
     return this.core.counts.all()
   }
@@ -156,7 +162,7 @@ describe('what is owed', () => {
 describe('the owner of an object whose budget is used up', () => {
   it('may delete it, and nobody else may', () => {
     const node = new Node({ objectCpuMs: 5 })
-    node.event(GET)
+    node.spendOnWrite()
     assert.equal(node.event(DELETE), 'BUDGET_EXCEEDED')
     assert.equal(node.event(DELETE, { id: 'ann', object: 'another' }), 'BUDGET_EXCEEDED')
     assert.equal(node.event(DELETE, { id: 'ann' }), 'permit')
@@ -165,7 +171,7 @@ describe('the owner of an object whose budget is used up', () => {
 
   it('may put it again, also when its own budget is used up, once every few seconds', () => {
     const node = new Node({ ownerCpuMs: 5 })
-    node.event(GET)
+    node.spendOnWrite()
     const put = { op: 'put', key: 'k', code: 'export default {}' } as const
     assert.equal(node.event({ ...put, key: 'l' }, { id: 'ann' }), 'permit')
     assert.equal(node.event(put, { id: 'ann' }), 'BUDGET_EXCEEDED')
@@ -175,7 +181,7 @@ describe('the owner of an object whose budget is used up', () => {
 
   it('is told when it may, if that is sooner than anybody else may', () => {
     const node = new Node({ ownerCpuMs: 5 })
-    node.event(GET)
+    node.spendOnWrite()
     node.event(DELETE, { id: 'ann' })
     node.event({ op: 'delete', key: 'l' }, { id: 'ann' })
     const last = node.effects.at(-1)

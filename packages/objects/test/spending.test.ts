@@ -119,7 +119,11 @@ class Played {
 /** 8,000 µs of steps beside the 25 or so of any invocation. */
 const DEAR = { steps: 2_000_000 }
 const ACTIVE = '{a1} a1=x!get'
+const WRITABLE = '{a1} a1=x!get.update'
 const GET = { op: 'get', key: 'k' } as const
+const PUT = { op: 'put', key: 'k', value: encodeValue(0) } as const
+/** A put that is refused ends at once. */
+const REFUSING = { decision: 'refuse' }
 
 describe('the budgets of objects', () => {
   it('an object that has used its CPU is refused before any handler runs, and served again when it has some', () => {
@@ -140,8 +144,21 @@ describe('the budgets of objects', () => {
 
   it('puts its ticks and merges off', () => {
     const played = new Played({ objectCpuMs: 5 })
-    played.event(GET, ACTIVE, DEAR)
+    played.event(PUT, WRITABLE, DEAR, REFUSING)
     assert.equal(played.event({ op: 'merge', key: 'k' }, '{a1 b1} a1=x!merge b1=y!merge'), 'put off')
+  })
+
+  it('lets readers use up nothing that writers need, and the other way round', () => {
+    for (const budget of [{ objectCpuMs: 12 }, { ownerCpuMs: 12 }]) {
+      const played = new Played(budget)
+      const gets = () => [1, 2, 3].map(() => played.event(GET, WRITABLE, DEAR))
+      const puts = () => [1, 2, 3].map(() => played.event(PUT, WRITABLE, DEAR, REFUSING))
+      assert.deepEqual(gets(), ['ok', 'ok', 'BUDGET_EXCEEDED'])
+      assert.deepEqual(puts(), ['REFUSED', 'REFUSED', 'BUDGET_EXCEEDED'])
+      played.now += 3_600_000
+      assert.equal(puts().at(-1), 'BUDGET_EXCEEDED')
+      assert.equal(gets()[0], 'ok')
+    }
   })
 
   it('leaves other objects, and what runs no handler, alone', () => {
@@ -261,12 +278,27 @@ describe('the share of a node', () => {
   })
 
   it('reckons with what runs already: each as dear as the dearest of late', () => {
-    const played = new Played({ handlerPercent: 5 })
+    const played = new Played({ handlerPercent: 6 })
     const gets = ['k', 'l', 'm', 'n', 'o', 'p', 'q'].map((key) => ({ op: 'get', key }) as const)
     played.event(gets[0] as TurnRequest, ACTIVE, DEAR)
     assert.deepEqual(
       gets.map((get) => played.event(get, ACTIVE, UNFINISHED)),
       ['runs', 'runs', 'runs', 'runs', 'runs', 'runs', 'BUSY']
     )
+  })
+
+  it('forgets a slow run after a quiet while', () => {
+    const played = new Played({})
+    played.event(GET, ACTIVE, {}, { micros: 100_000 })
+    played.now += 2_000
+    for (let at = 0; at < 200; at++)
+      assert.equal(played.event({ op: 'get', key: `k${at}` }, ACTIVE, UNFINISHED), 'runs')
+  })
+
+  it('has room for writes when gets are refused', () => {
+    const played = new Played({ handlerPercent: 2 })
+    while (played.event(GET, WRITABLE, { steps: 10_000 }) === 'ok');
+    assert.equal(played.failure.code, 'BUSY')
+    assert.equal(played.event(PUT, WRITABLE, {}, REFUSING), 'REFUSED')
   })
 })

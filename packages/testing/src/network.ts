@@ -153,7 +153,7 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
   const simulation = createSimulation({
     seed,
     nodes: names,
-    options: nodeOptions,
+    options: { ...nodeOptions, trustsClasses: true },
     latencyMs,
     coordinates,
     behindNat: behindNat.map((name) => known(name, names)),

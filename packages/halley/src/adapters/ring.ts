@@ -6,7 +6,7 @@ import type { Network } from '@halley/network'
 import { type Input, type Node, type NodeOptions, ringStatusOf } from '@halley/node'
 import type { MemberView, RingView } from '../api.ts'
 import { HalleyError } from '../errors.ts'
-import type { CreateNodeOptions } from '../options.ts'
+import { type CreateNodeOptions, isLoopback } from '../options.ts'
 import { OWN_VERSION, versionOf } from '../versions.ts'
 
 /**
@@ -101,9 +101,8 @@ export function ringView(node: Node, self: string, n: number): RingView | undefi
 
 // Addresses that are valid on other machines come first.
 function advertisable(addresses: readonly string[]): string[] {
-  const isLocal = (address: string): number => (/^\/ip4\/127\.|^\/ip6\/::1\//.test(address) ? 1 : 0)
   return addresses
     .filter((address) => address.length <= MEMBER_ADDRESS_CHARACTERS)
-    .sort((a, b) => isLocal(a) - isLocal(b))
+    .sort((a, b) => Number(isLoopback(a)) - Number(isLoopback(b)))
     .slice(0, MEMBER_ADDRESSES)
 }

@@ -9,6 +9,7 @@ import { steadyNow } from '../adapters/clock.ts'
 import type { CopiesView, HealthView, Readiness } from '../api.ts'
 import type { Counters } from '../counters.ts'
 import { HalleyError } from '../errors.ts'
+import { isLoopback } from '../options.ts'
 import { type Copies, CountTimes, copiesText, isFullyReplicated } from './copies.ts'
 import type { DiskHealth } from './disk-health.ts'
 import {
@@ -208,7 +209,6 @@ export class Health {
 
 /** Whether any node beyond this machine may join. */
 function isOpen(network: Network): boolean {
-  const isLoopback = (address: string): boolean => /^\/(ip4\/127\.|ip6\/::1\/)/.test(address)
   const cluster = network.cluster?.()
   return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isLoopback)
 }

@@ -3,6 +3,9 @@
 // The budgets are checked before an event's first handler, and charged after each handler. Each node counts only what it has run itself.
 // The node's own budget is called its share: the part of a core that all handlers together may take.
 //
+// Objects and owners have each budget twice: for gets, and for all other events. So readers cannot use up what writers need. Instances of an
+// operator's class have no budgets, and only their background events count against the share.
+//
 //   event ──refusal──► BUDGET_EXCEEDED: CPU or bytes of the object or its owner     (a tick or a merge is postponed)
 //              ├─────► BUSY: this node's share for handlers
 //              └─────► handler ──charge──► all budgets
@@ -43,6 +46,9 @@ export interface Spender {
 
 /** Why a handler runs. */
 export interface Trigger {
+  readonly isGet: boolean
+  /** An operator has deployed the code. */
+  readonly isTrusted: boolean
   /** The owner puts or deletes the object. Such a write may use the reserve. */
   readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
@@ -73,6 +79,7 @@ export class Spending {
   readonly #running = new Set<number>()
   /** Expected microseconds of each running handler: a decaying maximum of recent ones. */
   #expected = 0
+  #expectedAt: Millis = 0
 
   constructor(
     options: SpendingOptions,
@@ -93,14 +100,16 @@ export class Spending {
   }
 
   /** The reason why handlers may not run now, or undefined. */
-  refusal(spender: Spender, { isOwnerWrite, isBackground }: Trigger, now: Millis): Failure | undefined {
-    const over = this.#overspent(spender, now)
+  refusal(spender: Spender, trigger: Trigger, now: Millis): Failure | undefined {
+    const { isTrusted, isOwnerWrite, isBackground } = trigger
+    if (isTrusted) return isBackground ? this.shareRefusal(trigger, now) : undefined
+    const over = this.#overspent(accountsOf(spender, trigger), now)
     const reservedMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
     if (over !== undefined && reservedMs > 0) {
       this.#counts.add(over.count)
       return exceeded(over, Math.min(over.summary.waitMs, reservedMs))
     }
-    const busy = this.shareRefusal(isBackground, now)
+    const busy = this.shareRefusal(trigger, now)
     if (busy === undefined && over !== undefined) {
       this.#counts.add('mended')
       this.#reserve.use(spender.owner, now)
@@ -111,11 +120,14 @@ export class Spending {
   /**
    * A failure if the node's CPU share cannot cover another event. The expected cost of running handlers counts as used; otherwise events
    * that arrive together would overdraw the share together. Events without a client use only half of the bucket, so that clients are served
-   * however many timers are due.
+   * however many timers are due. Gets leave a tenth to writes.
    */
-  shareRefusal(isBackground: boolean, now: Millis): Failure | undefined {
-    const kept = isBackground ? this.#nodeBucketSize / 2 : 0
-    const retryAfterMs = this.#nodeBudget(now).waitMs(now, kept + this.#running.size * this.#expected)
+  shareRefusal(
+    { isBackground, isGet }: Pick<Trigger, 'isBackground' | 'isGet'>,
+    now: Millis
+  ): Failure | undefined {
+    const kept = this.#nodeBucketSize * (isBackground ? 0.5 : isGet ? 0.1 : 0)
+    const retryAfterMs = this.#nodeBudget(now).waitMs(now, kept + this.#running.size * this.#expectedNow(now))
     if (retryAfterMs === 0) return undefined
     this.#counts.add('busyHandlers')
     const allowed = this.#options.handlerPercent
@@ -143,8 +155,8 @@ export class Spending {
   }
 
   /** A handler of the turn begins to run. */
-  begun(turn: number): void {
-    this.#running.add(turn)
+  begun(turn: number, trigger: Trigger): void {
+    if (usesShare(trigger)) this.#running.add(turn)
   }
 
   /** The handler has ended, or waits for the network. */
@@ -152,36 +164,53 @@ export class Spending {
     this.#running.delete(turn)
   }
 
-  charge({ key, owner }: Spender, { micros, bytes, taken }: Price, now: Millis): void {
+  charge(spender: Spender, trigger: Trigger, { micros, bytes, taken }: Price, now: Millis): void {
     this.#counts.add('handlerMicros', micros)
-    if (micros > 0) {
+    if (micros > 0 && !trigger.isTrusted) {
+      const { key, owner } = accountsOf(spender, trigger)
       if (this.#cpu.spend(key, micros, now)) this.#counts.add('budgetsRunDry')
       if (this.#ownerCpu.spend(owner, micros, now)) this.#counts.add('budgetsRunDry')
+    }
+    if (micros > 0 && usesShare(trigger)) {
       // Measured time differs from node to node, so only the node's own share is charged by it.
       this.#counts.add('shareMicros', Math.round(taken))
       this.#nodeBudget(now).spend(taken, now)
-      this.#expected = Math.max(taken, this.#expected * EXPECTED_DECAY)
+      this.#expected = Math.max(taken, this.#expectedNow(now) * EXPECTED_DECAY)
+      this.#expectedAt = now
     }
-    this.chargeBytes({ key, owner }, bytes, now)
+    this.chargeBytes(spender, trigger, bytes, now)
     this.debts.charged(now)
   }
 
-  /** @param owner absent: unknown, so only the object pays */
-  chargeBytes({ key, owner }: { key: Key; owner?: NodeId }, bytes: number, now: Millis): void {
+  /** @param spender without an owner, only the object pays */
+  chargeBytes(
+    spender: Pick<Spender, 'key'> & Partial<Spender>,
+    trigger: Pick<Trigger, 'isGet' | 'isTrusted'>,
+    bytes: number,
+    now: Millis
+  ): void {
     if (bytes === 0) return
     this.#counts.add('handlerBytes', bytes)
+    if (trigger.isTrusted) return
+    const { key, owner } = accountsOf({ owner: '', ...spender }, trigger)
     if (this.#bytes.spend(key, bytes, now)) this.#counts.add('budgetsRunDry')
-    if (owner !== undefined && this.#ownerBytes.spend(owner, bytes, now)) this.#counts.add('budgetsRunDry')
+    if (spender.owner !== undefined && this.#ownerBytes.spend(owner, bytes, now))
+      this.#counts.add('budgetsRunDry')
     this.debts.charged(now)
   }
 
-  /** What the object and its owner have spent at this node. */
+  /** What the object and its owner have spent at this node: of each pair of budgets, the one that is nearer to its limit. */
   of({ key, owner }: Spender, now: Millis): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
+    const tighter = (ledger: Ledger, name: string): BudgetUsage['bytes'] => {
+      const [gets, others] = [ledger.summary(name, now), ledger.summary(OTHER_EVENTS + name, now)]
+      const order = others.waitMs - gets.waitMs || others.spent / others.allowed - gets.spent / gets.allowed
+      return line(order > 0 ? others : gets)
+    }
     return {
-      cpuMicros: inMillis(line(this.#cpu.summary(key, now))),
-      bytes: line(this.#bytes.summary(key, now)),
-      ownerCpuMicros: inMillis(line(this.#ownerCpu.summary(owner, now))),
-      ownerBytes: line(this.#ownerBytes.summary(owner, now))
+      cpuMicros: inMillis(tighter(this.#cpu, key)),
+      bytes: tighter(this.#bytes, key),
+      ownerCpuMicros: inMillis(tighter(this.#ownerCpu, owner)),
+      ownerBytes: tighter(this.#ownerBytes, owner)
     }
   }
 
@@ -192,6 +221,10 @@ export class Spending {
       ownersOverBudget: this.#ownerCpu.dry(now) + this.#ownerBytes.dry(now),
       shareUsed: share.used(now)
     }
+  }
+
+  #expectedNow(now: Millis): number {
+    return this.#expected * 2 ** (Math.min(0, this.#expectedAt - now) / EXPECTED_HALF_LIFE_MS)
   }
 
   #nodeBudget(now: Millis): Budget {
@@ -218,6 +251,21 @@ const NODE_BURST_MS = 1_000
 
 /** The expected cost shrinks by this factor with each cheaper invocation: to a tenth after about 230. */
 const EXPECTED_DECAY = 0.99
+
+/** It also shrinks with time. Otherwise one slow run, such as a node's first, would make a quiet node refuse the next burst. */
+const EXPECTED_HALF_LIFE_MS = 250
+
+/** Marks the accounts for other events than gets. No key or node id begins with it. */
+const OTHER_EVENTS = '\u0002'
+
+function accountsOf(spender: Spender, { isGet }: Pick<Trigger, 'isGet'>): Spender {
+  return isGet ? spender : { key: OTHER_EVENTS + spender.key, owner: OTHER_EVENTS + spender.owner }
+}
+
+/** Admission control and the sandbox's fair queue bound what clients ask of trusted code. Nothing else would bound its timers. */
+function usesShare({ isTrusted, isBackground }: Trigger): boolean {
+  return !isTrusted || isBackground
+}
 
 interface Overspent {
   readonly count: 'cpuOverspent' | 'bytesOverspent' | 'ownersOverspent' | 'ownerBytesOverspent'

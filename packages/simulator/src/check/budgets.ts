@@ -26,9 +26,6 @@ function overdrawn({ only }: Story, { faults, world: { node: options } }: Plan):
   const paused = new Map<NodeId, Millis>()
   const keepsOverdrafts = !faults.some(({ do: what }) => LOSES_OVERDRAFTS.has(what))
   const found: Violation[] = []
-  // An owner's put may run despite an overdraft, and may begin with a merge. So a merge over budget is held back here, by turn (one event
-  // at one node). It is excused if the turn's next handler shows that it was part of such a put.
-  const merging = new Map<string, Violation>()
   for (const event of only('paused', 'crashed', 'clock', 'invoking', 'invoked')) {
     const { node, at } = event
     switch (event.type) {
@@ -48,28 +45,31 @@ function overdrawn({ only }: Story, { faults, world: { node: options } }: Plan):
         break
       case 'invoking': {
         const turn = `${node} ${event.turn}`
-        if (OWNER_WRITES.has(event.event)) merging.delete(turn)
         if (begun.has(turn)) break
         begun.add(turn)
         for (const [accounts, name, of] of [
-          ...(OWNER_WRITES.has(event.event) ? [] : [[objects, `${node} ${event.key}`, event.key] as const]),
+          ...(CHECKED.has(event.event) ? [[objects, accountOf(event), event.key] as const] : []),
           [nodes, `${node} `, 'all objects']
         ] as const) {
           const left = accounts.left(name, at)
           if (left > 0) continue
           const message = `${node} runs ${event.event} on ${event.key}, though ${of} have overdrawn by ${(-left).toFixed()} µs`
-          if (event.event === 'merge' && accounts === objects) merging.set(turn, { check, message, at })
-          else found.push({ check, message, at })
+          found.push({ check, message, at })
         }
         break
       }
       case 'invoked':
         if (event.usage === undefined) break
-        objects.spend(`${node} ${event.key}`, microsOf(event.usage), at)
+        if (event.event !== 'merge') objects.spend(accountOf(event), microsOf(event.usage), at)
         nodes.spend(`${node} `, microsOf(event.usage), at)
     }
   }
-  return [...found, ...merging.values()]
+  return found
+}
+
+/** An object has one budget for gets, and one for other events. A merge may be part of either, so it is not counted. */
+function accountOf({ node, key, event }: { node: NodeId; key: string; event: string }): string {
+  return `${node} ${event === 'get'} ${key}`
 }
 
 const BUDGET_FAILURES: ReadonlySet<string> = new Set(['BUDGET_EXCEEDED', 'STORAGE_EXCEEDED'])
@@ -128,8 +128,8 @@ const LOSES_OVERDRAFTS: ReadonlySet<string> = new Set(['full-disk', 'broken-disk
 /** An overdraft is on the disk after this time. */
 const WRITTEN_MS = 3_000
 
-/** Events that run in spite of an overdraft, so that an owner can repair or delete the object. */
-const OWNER_WRITES: ReadonlySet<string> = new Set(['load', 'update', 'delete'])
+/** Puts and deletes may run in spite of an overdraft, so that an owner can repair or delete the object. */
+const CHECKED: ReadonlySet<string> = new Set(['get', 'timer'])
 
 /** The least that an invocation costs, in microseconds. */
 function microsOf({ instructions, steps }: Usage): number {
