@@ -1,6 +1,7 @@
 // The sandbox's public types: the invocation that a caller passes in, and the outcome that it gets back.
 import type { Limits } from './limits.ts'
 import type { Decision, EventType, InvocationError, Usage } from './machine/outcome.ts'
+import type { Rows } from './rows.ts'
 import type { PlainObject, Value } from './values/value.ts'
 
 /** A Vivaldi network coordinate. Two nodes' coordinates predict the round-trip time between them. */
@@ -60,6 +61,11 @@ export interface Invocation {
   readonly local?: Value
   /** Makes the handler fail with LOCAL_WITHHELD as soon as it uses `local`. Default: false. */
   readonly withholdLocal?: boolean
+  /**
+   * Opens what `comet.rows` works on; without it, that throws. It is called when a run first uses rows. An invocation may be run again
+   * from its start, so only the last result counts, and it has all writes when the outcome is `ok`.
+   */
+  readonly rows?: (() => Rows) | undefined
   readonly limits?: Partial<Limits>
   /** What comet.getASOKey returns. */
   readonly key?: string
@@ -131,7 +137,7 @@ export interface Finished {
   readonly actions: readonly Action[]
   /**
    * Whether the outcome, usage counts included, is independent of `time`, `seed` and coordinates, and can therefore be cached. True if the
-   * handler read neither the clock nor coordinates, drew no random number and made no host call.
+   * handler read neither the clock nor coordinates, drew no random number, used no rows and made no host call.
    */
   readonly repeatable: boolean
   /** Names of the object's handlers. */

@@ -11,8 +11,9 @@ export type {
   SandboxEvent,
   Waiting
 } from './contract.ts'
-export { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS, SANDBOX_LIMITS } from './limits.ts'
+export { DEFAULT_LIMITS, type Limits, MAXIMAL_LIMITS, ROW_LIMITS, SANDBOX_LIMITS } from './limits.ts'
 export type { Decision, ErrorCode, EventType, InvocationError, Usage } from './machine/outcome.ts'
+export type { Rows } from './rows.ts'
 export { createSandbox, type Sandbox, type SandboxOptions } from './sandbox.ts'
 export { type Origin, originOf } from './source-map.ts'
 export { encodedSize } from './values/size.ts'

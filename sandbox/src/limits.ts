@@ -125,6 +125,22 @@ export function extraFor(inputBytes: number, moduleBytes: number): number {
   return INPUT.extraPerByte * Math.max(0, inputBytes - INPUT.smallBytes) + ofModule
 }
 
+/** The limits of `comet.rows`. What a handler writes becomes one entry of a log, which has to fit into a message. */
+export const ROW_LIMITS = {
+  /** UTF-8 bytes of a key. */
+  keyBytes: 1_024,
+  /** Bytes of a value, in CBOR. */
+  rowBytes: 65_536,
+  /** Puts and deletes of one handler, and the bytes of their keys and values. */
+  writtenRows: 1_000,
+  writtenBytes: 1_048_576,
+  /** Rows that `list` returns by default, and at most. */
+  usualPage: 100,
+  pageRows: 1_000,
+  /** Steps for decoding the result of one read, besides INPUT.stepsPerByte. */
+  inputSteps: 10_000
+} as const
+
 /** The linear memories of machines, in bytes (machine/machines.ts). */
 export const HEAPS = {
   /** Static data, 5 MiB of C stack (of which little may be used), and the heap. */

@@ -12,6 +12,7 @@ import { OwnThread } from './pool/own-thread.ts'
 import { Pool } from './pool/pool.ts'
 import { calls, failure, finished, lost, rejected } from './reply.ts'
 import { encodeInvocation, encodeResults, Hashes, seedOf } from './request.ts'
+import { rowChannel } from './rows.ts'
 import { SizeError, ValueError } from './values/value.ts'
 import { meteredInterpreter } from './wasm/interpreter-binary.ts'
 
@@ -104,7 +105,7 @@ class MeteredSandbox implements Sandbox {
     const usage = { ...reply.usage, microseconds: Math.min(microseconds, ATTEMPT.microseconds) }
     if (!reply.ok) return failure({ ...reply, usage }, invocation)
     try {
-      return finished({ ...reply, usage, decision: reply.decision as Decision }, invocation, request.limits)
+      return conclude({ ...reply, usage, decision: reply.decision as Decision }, invocation, request)
     } catch (error) {
       return rejected(error, usage, request.type)
     }
@@ -171,7 +172,8 @@ class MeteredSandbox implements Sandbox {
     if (!EVENT_TYPES.includes(type)) throw new RangeError(`there is no event of type ${type}`)
     try {
       const encoded = encodeInvocation(invocation, limits, isAttempt)
-      return { code, hash, type, ...encoded, time, seed: seedOf(seed), limits, chain: this.#next++ }
+      const rows = invocation.rows && rowChannel(invocation.rows)
+      return { code, hash, type, ...encoded, rows, time, seed: seedOf(seed), limits, chain: this.#next++ }
     } catch (error) {
       return rejected(error)
     }
@@ -206,7 +208,7 @@ class MeteredSandbox implements Sandbox {
         return { ok: true, chain: name, actions, usage }
       }
       this.#chains.end(name)
-      return finished({ ...reply, decision }, invocation, limits)
+      return conclude({ ...reply, decision }, invocation, request)
     } catch (error) {
       this.drop(name)
       return rejected(error, usage, invocation.event.type)
@@ -215,6 +217,17 @@ class MeteredSandbox implements Sandbox {
 }
 
 const NO_BYTES = new Uint8Array()
+
+/** The outcome of a finished handler, once its last rows are written. @throws ValueError, SizeError */
+function conclude(
+  reply: Parameters<typeof finished>[0],
+  invocation: Invocation,
+  { rows, limits }: MachineRequest
+): Outcome {
+  const answer = reply.rows && rows?.(reply.rows)
+  if (answer === undefined || !('fault' in answer)) return finished(reply, invocation, limits)
+  return { ok: false, error: { code: 'SANDBOX_FAULT', message: answer.fault }, usage: reply.usage }
+}
 
 function checkedResults(
   results: readonly CallResult[],

@@ -3,7 +3,11 @@
 //
 //   declare const comet: Comet
 
+import type { Rows } from './rows.ts'
+
 export interface Comet {
+  /** The sorted collection of an ordered object. `rows.within<Card>('card/')` gives a part of it a type. */
+  readonly rows: Rows
   /** Milliseconds since 1970, by the clock of the node that runs the handler. */
   getSystemTime(): number
   /** IP address of the node. */

@@ -13,5 +13,6 @@ export type {
 export { SourceError, type SourceErrorCode } from './errors.ts'
 export { comet, Refusal } from './global.ts'
 export type { ActiveObject, Caller, Local, Sibling } from './object.ts'
+export type { Row, RowPage, RowRange, Rows } from './rows.ts'
 export { type ReadOptions, readObject, scriptOf } from './source.ts'
 export type { Storable, Unstorable } from './storable.ts'

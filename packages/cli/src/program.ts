@@ -36,6 +36,7 @@ import { addRecover } from './commands/recover.ts'
 import { addRepair } from './commands/repair.ts'
 import { addRestore } from './commands/restore.ts'
 import { addRing } from './commands/ring.ts'
+import { addRows } from './commands/rows.ts'
 import { addSet } from './commands/set.ts'
 import { addKeygen, addSign } from './commands/sign.ts'
 import { addSource } from './commands/source.ts'
@@ -109,6 +110,7 @@ export function createProgram(terminal: Terminal, args: readonly string[]): Comm
   addLogs(program, terminal)
   addSource(program, terminal)
   addKeys(program, terminal)
+  addRows(program, terminal)
   addKeygen(program, terminal)
   addSign(program, terminal)
   addLookup(program, terminal)

@@ -20,6 +20,11 @@ export interface ObjectToStore {
   readonly line?: number
 }
 
+/** Whether a line of an export has only rows, of an object that follows. */
+export function isRowsPart(line: object): boolean {
+  return 'part' in line && !('value' in line || 'versions' in line)
+}
+
 export interface Selection extends Pick<ObjectOptions, 'ordered'> {
   /** Only the objects with these keys; none means all. */
   readonly keys: readonly string[]
@@ -86,7 +91,7 @@ async function* skipThrough(
   let isFound = false
   for await (const object of objects) {
     if (isFound) yield object
-    else isFound = object.key === key
+    else isFound = object.key === key && !isRowsPart(object.object)
   }
   if (!isFound) throw new CliError('KEY_ABSENT', `there is no object ${key} to resume after`, { key })
 }
@@ -116,12 +121,12 @@ class Upload {
     const inFlight = this.#inFlight
     try {
       for await (const object of objects) {
-        // Of two lines with one key the later one wins.
+        // Of two lines with one key the later one wins, and the parts of an object's rows keep their order.
         while (inFlight.size === CONCURRENCY || inFlight.has(object.key))
           await Promise.race(inFlight.values())
         if (this.#failure !== undefined) break
         this.#unfinished.set(object, this.#last)
-        this.#last = object.key
+        if (!isRowsPart(object.object)) this.#last = object.key
         inFlight.set(object.key, this.#storeOne(object))
       }
     } finally {
@@ -133,7 +138,7 @@ class Upload {
   async #storeOne(object: ObjectToStore): Promise<void> {
     try {
       const outcome = await this.#send(object.object)
-      this.done[outcome]++
+      if (!isRowsPart(object.object)) this.done[outcome]++
       this.#unfinished.delete(object)
     } catch (error) {
       this.#failure ??= { error: withLocation(error, object) }

@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test'
 import { startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
 import { until } from '../../../test/support/wait.ts'
+import { Nodes } from '../../halley/test/ordered-nodes.ts'
 import { run } from '../src/program.ts'
 import { captured, running } from './captured.ts'
 import { badGateway, startProxy } from './proxy.ts'
@@ -111,6 +112,47 @@ test('an export has both key spaces, and each object returns to its own', async 
   assert.equal((await to.halley('import', file)).out, 'imported 3 objects')
   assert.deepEqual(await valuesOf(to.node, 'twin'), ['always-writable', 'ordered'])
   assert.deepEqual(await valuesOf(to.node, 'counter'), [undefined, 7])
+})
+
+const SHELF = `export default {
+  onUpdate({ from, to }) { for (let at = from; at < to; at++) comet.rows.put('row/' + (10000 + at), { at, bytes: new Uint8Array([1]) }) }
+}`
+
+test('rows are listed, inspected, exported, and restored from a backup', async (t) => {
+  const folder = await newFolder(t)
+  const [file, backup] = [join(folder, 'export.jsonl'), join(folder, 'backup')]
+  await using nodes = new Nodes({ ...SINGLE, tuning: { handlerPercent: 6_400 } })
+  await nodes.start('a')
+  const gateway = await startGateway(nodes.at('a'), { host: '127.0.0.1', port: 0 })
+  t.after(() => gateway.stop())
+  const halley = async (...args: string[]) => (await captured(...args, '--node', gateway.url)).out
+  const { ordered } = nodes.at('a')
+  for (const key of ['large', 'small']) await ordered.deploy(key, { code: SHELF })
+  for (let from = 0; from < 2_000; from += 100)
+    await ordered.put('large', { value: { from, to: from + 100 } })
+  await ordered.put('small', { value: { from: 0, to: 2 } })
+  assert.equal(
+    await halley('rows', 'large', 'row/1000', '--reverse', '--after', 'row/10001'),
+    'row/10000  {"at":0,"bytes":{"$bytes":"AQ=="}}\n1 of 2,000 rows, which take 49,720 bytes in all'
+  )
+  assert.match(await halley('inspect', 'small', '--ordered'), /rows +2, with 46 of 1,073,741,824 bytes/)
+  assert.match(await halley('export', file), /exported 2 objects/)
+  await halley('backup', backup)
+  for (const command of [
+    ['import', file],
+    ['restore', backup]
+  ]) {
+    const to = await start(t, SINGLE)
+    assert.equal((await to.halley(...command)).out, 'imported 2 objects')
+    for (const key of ['large', 'small'])
+      assert.equal((await to.halley('rows', key, '--all')).out, await halley('rows', key, '--all'))
+  }
+  const lines = (await readFile(file, 'utf8')).split('\n')
+  await writeFile(file, lines.filter((line) => !line.includes('"part":1')).join('\n'))
+  assert.match(
+    (await captured('import', file, '--node', gateway.url)).err,
+    /earlier parts of the rows are missing/
+  )
 })
 
 test('a backup has both key spaces, and each object returns to its own', async (t) => {

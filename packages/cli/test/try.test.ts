@@ -232,3 +232,16 @@ test('--user is the caller.user of the handler', async (t) => {
     /state +\{"owner":"ann"\}/
   )
 })
+
+test('try gives an ordered object its --rows, and shows them if they change', async (t) => {
+  const file = join(temporaryFolder(t), 'notes.js')
+  await writeFile(
+    file,
+    `export default class Notes {
+    onPut() { comet.rows.put('a', 1) }
+    sum() { comet.rows.put('sum', comet.rows.list().reduce((sum, { value }) => sum + value, 0)) }
+  }`
+  )
+  const { out, err } = await captured('try', file, 'sum', '--rows', '{"b": 2}')
+  assert.match(out, /rows +\{"a":1,"b":2,"sum":3\} \(changed\)/, err)
+})

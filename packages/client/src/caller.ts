@@ -4,6 +4,7 @@ import { steadyMs } from '@halley/clock'
 import { type HttpRequest, pause, type Reply, type RequestOptions, type Transport } from './connection.ts'
 import { checked, errorOf, foundOrNot, HalleyError } from './errors.ts'
 import { askWithJwt, type JwtSource } from './jwt.ts'
+import { applyPatch } from './patch.ts'
 import { States } from './states.ts'
 import { type Terms as Claims, prove, type Signed, type User } from './user.ts'
 
@@ -70,6 +71,9 @@ export class Caller {
   ): Promise<void> {
     const { path, headers, signed } = request()
     let last: Record<string, string> = {}
+    /** The JSON of the last value. */
+    let json: unknown
+    let patches: Record<string, string> = { 'halley-patches': 'true' }
     let before = initial
     let isInterrupted = false
     let hasBegun = false
@@ -88,7 +92,10 @@ export class Caller {
       isInterrupted = status >= 400
       if (status < 300) {
         last = { ...headers }
-        before = decode(body)
+        const { patch, ...rest } = body
+        if (patch === undefined) json = body.value
+        else applyPatch(json, patch)
+        before = decode({ ...rest, value: json })
       }
       states.show(status < 400 ? before : { ...before, error: errorOf(reply) })
     }
@@ -100,12 +107,14 @@ export class Caller {
       if (!isInterrupted) silence = setTimeout(interrupted, this.#timeoutMs)
       hasBegun = false
       try {
-        await this.ask({ method: 'GET', path, headers: { ...headers, ...last } }, signed, terms)
+        await this.ask({ method: 'GET', path, headers: { ...headers, ...patches, ...last } }, signed, terms)
       } catch (error) {
         const code = error instanceof HalleyError ? error.code : ''
         // The node also ends a watch whose JWT is no longer valid. It resumes if there is a fresh one.
         const isLost = WATCH_LOST.test(code) || (hasBegun && code.startsWith('JWT_'))
-        if (!isLost && !signal.aborted) throw error
+        // A node of an earlier version sends only whole values.
+        if (code === 'REQUEST_INVALID' && 'halley-patches' in patches) patches = {}
+        else if (!isLost && !signal.aborted) throw error
       } finally {
         clearTimeout(silence)
       }

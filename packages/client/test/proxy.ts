@@ -7,6 +7,8 @@ export interface Proxy {
   readonly url: string
   /** Connections so far. */
   connections: number
+  /** Bytes that the gateway has sent so far. */
+  answered: number
   /** The connection breaks in place of the next request, or of the next answer. */
   loses?: 'request' | 'answer' | undefined
   /** This many connections are answered with 502. */
@@ -37,6 +39,9 @@ export async function startProxy(t: TestContext, gateway: string, prefix = ''): 
       far.write(head.replace(prefix, ''))
       carry(near, far, 'request')
       carry(far, near, 'answer')
+      far.on('data', ({ length }) => {
+        proxy.answered += length
+      })
     })
   })
   t.after(() => {
@@ -45,6 +50,6 @@ export async function startProxy(t: TestContext, gateway: string, prefix = ''): 
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${prefix}`
-  const proxy: Proxy = { url, connections: 0, badGateways: 0 }
+  const proxy: Proxy = { url, connections: 0, answered: 0, badGateways: 0 }
   return proxy
 }

@@ -4,6 +4,7 @@ import { after, before, type TestContext, test } from 'node:test'
 import { type Gateway, startGateway } from '@halley/gateway'
 import { createNode, type HalleyNode } from 'halley'
 import { type Change, type ClientOptions, createClient, createUser } from '../src/index.ts'
+import { startProxy } from './proxy.ts'
 
 let node: HalleyNode
 let gateway: Gateway
@@ -120,4 +121,29 @@ test('a watch ends with its signal and its client, and fails if it cannot begin'
   client.close()
   assert.equal((await next).done, true)
   await assert.rejects(connected(t).watch('').next(), { code: 'KEY_INVALID' })
+})
+
+test('a watcher is sent only the differences, and the whole value again if it has missed some', async (t) => {
+  const proxy = await startProxy(t, gateway.url)
+  const page = Array.from({ length: 200 }, (_, key) => ({ key, text: 'x'.repeat(100) }))
+  const states = connected(t, { nodes: proxy.url }).ordered.watch<typeof page>('page')
+  const bytesUntilShown = async (): Promise<number> => {
+    const before = proxy.answered
+    await node.ordered.set('page', page)
+    let shown: typeof page | undefined
+    while (JSON.stringify(shown) !== JSON.stringify(page)) shown = (await states.next()).value?.value
+    // What the loop does with a state does not affect the next one.
+    shown?.reverse()
+    return proxy.answered - before
+  }
+  const move = () => page.splice(20, 0, ...page.splice(150, 1))
+  assert.ok((await bytesUntilShown()) > 20_000)
+  move()
+  assert.ok((await bytesUntilShown()) < 1_000)
+  proxy.loses = 'answer'
+  move()
+  assert.ok((await bytesUntilShown()) > 20_000)
+  move()
+  assert.ok((await bytesUntilShown()) < 1_000)
+  await states.return?.()
 })

@@ -2,4 +2,5 @@
 export { GatewayError, type GatewayErrorCode } from './errors/errors.ts'
 export { statusOf } from './errors/statuses.ts'
 export { GATEWAY_LIMITS } from './limits.ts'
+export { differences } from './routes/differences.ts'
 export { type Gateway, type GatewayOptions, startGateway } from './start.ts'

@@ -120,6 +120,7 @@ export class FakeNode implements HalleyNode {
   get ordered(): FakeNode & HalleyNode['ordered'] {
     this.#ordered ??= Object.assign(new FakeNode(), {
       groups: async () => [],
+      rows: async () => ({ rows: [], count: 0, bytes: 0, revision: 2 }),
       recover: async () => ({ founded: true, groups: [] })
     })
     return this.#ordered

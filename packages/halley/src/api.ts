@@ -6,7 +6,7 @@ import type { ClusterView, ReachView } from '@halley/network'
 import type { GroupView, HintsState } from '@halley/node'
 import type { RepairReport } from './adapters/operator-requests.ts'
 import type { CallOptions, Classes } from './classes/api.ts'
-import type { ExportedVersion, ExportPage } from './exports.ts'
+import type { ExportedRows, ExportedVersion, ExportPage } from './exports.ts'
 import type { Timing } from './health/timings.ts'
 import type { KeysOptions, KeysPage } from './keys.ts'
 import type {
@@ -23,6 +23,7 @@ import type {
   WatchOptions,
   WriteResult
 } from './requests.ts'
+import type { ListedRows, RowsOptions } from './rows.ts'
 
 /** A running node, and through it the whole network. */
 export interface HalleyNode {
@@ -200,6 +201,22 @@ export type ObjectStore = Pick<
  * names the members of the key's group, its leader first. Any method may throw NO_MAJORITY.
  */
 export interface OrderedObjects extends ObjectStore {
+  /**
+   * A page of an object's rows. No handler runs.
+   * @throws HalleyError NOT_FOUND
+   */
+  rows(key: string, options?: RowsOptions): Promise<ListedRows>
+  /** An object with many rows takes several pages. */
+  exportOne(key: string, options?: ExportOneOptions): Promise<ExportPage>
+  /**
+   * Takes each entry of an export, in order: `import(entry.key, entry.versions, entry)`. The object is replaced with its last entry.
+   * @throws HalleyError CONFLICT if an earlier part of its rows is missing
+   */
+  import(
+    key: string,
+    versions: readonly ExportedVersion[],
+    options?: { readonly ifAbsent?: boolean } & ExportedRows
+  ): Promise<WriteResult>
   /** The state of the groups, as their members report it now. There are none until the cluster's first ordered request. */
   groups(): Promise<readonly GroupView[]>
   /**
@@ -207,6 +224,13 @@ export interface OrderedObjects extends ObjectStore {
    * If no node knows of any groups, this one creates them. With `dryRun` it only says what it would do.
    */
   recover(options?: { readonly dryRun?: boolean }): Promise<Recovery>
+}
+
+export interface ExportOneOptions {
+  /** The `next` of the page before. */
+  readonly next?: string | undefined
+  /** Default: true. */
+  readonly withRows?: boolean | undefined
 }
 
 /** See `halley recover`. */

@@ -137,6 +137,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     clientWith,
     survey: (type) => requests.survey(type, feed),
     page: (group, listing) => requests.list(group, listing, feed),
+    rows: (query) => requests.rows(query, feed),
     logs,
     importCatalog: (value) => classes.catalog.import(value),
     groups: () => node.groups

@@ -281,12 +281,14 @@ export class Client {
   async restore(
     key: string,
     versions: readonly ExportedVersion[],
-    { ifAbsent = false }: { readonly ifAbsent?: boolean } = {}
+    { ifAbsent = false }: { readonly ifAbsent?: boolean } = {},
+    staged?: string
   ): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() => {
-      if (versions.length === 0) throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
-      const record = recordOf(versions, this.#quorum, this.#asked.now())
+      if (versions.length === 0 && staged === undefined)
+        throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
+      const record = recordOf(versions, this.#quorum, this.#asked.now(), staged)
       return restoreRequest(this.#key(key), record, ifAbsent ? { noneMatch: '*' } : {})
     })
     if (request.restored?.siblings.length === 0)

@@ -16,6 +16,7 @@ import { diskSources } from './adapters/disk-sources.ts'
 import { orderDisk } from './adapters/order-disk.ts'
 import { HalleyError, publicError } from './errors.ts'
 import { type ExportedObject, exported } from './exports.ts'
+import { entriesOf } from './rows.ts'
 
 /**
  * Saves a copy as a data folder. It has no identity yet: the node that starts on it may bring one, or gets a new one.
@@ -53,11 +54,15 @@ export async function* readCopies(
       const object = exported(key, record, wallMs())
       if (object !== undefined) yield object
     }
-    for (const [key, record] of recordsOnDisks(storages.map(orderDisk))) {
+    for (const [key, record, pages] of recordsOnDisks(storages.map(orderDisk))) {
       if (keys.length > 0 && !keys.includes(key)) continue
       if (record === undefined) damaged.add(key)
-      const object = record && exported(key, record, wallMs())
-      if (object !== undefined) yield { ...object, ordered: true }
+      const revision = record?.siblings[0]?.dot.counter ?? 0
+      let part = 0
+      for (const page of pages) {
+        if (page === undefined) damaged.add(key)
+        else yield* entriesOf(key, { ...page, revision, record }, part++, wallMs())
+      }
     }
     if (damaged.size === 0) return
     const message = `all copies of these objects are damaged: ${[...damaged].join(', ')}; the others were read`

@@ -313,6 +313,7 @@ export class Driver {
       case 'operator.collected':
       case 'operator.surveyed':
       case 'operator.listed':
+      case 'operator.rows':
         return this.#init.requests.note(effect)
       case 'invariant.broken':
         return this.#init.log?.({

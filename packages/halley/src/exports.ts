@@ -17,6 +17,7 @@ import {
   parseQuorum,
   type Quorum,
   REPLICAS,
+  type Row,
   type Sibling,
   type Timer,
   toJson,
@@ -45,11 +46,19 @@ export interface ExportedVersion {
   readonly expiresAt?: number
 }
 
-export interface ExportedObject {
+/** The rows of an ordered object, or a part of them (rows.ts). */
+export interface ExportedRows {
+  readonly rows?: readonly Row[] | undefined
+  /** If the rows take several entries: what these have in common, and the number of this one. The last one has the versions. */
+  readonly series?: string | undefined
+  readonly part?: number | undefined
+}
+
+export interface ExportedObject extends ExportedRows {
   readonly key: string
   /** The object is in the ordered key space. */
   readonly ordered?: true
-  /** Several, if there are concurrent ones. */
+  /** Several, if there are concurrent ones. None in a part of the rows. */
   readonly versions: readonly ExportedVersion[]
 }
 
@@ -65,9 +74,10 @@ export interface ExportPage {
 }
 
 /** The object as JSON, as `halley export` writes it in a line. */
-export function exportLine({ versions, ...name }: ExportedObject): object {
+export function exportLine({ versions, rows, ...name }: ExportedObject): object {
   const shown = versions.map(({ value, ...version }) => ({ value: toJson(value), ...version }))
-  return shown.length === 1 ? { ...name, ...shown[0] } : { ...name, versions: shown }
+  const listed = rows && { rows: rows.map(({ key, value }) => ({ key, value: toJson(value) })) }
+  return { ...name, ...(shown.length > 1 ? { versions: shown } : shown[0]), ...listed }
 }
 
 // ── pages ──
@@ -171,13 +181,23 @@ const ACTOR: Actor = '0000000000000001'
 
 /**
  * The versions as a record, without those that have expired.
+ * @param staged the token of the object's staged rows
  * @throws ModelError if a part of them is wrong
  */
-export function recordOf(versions: readonly ExportedVersion[], base: Quorum, now: Millis): ObjectRecord {
+export function recordOf(
+  versions: readonly ExportedVersion[],
+  base: Quorum,
+  now: Millis,
+  staged?: string
+): ObjectRecord {
   const siblings = versions
     .map((version) => siblingOf(version, base))
     .filter(({ expiresAt }) => expiresAt === undefined || expiresAt > now)
-    .map((sibling, at) => ({ ...sibling, dot: { actor: ACTOR, counter: at + 1 } }))
+    .map((sibling, at) => ({
+      ...sibling,
+      born: staged ?? sibling.born,
+      dot: { actor: ACTOR, counter: at + 1 }
+    }))
   const context = siblings.length === 0 ? {} : { [ACTOR]: siblings.length }
   try {
     // Reading it back checks every limit.

@@ -34,7 +34,13 @@ export { downgradeFolder, readCopies, saveCopy } from './copies.ts'
 export { COUNTERS, type CounterName, TROUBLE } from './counters.ts'
 export { createNode } from './create-node.ts'
 export { HalleyError } from './errors.ts'
-export { type ExportedObject, type ExportedVersion, type ExportPage, exportLine } from './exports.ts'
+export {
+  type ExportedObject,
+  type ExportedRows,
+  type ExportedVersion,
+  type ExportPage,
+  exportLine
+} from './exports.ts'
 export type { LogEvent } from './health/event-monitor.ts'
 export { TIMING_BOUNDS, type Timing } from './health/timings.ts'
 export type { KeysOptions, KeysPage, ListedKey } from './keys.ts'
@@ -57,3 +63,4 @@ export type {
   WatchOptions,
   WriteResult
 } from './requests.ts'
+export type { ListedRows, RowsOptions } from './rows.ts'

@@ -12,31 +12,34 @@ import {
   RESERVED_PREFIX,
   type Value
 } from '@halley/model'
-import { type GroupView, groupOf, type Listing, type Page } from '@halley/node'
-import type { OrderedObjects, Recovery } from './api.ts'
+import { type GroupView, groupOf, type Listed, type Listing, type Page } from '@halley/node'
+import type { ExportOneOptions, OrderedObjects, Recovery } from './api.ts'
 import { CATALOG_KEY } from './classes/catalog.ts'
 import type { ClassParts, Scan } from './classes/parts.ts'
 import type { Client } from './client.ts'
 import { checked, errorOf, HalleyError } from './errors.ts'
-import { type ExportPage, exported } from './exports.ts'
+import { type ExportedObject, type ExportPage, exported } from './exports.ts'
 import type { KeysPage } from './keys.ts'
 import { checkKeysOptions, type KeysOptions } from './keys-options.ts'
 import type { Logs } from './logs.ts'
 import type { Logged, WriteResult } from './requests.ts'
+import { type AskRows, exportRows, isRowsCursor, listRows, type RowsCursor, stageRows } from './rows.ts'
 
 export interface OrderedParts {
   /** Makes a client that marks its keys with this function. */
   readonly clientWith: (mark: (key: string) => Key) => Client
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
   readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
+  readonly rows: AskRows
   readonly logs: Logs
   readonly importCatalog: (value: Value) => Promise<WriteResult>
   /** The number of groups, if the node knows that they were created. */
   readonly groups: () => number | undefined
 }
 
-/** Objects on a page of an export. */
+/** Objects on a page of an export, and the bytes of their rows after which it ends. */
 const EXPORTED = 1_000
+const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
 
 /** How long recovered groups have to elect their leaders. */
 const RECOVERY_MS = 10_000
@@ -46,6 +49,7 @@ export function orderedObjects({
   clientWith,
   survey,
   page: ask,
+  rows,
   logs,
   importCatalog,
   groups: known
@@ -103,29 +107,68 @@ export function orderedObjects({
     const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
     return {
       ...page,
-      next: next.group < all ? Buffer.from(JSON.stringify(next)).toString('base64url') : undefined
+      next: next.group < all ? cursorOf(next) : undefined
     }
   }
 
+  /** An object with rows may take several pages. The cursor then names it, and says how far its rows have got. */
   async function exportPage(cursor?: string): Promise<ExportPage> {
-    const page = await walk(cursor, { prefix: '', withRecords: true })
-    return { ...pageOf(page), ...(page.next === undefined ? {} : { next: page.next }) }
+    const { group, after, rows: from } = checked(() => readCursor(cursor))
+    if (from !== undefined) {
+      const { next, page } = await rowsOf(after, from)
+      return { ...page, next: cursorOf({ group, after, rows: next }) }
+    }
+    const listed = await walk(cursor, { prefix: '', withRecords: true })
+    const [objects, unread]: [ExportedObject[], string[]] = [[], []]
+    let bytes = 0
+    for (const object of listed.objects) {
+      const { key } = object
+      const found = object.hasRows ? await rowsOf(key) : { page: pageOf(object), bytes: 0, next: undefined }
+      objects.push(...found.page.objects)
+      unread.push(...found.page.unread)
+      bytes += found.bytes
+      if (found.next === undefined && bytes < EXPORTED_ROW_BYTES) continue
+      unread.push(...listed.unread.filter((other) => byBytes(other, key) < 0))
+      return { objects, unread, silent: [], next: cursorOf({ group, after: key, rows: found.next }) }
+    }
+    return {
+      objects,
+      unread: [...unread, ...listed.unread],
+      silent: [],
+      ...(listed.next && { next: listed.next })
+    }
   }
 
-  async function exportOne(key: string): Promise<ExportPage> {
-    const marked = orderedKey(checked(() => parseKey(key)))
+  async function rowsOf(key: string, from?: RowsCursor) {
+    const found = await exportRows(rows, orderedKey(key), key, wallMs(), from)
+    const page: ExportPage = {
+      objects: found?.entries ?? [],
+      unread: found === undefined ? [key] : [],
+      silent: []
+    }
+    return { page, bytes: found?.bytes ?? 0, next: found?.next }
+  }
+
+  async function exportOne(
+    key: string,
+    { next: cursor, withRows = true }: ExportOneOptions = {}
+  ): Promise<ExportPage> {
+    const [inSpace, { rows: from }] = [marked(key), checked(() => readCursor(cursor))]
     const all = await count()
     if (all === 0) return NOTHING
-    const { objects, unread } = await list(groupOf(marked, all), {
-      prefix: key,
-      after: '',
-      limit: 1,
-      withRecords: true
-    })
-    return pageOf({
-      objects: objects.filter((one) => one.key === key),
-      unread: unread.filter((one) => one === key)
-    })
+    if (from === undefined) {
+      const listed = await list(groupOf(inSpace, all), {
+        prefix: key,
+        after: '',
+        limit: 1,
+        withRecords: true
+      })
+      const object = listed.objects.find((one) => one.key === key)
+      if (object === undefined) return { ...NOTHING, unread: listed.unread.filter((one) => one === key) }
+      if (!object.hasRows || !withRows) return pageOf(object)
+    }
+    const { next, page } = await rowsOf(key, from)
+    return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
   }
 
   async function recover({ dryRun = false } = {}): Promise<Recovery> {
@@ -151,11 +194,13 @@ export function orderedObjects({
     delete: client.delete.bind(client),
     inspect: client.inspect.bind(client),
     source: client.source.bind(client),
-    import: (key, versions, options) =>
-      key === CATALOG_KEY
-        ? importCatalog(versions.at(-1)?.value ?? null)
-        : clientWith(orderedKey).restore(key, versions, options),
-    logs: (key, after): Logged => logs.read(orderedKey(checked(() => parseKey(key))), after),
+    import: async (key, versions, options = {}) => {
+      if (key === CATALOG_KEY) return importCatalog(versions.at(-1)?.value ?? null)
+      const staged = await stageRows(rows, marked(key), options)
+      return clientWith(orderedKey).restore(key, versions, options, staged)
+    },
+    rows: async (key, options = {}) => listRows(rows, marked(key), options),
+    logs: (key, after): Logged => logs.read(marked(key), after),
     lookup: async (key) => {
       const { coordinator, replicas } = await client.inspect(key)
       return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
@@ -174,6 +219,10 @@ export function orderedObjects({
   return { api, scanOrdered, hasGroups: async () => (await count()) > 0 }
 }
 
+function marked(key: string): Key {
+  return orderedKey(checked(() => parseKey(key)))
+}
+
 function unreserved(key: string): Key {
   if (!key.startsWith(RESERVED_PREFIX)) return orderedKey(key)
   throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
@@ -183,16 +232,28 @@ const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }
 
 const NO_CURSOR = 'the next page is asked for with the "next" of the page before'
 
-function pageOf({ objects, unread }: Page): ExportPage {
-  const exports = objects.flatMap(({ key, record }) => (record && exported(key, record, wallMs())) ?? [])
-  return { objects: exports.map((object) => ({ ...object, ordered: true })), unread, silent: [] }
+function pageOf({ key, record }: Listed): ExportPage {
+  const object = record && exported(key, record, wallMs())
+  return { ...NOTHING, objects: object ? [{ ...object, ordered: true }] : [] }
 }
 
-function readCursor(text: string | undefined): { readonly group: number; readonly after: string } {
+interface Cursor {
+  readonly group: number
+  readonly after: string
+  /** The rows of the object `after` are not finished. */
+  readonly rows?: RowsCursor | undefined
+}
+
+function cursorOf(cursor: Cursor): string {
+  return Buffer.from(JSON.stringify(cursor)).toString('base64url')
+}
+
+function readCursor(text: string | undefined): Cursor {
   if (text === undefined) return { group: 0, after: '' }
   try {
-    const { group, after } = JSON.parse(Buffer.from(text, 'base64url').toString())
-    if (Number.isInteger(group) && group >= 0) return { group, after: after === '' ? '' : parseKey(after) }
+    const { group, after, rows } = JSON.parse(Buffer.from(text, 'base64url').toString())
+    if (Number.isInteger(group) && group >= 0 && (rows === undefined || isRowsCursor(rows)))
+      return { group, after: after === '' && rows === undefined ? '' : parseKey(after), rows }
   } catch {
     // It is none, which the error below says.
   }

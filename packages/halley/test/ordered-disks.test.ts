@@ -1,13 +1,12 @@
 // Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have forgotten something must not vote.
 import assert from 'node:assert/strict'
-import { cp, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { cp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { openLmdbStorage } from '@halley/storage'
 import { until } from '../../../test/support/wait.ts'
 import { saveCopy } from '../src/index.ts'
-import { IMPATIENT, Nodes } from './ordered-nodes.ts'
+import { damage, IMPATIENT, Nodes, PRECIOUS } from './ordered-nodes.ts'
 
 /** Saves the folder of a node that runs. The returned function puts that in place of the folder, once the node has stopped. */
 type Saving = (nodes: Nodes, name: string) => Promise<() => Promise<void>>
@@ -88,19 +87,6 @@ test('a cluster that is restored from backups continues after `recover`, with la
   assert.ok(Number(next.revision) > Number(unsaved.revision))
   await nodes.whole()
 })
-
-const PRECIOUS = 'a value that can be found in the file'
-
-/** Changes a bit wherever the data file has the value. */
-async function damage(folder: string): Promise<void> {
-  // Opening the database moves its last writes into the data file.
-  await (await openLmdbStorage({ folder })).close()
-  const file = join(folder, 'halley.mdb')
-  const content = await readFile(file)
-  assert.ok(content.includes(PRECIOUS))
-  for (let at = content.indexOf(PRECIOUS); at >= 0; at = content.indexOf(PRECIOUS)) content[at]! ^= 1
-  await writeFile(file, content)
-}
 
 test('a damaged log costs its seat, and nothing else', async () => {
   await using nodes = new Nodes()

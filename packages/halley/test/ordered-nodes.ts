@@ -1,9 +1,10 @@
 // Real nodes with data folders, for the tests of ordered objects. Few groups and short times keep the tests cheap.
 import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
-import { rm } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { openLmdbStorage } from '@halley/storage'
 import { eventually, LIMIT_MS, until } from '../../../test/support/wait.ts'
 import { type CreateNodeOptions, createNode, type GroupView, type HalleyNode } from '../src/index.ts'
 
@@ -23,6 +24,19 @@ const TUNING = {
 
 /** For a node whose requests are expected to fail. */
 export const IMPATIENT: CreateNodeOptions = { tuning: { requestTimeoutMs: 1_500 } }
+
+export const PRECIOUS = 'a value that can be found in the file'
+
+/** Changes a bit wherever the data file has the value. */
+export async function damage(folder: string): Promise<void> {
+  // Opening the database moves its last writes into the data file.
+  await (await openLmdbStorage({ folder })).close()
+  const file = join(folder, 'halley.mdb')
+  const content = await readFile(file)
+  assert.ok(content.includes(PRECIOUS))
+  for (let at = content.indexOf(PRECIOUS); at >= 0; at = content.indexOf(PRECIOUS)) content[at]! ^= 1
+  await writeFile(file, content)
+}
 
 /** Nodes are called by letters, and each has the data folder of its name. */
 export class Nodes {

@@ -102,6 +102,26 @@ export const FAILURES = {
     advice: 'The message names the alternative. Or keep the object among the always-writable ones.',
     retry: false
   },
+  ROWS_UNAVAILABLE: {
+    means: 'a handler of an always-writable object uses `comet.rows`',
+    advice: 'Deploy it with `--ordered`, or as a class that is ordered.',
+    retry: false
+  },
+  ROW_TOO_LARGE: {
+    means: 'the value of a row takes more than 64 KiB',
+    advice: 'Split it into several rows.',
+    retry: false
+  },
+  ROWS_EXCEEDED: {
+    means: 'a handler reads or writes more rows than one may',
+    advice: 'The message names the limit. Work a page at a time, and continue in another call or in a timer.',
+    retry: false
+  },
+  ROWS_FULL: {
+    means: 'the rows of an object would take more than 1 GiB; details: used, allowed (bytes)',
+    advice: 'Delete rows, or spread them over several objects.',
+    retry: false
+  },
   // the ring
   RING_ABSENT: {
     means: 'the node is in no ring',

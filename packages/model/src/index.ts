@@ -5,6 +5,7 @@
 //   values/        states, payloads and replies: their types, their bytes, and their form in JSON
 //   wire/          messages and records as bytes
 //   collections/   a few data structures for the cores
+export * from './attachments.ts'
 export * from './attempt.ts'
 export * from './bundle.ts'
 export * from './collections/deadlines.ts'
@@ -37,6 +38,7 @@ export * from './record/sources.ts'
 export * from './record/timer.ts'
 export * from './record/version.ts'
 export * from './request.ts'
+export * from './rows.ts'
 export * from './shares.ts'
 export * from './stored/index-entry.ts'
 export * from './stored/local-state.ts'

@@ -1,5 +1,6 @@
 // The types of quorum reads and writes, which the objects core requests and the replication core performs. The two cores never import each
 // other, so the shared types are here.
+import type { AttachmentChange, Attachments } from './attachments.ts'
 import type { Key } from './key.ts'
 import type { Quorum } from './quorum.ts'
 import type { Edit, ObjectRecord } from './record/record.ts'
@@ -39,6 +40,8 @@ export interface ReadObject {
   readonly answers: ReadonlyMap<NodeId, ObjectRecord | undefined>
   /** For an ordered object: the time of its group, which the event uses instead of the wall clock. */
   readonly at?: Millis
+  /** For an ordered object. They may be read until the event ends. */
+  readonly attachments?: Attachments | undefined
 }
 
 /** The changes that one event of an object makes. */
@@ -57,4 +60,6 @@ export interface Commit {
   readonly byGet?: true
   /** The replica-local state. Null deletes it. */
   readonly local?: EncodedValue | null
+  /** For an ordered object. Of two changes of a name the later one counts. They are dropped if the edits delete the object. */
+  readonly attached?: readonly AttachmentChange[]
 }

@@ -1,5 +1,6 @@
 // The requests of clients and their responses. A request says what its caller wants, and not how nodes deliver it
 // (packages/node/src/request/plan.ts).
+import type { Totals } from './attachments.ts'
 import type { Coordinate } from './coordinate.ts'
 import { ModelError } from './errors.ts'
 import type { Failure } from './failure.ts'
@@ -165,6 +166,8 @@ export interface VersionSummary {
   readonly owner?: string
   readonly handlers: readonly string[]
   readonly stateBytes: number
+  /** Absent if it has no rows. */
+  readonly rows?: Totals
   readonly timers?: readonly Timer[]
   readonly writtenAt: Millis
   readonly expiresAt?: Millis

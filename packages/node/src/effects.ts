@@ -4,7 +4,7 @@
 import type { MembershipEffect } from '@halley/membership'
 import type { ClientResponse, Failure, Key } from '@halley/model'
 import type { Debt, ObjectsEffect } from '@halley/objects'
-import type { GroupView, OrderEffect, Page } from '@halley/order'
+import type { GroupView, OrderEffect, Page, RowsPage } from '@halley/order'
 import type { ReplicationEffect } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -22,6 +22,8 @@ export type Effect =
   | OrderEffect
   /** Answers `order.survey` and `order.recover`. */
   | { readonly type: 'operator.surveyed'; readonly id: number; readonly groups: readonly GroupView[] }
+  /** Answers `order.rows`. */
+  | { readonly type: 'operator.rows'; readonly id: number; readonly page: RowsPage | Failure }
   /** Answers `order.list`. */
   | { readonly type: 'operator.listed'; readonly id: number; readonly page: Page | Failure }
   /** Answers `client.request`, once. */

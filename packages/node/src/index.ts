@@ -5,15 +5,20 @@ export {
   type GroupMember,
   type GroupView,
   groupOf,
+  type Listed,
   type Listing,
   MAX_GROUPS,
   type MemberState,
   type OrderChange,
   type OrderDisk,
+  PAGE_ROWS,
   type Page,
+  type RowQuery,
+  type RowsPage,
   recordOnDisk,
   recordsOnDisks,
   seatsOn,
+  stagingToken,
   withoutSeats
 } from '@halley/order'
 export type { Collected, Collection, CopyCount, HintsState } from '@halley/replication'

@@ -14,7 +14,7 @@ import type {
   Wake
 } from '@halley/model'
 import type { Debt, Outcome, Waiting } from '@halley/objects'
-import type { Beginnings, Listing } from '@halley/order'
+import type { Beginnings, Listing, RowQuery } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -94,6 +94,8 @@ export type Input =
   /** An operator asks for the state of the groups of ordered objects, or forces their recovery. Answered by `operator.surveyed`. */
   | { readonly type: 'order.survey'; readonly id: number }
   | { readonly type: 'order.recover'; readonly id: number }
+  /** Answered by `operator.rows`. */
+  | { readonly type: 'order.rows'; readonly id: number; readonly query: RowQuery }
   /** A page of one group's objects. Answered by `operator.listed`. */
   | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
   /** Answers `sandbox.invoke` and `sandbox.resume`. */

@@ -432,6 +432,7 @@ export class Node {
       case 'order.survey':
       case 'order.recover':
       case 'order.list':
+      case 'order.rows':
         return this.#ordered.take(input)
       case 'sandbox.finished':
         return this.#objects.finished(input.turn, input.outcome, now)

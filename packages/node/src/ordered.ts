@@ -118,6 +118,8 @@ export class Ordered {
         return order[input.type === 'order.survey' ? 'survey' : 'recover']((groups) =>
           emit({ type: 'operator.surveyed', id: input.id, groups })
         )
+      case 'order.rows':
+        return order.rows(input.query, (page) => emit({ type: 'operator.rows', id: input.id, page }))
       case 'order.list':
         return order.list(input.group, input.listing, (page) =>
           emit({ type: 'operator.listed', id: input.id, page })

@@ -12,6 +12,7 @@ import {
   type NodeId,
   type ReadObject,
   type ReplicaSummary,
+  ROWS_TABLE,
   type Sibling,
   type VersionSummary
 } from '@halley/model'
@@ -21,10 +22,11 @@ import { ownedBy, type Turn } from './turn.ts'
 
 /** The answer to an `inspect` request. */
 export function inspection(
-  { record, quorum, list, leased = [], answers }: ReadObject,
+  { record, quorum, list, leased = [], answers, attachments }: ReadObject,
   self: NodeId,
   spent: BudgetUsage
 ): ClientResponse {
+  const rows = attachments?.totals(ROWS_TABLE)
   const homes = new Set(list.slice(0, quorum.n))
   const chosen = new Set(leased)
   const nodes = [...new Set([...homes, ...answers.keys(), ...chosen])]
@@ -42,7 +44,7 @@ export function inspection(
     coordinator: self,
     context: record.context,
     usage: NO_USAGE,
-    versions: record.siblings.map(summary),
+    versions: record.siblings.map((version) => ({ ...summary(version), ...(rows?.count ? { rows } : {}) })),
     replicas,
     quorum,
     spent
@@ -79,12 +81,15 @@ interface Accounts {
 
 export function budgetUsageOf(
   { spending, chains, room = () => NO_ROOM }: Accounts,
-  { record, local }: Pick<ReadObject, 'record' | 'local'>,
+  { record, local, attachments }: Pick<ReadObject, 'record' | 'local' | 'attachments'>,
   turn: Pick<Turn, 'caller' | 'request'>,
   now: Millis
 ): BudgetUsage {
   const spender = ownedBy(record, turn)
-  const objectBytes = bytesByOwner(record, local).reduce((sum, { bytes }) => sum + bytes, 0)
+  const objectBytes = bytesByOwner(record, local).reduce(
+    (sum, { bytes }) => sum + bytes,
+    attachments?.totals(ROWS_TABLE).bytes ?? 0
+  )
   const storage = { objectBytes, ...room(record.siblings.at(-1)?.owner ?? turn.caller.id) }
   return { ...spending.of(spender, now), ...chains.operationsOf(spender, now), storage }
 }

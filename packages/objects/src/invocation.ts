@@ -1,6 +1,8 @@
 // The input and the outcome of a handler, with encoded values. The sandbox's contract (sandbox/src/contract.ts) has the same types with
 // decoded values; packages/halley translates between the two.
 import {
+  type AttachmentChange,
+  type Attachments,
   type Caller,
   type EncodedValue,
   type Failure,
@@ -8,6 +10,7 @@ import {
   type Key,
   type Millis,
   type NodeId,
+  type RowUsage,
   type Tick,
   type Timer,
   type Usage
@@ -40,6 +43,8 @@ export interface Invocation {
   readonly withholdLocal?: true
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
+  /** For an ordered object, with the changes of the event's earlier handlers. */
+  readonly attachments?: Attachments
   /** The handler's clock, in milliseconds since the epoch. */
   readonly time: Millis
   /** The seed of the handler's randomness. Computing it takes a hash, which a get from the cache does not need. */
@@ -90,6 +95,8 @@ export interface Succeeded {
   readonly replies?: readonly LateReply[]
   /** Timers that the handler set or cleared, in order. Absent if there are none. */
   readonly timers?: readonly TimerAction[]
+  /** Changes of the object's attachments. Absent if there are none. */
+  readonly attached?: readonly AttachmentChange[] | undefined
   readonly handlers: readonly string[]
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
@@ -98,6 +105,8 @@ export interface Succeeded {
   readonly usage: Usage
   /** Native steps that reading a large input took. */
   readonly loading?: number
+  /** Absent if the handler used no rows. */
+  readonly rows?: RowUsage
   /** Measured microseconds. Absent if not measured. */
   readonly micros?: number
 }
@@ -108,6 +117,7 @@ export interface Failed {
   readonly failure: Failure
   readonly usage: Usage
   readonly loading?: number
+  readonly rows?: RowUsage
   /** Measured microseconds. Absent if not measured. */
   readonly micros?: number
 }
@@ -119,8 +129,8 @@ export const LOCAL_WITHHELD = 'LOCAL_WITHHELD'
 
 /** Whether the handler has side effects besides its reply. */
 export function hasSideEffects(outcome: Succeeded): boolean {
-  const { stateChanged, localChanged, deleteSelf, timers, replies } = outcome
-  return stateChanged || localChanged || deleteSelf || timers !== undefined || replies !== undefined
+  const { stateChanged, localChanged, deleteSelf, timers, replies, attached } = outcome
+  return stateChanged || localChanged || deleteSelf || (timers ?? replies ?? attached) !== undefined
 }
 
 /** Whether the coordinator runs the handler again (events/direct.ts), so that this run is not reported. */

@@ -30,6 +30,7 @@ import {
   sentBytes,
   TransitMap
 } from '@halley/model'
+import { attachedBy, keptOf, withAttachments } from './attached.ts'
 import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
 import { Refusals } from './budgets/refusals.ts'
@@ -168,7 +169,11 @@ export class Objects {
   }
 
   /** This node's own copy was read: answers `refresh`. */
-  refreshed(id: number, copy: Pick<ReadObject, 'record' | 'local' | 'at'>, now: Millis): void {
+  refreshed(
+    id: number,
+    copy: Pick<ReadObject, 'record' | 'local' | 'at' | 'attachments'>,
+    now: Millis
+  ): void {
     const turn = this.#turns.get(id)
     if (turn !== undefined && isSingleReplica(turn.request) && turn.phase === 'reading')
       return this.reconciled(id, { ...copy, quorum: SINGLE_REPLICA, list: [], answers: new Map() }, now)
@@ -177,7 +182,7 @@ export class Objects {
     const record = isOrdered(turn.request.key) ? copy.record : mergeToFit(turn.ctx.record, copy.record)
     turn.ctx = eventContextOf(
       turn,
-      { ...turn.ctx, record, local: copy.local },
+      { ...turn.ctx, record, local: copy.local, attachments: copy.attachments },
       this.#init.secret,
       copy.at ?? this.#init.wall()
     )
@@ -213,7 +218,7 @@ export class Objects {
     const judged = checkOutcome(invocation, outcome, this.#init.options)
     if (outcome.ok && !judged.ok) this.#emit(rejected(id, invocation, judged.failure))
     // `turn.ctx` holds the same array.
-    turn.outcomes.push(judged)
+    turn.outcomes.push(keptOf(turn.request, invocation, judged))
     this.#advance(turn)
   }
 
@@ -351,9 +356,9 @@ export class Objects {
     switch (step.do) {
       case 'invoke':
         turn.phase = 'deciding'
-        turn.invocation = step.invocation
+        turn.invocation = withAttachments(turn.ctx as EventContext, step.invocation)
         this.spending.begun(turn.id, triggerOf(turn.ctx as EventContext, step.invocation.source))
-        this.#emit({ type: 'sandbox.invoke', turn: turn.id, invocation: step.invocation })
+        this.#emit({ type: 'sandbox.invoke', turn: turn.id, invocation: turn.invocation })
         return
       case 'fail':
         this.#end(turn, { ok: false, failure: step.failure }, false)
@@ -377,8 +382,12 @@ export class Objects {
   }
 
   // A client pays for its writes with a request each. Nobody requests a timer's event, so its object pays for the copies it sends.
-  #chargeCopies(ctx: EventContext, { edits, quorum }: Step & { do: 'commit' }): void {
-    const { key } = ctx.request
+  #chargeCopies(ctx: EventContext, step: Step & { do: 'commit' }): void {
+    const [{ key }, { edits, quorum }] = [ctx.request, step]
+    const attached = attachedBy(ctx, step).reduce(
+      (sum, [name, value]) => sum + name.length + (value?.length ?? 0),
+      0
+    )
     for (const { content } of edits) {
       if (content === undefined) continue
       const { owner } = content
@@ -386,7 +395,7 @@ export class Objects {
       this.spending.chargeBytes(
         spender,
         triggerOf(ctx, content.code?.source),
-        sentBytes(content) * (quorum.n - 1),
+        (sentBytes(content) + attached) * (quorum.n - 1),
         this.#now
       )
     }
@@ -398,7 +407,8 @@ export class Objects {
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     const { record, quorum: former, now: at } = turn.ctx as EventContext
     turn.afterwards = step
-    if (edits.length === 0 && local === undefined) {
+    const attached = attachedBy(turn.ctx as EventContext, step)
+    if (edits.length === 0 && local === undefined && attached.length === 0) {
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
       return
     }
@@ -411,6 +421,7 @@ export class Objects {
       quorum,
       ...(record.siblings.length > 0 && former.n > quorum.n ? { formerN: former.n } : {}),
       ...(turn.request.op === 'get' ? { byGet: true as const } : {}),
+      ...(attached.length > 0 ? { attached } : {}),
       ...packedLocal(turn.ctx as EventContext, edits, local, ticks)
     }
     const isOld =

@@ -1,6 +1,8 @@
 // An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
 // EventContext: the request, the object and the outcomes so far. Each kind of event has its file in events/; this file has what they share.
 import {
+  type AttachmentChange,
+  type Attachments,
   applyEdits,
   type Caller,
   type ClassVersion,
@@ -105,6 +107,8 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
   /** Live versions that onMerge made in this event, each with the dots of the versions that it replaces. */
   readonly made: ReadonlyMap<Sibling, readonly Dot[]>
   readonly local: EncodedValue | null
+  /** For an ordered object, as they were when the event began. */
+  readonly attachments?: Attachments | undefined
   /** The last tick that this replica has run of each timer with on: 'replica'. */
   readonly ticks: Ticks
   readonly setting: TimerContext
@@ -143,6 +147,8 @@ export type Step =
       readonly local?: EncodedValue | null
       /** Stored with `local`, if they have changed. */
       readonly ticks?: Ticks
+      /** Changes of attachments besides those of the handlers. They need no edit. */
+      readonly attached?: readonly AttachmentChange[]
       readonly quorum: Quorum
       /** Whether selectReplicas runs after the commit. */
       readonly selects?: true
@@ -306,7 +312,7 @@ export function dotsOf(
 
 /** The edit with the handler's changes to its object, or with what a merge made. Undefined if nothing has changed. */
 export function ownEdit(ctx: EventContext, sibling: Sibling, outcome: Succeeded): Edit | undefined {
-  if (!outcome.deleteSelf && !outcome.stateChanged && outcome.timers === undefined)
+  if (!outcome.deleteSelf && !outcome.stateChanged && (outcome.timers ?? outcome.attached) === undefined)
     return mergeEdit(ctx, sibling)
   const supersedes = dotsOf(ctx, sibling)
   if (outcome.deleteSelf) return { supersedes, content: tombstone(ctx.now, sibling) }

@@ -92,7 +92,7 @@ export interface Turn {
 /** The event context of a turn, from what was read of the object. */
 export function eventContextOf(
   turn: Turn,
-  { record, local, quorum }: Pick<ReadObject, 'record' | 'local' | 'quorum'>,
+  { record, local, quorum, attachments }: Pick<ReadObject, 'record' | 'local' | 'quorum' | 'attachments'>,
   secret: string,
   now: Millis
 ): EventContext {
@@ -107,6 +107,7 @@ export function eventContextOf(
     live,
     made: new Map(),
     local: unpackLocal(incarnations, local),
+    attachments,
     ticks: unpackTicks(incarnations, local),
     setting: { key: request.key, now, options },
     bounds: options,

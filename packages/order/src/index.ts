@@ -2,7 +2,17 @@
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { MAX_GROUPS } from './disk/layout.ts'
 export { seatsOn, withoutSeats } from './groups/seats.ts'
-export type { Listed, Listing, MemberState, Note, Page } from './notes.ts'
+export {
+  type Listed,
+  type Listing,
+  type MemberState,
+  type Note,
+  PAGE_ROWS,
+  type Page,
+  type RowQuery,
+  type RowsPage
+} from './notes.ts'
+export { stagingToken } from './objects/imports.ts'
 export { recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/service.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'

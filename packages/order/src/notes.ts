@@ -1,6 +1,18 @@
 // The messages ("notes") that nodes exchange about Raft groups. Each note concerns one group; notes for the same node travel together in
 // one message.
-import type { Caller, ClientRequest, ClientResponse, Key, Millis, NodeId, ObjectRecord } from '@halley/model'
+import type {
+  Caller,
+  ClientRequest,
+  ClientResponse,
+  EncodedValue,
+  Key,
+  Millis,
+  NodeId,
+  ObjectRecord,
+  Row,
+  Span,
+  Totals
+} from '@halley/model'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
 
@@ -10,6 +22,40 @@ export type Query =
   /** A long poll. It is answered when the object's revision is not this one (0: no object), or after some seconds. */
   | { readonly kind: 'watch'; readonly key: Key; readonly revision: number }
   | ({ readonly kind: 'list' } & Listing)
+  | RowQuery
+
+/** An operator reads the rows of an object (objects/row-pages.ts), or imports some (objects/imports.ts). Both get a RowsPage. */
+export type RowQuery = { readonly key: Key } & (
+  | ({ readonly kind: 'rows' } & RowListing)
+  | ({ readonly kind: 'stage' } & RowPart)
+)
+
+/** The most rows on a page, and in a part. */
+export const PAGE_ROWS = 1_000
+
+export interface RowListing {
+  readonly span: Span
+  readonly limit: number
+  /** The revision of the snapshot to read; 0 begins one. Absent: the page shows the current rows. */
+  readonly snapshot?: number | undefined
+}
+
+export interface RowPart {
+  /** The token of the part before. Absent for the first one. */
+  readonly after: string | undefined
+  readonly token: string
+  readonly rows: readonly Row<EncodedValue>[]
+}
+
+export interface RowsPage {
+  /** 0 if there is no object. */
+  readonly revision: number
+  readonly totals: Totals
+  readonly rows: readonly Row<EncodedValue>[]
+  readonly isLast: boolean
+  /** On the last page of a snapshot. */
+  readonly record?: ObjectRecord | undefined
+}
 
 /** The group's objects whose keys have a prefix and come after a key. The keys here are as clients see them. */
 export interface Listing {
@@ -26,6 +72,8 @@ export interface Listed {
   readonly writtenAt: Millis
   readonly codeHash?: string | undefined
   readonly record?: ObjectRecord | undefined
+  /** With `record`: the object has rows as well. */
+  readonly hasRows?: true | undefined
 }
 
 export interface Page {
@@ -49,6 +97,7 @@ export type Result =
   | { readonly kind: 'response'; readonly response: ClientResponse; readonly isRecorded: boolean }
   | ({ readonly kind: 'presence' } & ObjectRevision)
   | ({ readonly kind: 'page' } & Page)
+  | ({ readonly kind: 'rows' } & RowsPage)
 
 /** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the seat. */
 export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const

@@ -34,7 +34,7 @@ import type { Change, Disk } from './disk/journal.ts'
 import { FOUNDING_KEY, type Founding } from './disk/layout.ts'
 import { Seats, seatsOn } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
-import type { Listing, Note, NoteOf, Page, Query, Result } from './notes.ts'
+import type { Listing, Note, NoteOf, Page, Query, Result, RowQuery, RowsPage } from './notes.ts'
 import type { OrderedEvent } from './objects/service.ts'
 import { ORDER_COUNTS, type OrderOptions } from './options.ts'
 import { type Outcome, Router } from './origin/router.ts'
@@ -167,6 +167,10 @@ export class Order {
     this.#router.ask({ kind: 'list', ...listing }, groupOf, (outcome) =>
       done('objects' in outcome ? outcome : failureOf(outcome))
     )
+  }
+
+  rows(query: RowQuery, done: (page: RowsPage | Failure) => void): void {
+    this.#ask(query.key, query, (outcome) => done('rows' in outcome ? outcome : failureOf(outcome)))
   }
 
   /** Reports the state of the groups. There are none if they were never founded. */

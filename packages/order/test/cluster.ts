@@ -1,8 +1,15 @@
 // Three cores in memory, with perfect links and disks, for tests that need to reach between them. Faults and timing are the simulator's
 // subject. A stand-in for the objects core stores each put as it is.
 import assert from 'node:assert/strict'
-import { type ClientRequest, type ClientResponse, type Failure, NO_USAGE, type NodeId } from '@halley/model'
-import type { Change, Disk, Pair, Span } from '../src/disk/journal.ts'
+import {
+  type ClientRequest,
+  type ClientResponse,
+  type Failure,
+  NO_USAGE,
+  type NodeId,
+  type Span
+} from '@halley/model'
+import type { Change, Disk, Pair } from '../src/disk/journal.ts'
 import type { Founding } from '../src/disk/layout.ts'
 import type { Note } from '../src/notes.ts'
 import type { OrderedEvent } from '../src/objects/service.ts'
@@ -20,10 +27,10 @@ export class MapDisk implements Disk {
     return this.values.get(key)
   }
 
-  scan({ after, before }: Span): Pair[] {
+  scan({ after, before, reverse = false }: Span): Pair[] {
     return [...this.values]
       .filter(([key]) => key > after && key < before)
-      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .sort(([a], [b]) => (a < b === reverse ? 1 : -1))
   }
 
   /** Fails on a write that the storage would reject. */

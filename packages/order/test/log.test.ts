@@ -140,3 +140,16 @@ test('a log with a damaged entry is cut short there', () => {
   const { isCutShort, last } = new Log(new Journal(disk), KEYS, LIMITS)
   assert.deepEqual({ isCutShort, last }, { isCutShort: true, last: { index: 1, term: 1 } })
 })
+
+test('the log keeps more entries for a member that copies a snapshot, but not without limit', () => {
+  const { disk, journal, log } = emptyLog()
+  const baseAfter = (entries: number, copied?: number): number => {
+    for (let added = 0; added < entries; added++) log.append({ term: 1, changes: [] })
+    log.apply(log.last.index, 0, () => {}, copied)
+    sync(journal, disk)
+    return log.base.index
+  }
+  assert.equal(baseAfter(40, 2), 2)
+  assert.equal(baseAfter(20, 2), 60 - 16 * LIMITS.logEntries)
+  assert.equal(baseAfter(0), 60 - LIMITS.logEntries)
+})

@@ -7,6 +7,13 @@ import type { Change, Entry, Space } from './port.ts'
 export interface Span {
   readonly after: Uint8Array | undefined
   readonly before: Uint8Array | undefined
+  /** From the last key to the first. */
+  readonly reverse?: boolean | undefined
+}
+
+/** What is left of a span once it has been read up to a key. */
+export function spanBeyond(span: Span, key: Uint8Array): Span {
+  return span.reverse ? { ...span, before: key } : { ...span, after: key }
 }
 
 /** A point-in-time view of all entries. */

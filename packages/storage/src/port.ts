@@ -39,6 +39,8 @@ export interface ScanOptions {
   readonly after?: Uint8Array
   /** Only keys smaller than this one. Default: up to the last key. */
   readonly before?: Uint8Array
+  /** From the last key to the first. */
+  readonly reverse?: boolean | undefined
   /** The maximum number of entries. Corrupt ones are not counted. Default: no limit. */
   readonly limit?: number
   /** Called for each entry whose checksum is wrong; the scan then continues. If it is absent, such an entry makes the scan throw. */

@@ -10,8 +10,9 @@ export function toText(key: Uint8Array): string {
 /** The keys are given as text; see `toText`. */
 export class SortedMap<V> {
   readonly #values = new Map<string, V>()
-  /** All keys in order. Undefined after a key was added or deleted, until the order is needed again. */
+  /** The keys in order, without those in `#added`. Undefined after a key was deleted, until the order is needed again. */
   #sorted: string[] | undefined
+  #added: string[] = []
 
   get size(): number {
     return this.#values.size
@@ -22,12 +23,14 @@ export class SortedMap<V> {
   }
 
   set(key: string, value: V): void {
-    if (!this.#values.has(key)) this.#sorted = undefined
+    if (this.#sorted !== undefined && !this.#values.has(key)) this.#added.push(key)
     this.#values.set(key, value)
   }
 
   delete(key: string): void {
-    if (this.#values.delete(key)) this.#sorted = undefined
+    if (!this.#values.delete(key)) return
+    this.#sorted = undefined
+    this.#added = []
   }
 
   /** Another map with the same values. */
@@ -38,10 +41,13 @@ export class SortedMap<V> {
   }
 
   /** The first `max` keys within the span, in order. */
-  keys({ after, before }: Span, max = Number.POSITIVE_INFINITY): string[] {
+  keys({ after, before, reverse }: Span, max = Number.POSITIVE_INFINITY): string[] {
     this.#sorted ??= [...this.#values.keys()].sort()
+    // Sorting is fast if most keys are in order already.
+    if (this.#added.length > 0) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
     const from = after === undefined ? 0 : firstAbove(this.#sorted, toText(after), true)
     const to = before === undefined ? this.#sorted.length : firstAbove(this.#sorted, toText(before), false)
+    if (reverse) return this.#sorted.slice(Math.max(from, to - max), to).reverse()
     return this.#sorted.slice(from, Math.min(to, from + max))
   }
 }

@@ -2,7 +2,7 @@
 // checksums, group commit and chunked scans. The code is the same for LMDB and for the in-memory engine.
 import { crc32 } from 'node:zlib'
 import { packCopy } from './copy.ts'
-import type { Engine } from './engine.ts'
+import { type Engine, type Span, spanBeyond } from './engine.ts'
 import { StorageError } from './errors.ts'
 import { createGroupCommit } from './group-commit.ts'
 import { checkBatch, checkKey, SCAN_CHUNK_BYTES, SCAN_CHUNK_ENTRIES, SEAL_BYTES } from './limits.ts'
@@ -19,15 +19,14 @@ export function createStorage(engine: Engine, actor: string): Storage {
   }
 
   function* scan(space: Space, options: ScanOptions = {}): Generator<Entry> {
-    const { before } = options
-    let after = options.after
+    let span: Span = { after: options.after, before: options.before, reverse: options.reverse }
     let left = options.limit ?? Number.POSITIVE_INFINITY
     while (left > 0) {
       assertOpen()
       const max = Math.min(left, SCAN_CHUNK_ENTRIES)
-      const chunk = engine.chunk(space, { after, before }, max, SCAN_CHUNK_BYTES)
+      const chunk = engine.chunk(space, span, max, SCAN_CHUNK_BYTES)
       if (chunk.length === 0) return
-      after = chunk.at(-1)!.key
+      span = spanBeyond(span, chunk.at(-1)!.key)
       for (const { key, value: sealed } of chunk) {
         const value = unseal(key, sealed)
         if (value !== undefined) {

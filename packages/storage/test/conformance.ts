@@ -174,12 +174,20 @@ export function testConformance(implementation: Implementation): void {
       assert.equal(scanned(storage, 'record', { before: bytes('bb') }), 'a b')
       assert.equal(scanned(storage, 'record', { after: bytes('a'), before: bytes('cc') }), 'b bb c')
       assert.equal(scanned(storage, 'record', { after: bytes('c'), before: bytes('b') }), '')
+      const backwards = (options = {}): string => scanned(storage, 'record', { ...options, reverse: true })
+      assert.equal(backwards(), 'd c bb b a')
+      assert.equal(backwards({ after: bytes('a'), before: bytes('c') }), 'bb b')
+      assert.equal(backwards({ after: bytes('ab'), before: bytes('cc'), limit: 2 }), 'c bb')
+      assert.equal(backwards({ before: bytes('z'), limit: 1 }), 'd')
+      assert.equal(backwards({ before: bytes('a') }), '')
+      assert.equal(backwards({ after: bytes('c'), before: bytes('b') }), '')
     })
 
     check('more entries than one chunk', async ({ storage }) => {
       const keys = Array.from({ length: 2_500 }, (_, i) => String(i).padStart(5, '0'))
       await storage.write(keys.map((key) => put(key, 'v')))
       assert.equal(scanned(storage, 'record'), keys.join(' '))
+      assert.equal(scanned(storage, 'record', { reverse: true }), keys.toReversed().join(' '))
       assert.equal([...storage.scan('record', { limit: 1_500 })].length, 1_500)
     })
 

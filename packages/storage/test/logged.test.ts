@@ -145,6 +145,15 @@ function compare(
       part.map(([name]) => name),
       when
     )
+    const backwards = [...storage.scan(space, { before: bytes(after), limit, reverse: true })]
+    assert.deepEqual(
+      backwards.map(({ key, value }) => [`${space} ${text(key)}`, text(value)]),
+      expected
+        .filter(([name]) => name < `${space} ${after}`)
+        .slice(-limit)
+        .reverse(),
+      when
+    )
     assert.equal(text(storage.read(space, bytes(after))), model.get(`${space} ${after}`), when)
   }
 }

@@ -122,9 +122,11 @@ export function testNode(init: TestNodeInit): { readonly node: TestNode; readonl
   const orderedWith = (wait: Wait) =>
     orderedObjects({
       clientWith: (mark) => clientOf(mark, undefined, wait),
-      survey: async (type) => ((await report(wait, { type })) as Report<'groups'>).groups,
+      survey: async (type) => ((await report(wait, { type })) as Report<'operator.surveyed'>).groups,
       page: async (group, listing) =>
-        ((await report(wait, { type: 'order.list', group, listing })) as Report<'page'>).page,
+        ((await report(wait, { type: 'order.list', group, listing })) as Report<'operator.listed'>).page,
+      rows: async (query) =>
+        ((await report(wait, { type: 'order.rows', query })) as Report<'operator.rows'>).page,
       logs,
       importCatalog: (value) => time.during(classes.catalog.import(value)),
       groups: () => simulation.groups(id)
@@ -176,11 +178,7 @@ const UNSIGNED = 'to be signed by '
 
 type Wait = 'wait' | 'waitInBackground'
 
-/** The kind of report that has this property. */
-type Report<Name extends string> = Extract<
-  ReturnType<Simulation['question']>['report'],
-  Record<Name, unknown>
->
+type Report<Type> = Extract<ReturnType<Simulation['question']>['report'], { type: Type }>
 
 function unmarked(key: Key): Key {
   return key

@@ -74,10 +74,11 @@ export const HOST = {
   time: 5,
   coordinates: 6,
   withholdLocal: 7,
-  web: 8
+  web: 8,
+  rows: 9
 } as const
 
-export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal, web) => {
+export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coordinates, withholdLocal, web, table) => {
   'use strict'
   const world = globalThis
   const { getPrototypeOf, setPrototypeOf, defineProperty, create, freeze, getOwnPropertyDescriptor, hasOwn, assign, isExtensible } = Object
@@ -189,6 +190,30 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     return found[0]
   }
 
+  const row = (operands) => {
+    if (pure) impure('comet.rows')
+    const found = table(operands)
+    if (found === undefined) throw new Failure(inspect(operands[2], 'the key', 0) || inspect(operands[3], 'the row', 0) || 'comet.rows cannot copy this argument', 'VALUE_INVALID')
+    if (found.length > 1) throw new Failure(found[1], found[0])
+    return found[0]
+  }
+
+  const rowsWithin = (base) => freeze({
+    __proto__: null,
+    get (key) { return row(['get', base, key]) },
+    put (key, value) {
+      if (value === undefined) throw new Failure('comet.rows.put() needs a value')
+      row(['put', base, key, value])
+    },
+    delete (key) { row(['delete', base, key, undefined]) },
+    list (range) { return row(['list', base, range]) },
+    count (range) { return row(['count', base, range]) },
+    within (prefix) {
+      if (typeof prefix !== 'string') throw new Failure('comet.rows.within() needs a prefix, which is text')
+      return rowsWithin(base + prefix)
+    }
+  })
+
   define(world, 'comet', freeze({
     __proto__: null,
     getSystemTime () { return pure ? impure('comet.getSystemTime()') : time() },
@@ -196,6 +221,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
     getNodeIP () { return pure ? impure('comet.getNodeIP()') : nodeIP },
     coordinates () { return pure ? impure('comet.coordinates()') : coordinatesOf(1) },
     get caller () { return caller },
+    rows: rowsWithin(''),
     getASOKey () { return key },
     remaining,
     log (...parts) {

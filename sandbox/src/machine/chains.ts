@@ -10,6 +10,7 @@ import type { Pointer } from './interpreter.ts'
 import type { Spent } from './meter.ts'
 import { type EventType, InvocationFailure, type MachineRequest } from './outcome.ts'
 import type { Program } from './program.ts'
+import type { RowAccess } from './rows.ts'
 
 /** An invocation whose handler has started. */
 export interface Running {
@@ -29,6 +30,7 @@ export interface Running {
   /** The ids of pending host calls, and the total number of calls made. */
   readonly outstanding: ReadonlySet<number>
   readonly asked: number
+  readonly rows: RowAccess
 }
 
 export interface Chain {

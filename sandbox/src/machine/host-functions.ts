@@ -65,15 +65,15 @@ function compute(id: number, operands: readonly Operand[]): string | boolean {
   }
 }
 
-// Charges steps. Traps if they run out, as the interpreter does; the meters then show the cause.
-function spend({ instance: { meters } }: Interpreter, steps: number): void {
+/** Charges steps. Traps if they run out, as the interpreter does; the meters then show the cause. */
+export function spend({ instance: { meters } }: Interpreter, steps: number): void {
   // The meter has 32 bits, and a larger price must not wrap around.
   meters.steps.value = Math.max(-1, meters.steps.value - steps)
   if (meters.steps.value < 0) throw new WebAssembly.RuntimeError('no native steps are left')
 }
 
-// The serialised copy is made for the host, so it does not count against the object's memory.
-function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
+/** The operands as a message. It is made for the host, so it does not count against the object's memory. */
+export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8Array | undefined {
   const { meters } = interpreter.instance
   const { memoryLimit, memoryPeak, memory } = meters
   const before = { limit: memoryLimit.value, peak: memoryPeak.value }
@@ -81,6 +81,11 @@ function readOperands(interpreter: Interpreter, operands: Pointer): readonly Val
   const bytes = serialise(interpreter, operands)
   memoryLimit.value = before.limit
   memoryPeak.value = before.peak
+  return bytes
+}
+
+function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
+  const bytes = copyOperands(interpreter, operands)
   if (bytes === undefined) return undefined
   spend(interpreter, BYTE_STEPS * bytes.length)
   try {

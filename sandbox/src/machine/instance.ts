@@ -44,6 +44,8 @@ export interface Host {
   call: (context: number, id: number, operands: number) => number
   /** Like `call`, for host functions that take a value. */
   compute: (id: number, operand: number) => number
+  /** Like `compute`, for `comet.rows` of the running handler. */
+  rows: (operand: number) => number
 }
 
 /** Thrown through the interpreter when a program reads the clock where that is forbidden. */
@@ -75,7 +77,8 @@ export function instantiate(module: WebAssembly.Module, memoryBytes: number = HE
     asked: 0,
     attempted: false,
     call: () => 0,
-    compute: () => 0
+    compute: () => 0,
+    rows: () => 0
   }
   const imports = importsFor(module, memory, setWord, host)
   const { exports } = new WebAssembly.Instance(module, { [LAYOUT.importModule]: imports })

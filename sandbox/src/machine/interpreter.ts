@@ -93,6 +93,8 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
       case HOST.coordinates:
         host.coordinatesRead = true
         return deserialise(interpreter as Interpreter, host.coordinates())
+      case HOST.rows:
+        return host.rows(operands)
       case HOST.withholdLocal:
         throw new InvocationFailure(localWithheld())
       default:
@@ -110,7 +112,8 @@ function runBootstrap(interpreter: Omit<Interpreter, 'bootstrap'>): Interpreter[
     named('time'),
     named('coordinates'),
     named('withholdLocal'),
-    named('web')
+    named('web'),
+    named('rows')
   ])
   if (native.resolveException(context, functions) !== 0) throw new InterpreterFault('the bootstrap failed')
   const entries = Object.entries(BOOTSTRAP).map(([name, index]) => [

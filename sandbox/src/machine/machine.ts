@@ -24,6 +24,7 @@ import { isRepeatable, Preparation } from './preparation.ts'
 import { changedInitial, type Program } from './program.ts'
 import { Programs } from './programs.ts'
 import { requests, results } from './results.ts'
+import { RowAccess } from './rows.ts'
 import { isCausedByProgram, settle, thrownError, withPosition } from './running.ts'
 import { States } from './states.ts'
 
@@ -170,14 +171,15 @@ export class Machine {
     meter: InvocationMeter
   ): Part {
     const { object, event, coordinates } = messages
-    this.#arm(request, coordinates)
+    const rows = new RowAccess(request.rows)
+    this.#arm({ request, coordinates, rows }, meter)
     meter.moduleBytes = program.used.memory
     const { self, first, second, words } = this.#preparation.prepare(program, request, object, event, meter)
     this.#instance.host.asked = 0
     meter.beginHandler()
     const result = call(this.#interpreter, method, self, [first, second])
     return this.#advance(
-      { program, request, ...messages, self, first, result, words, outstanding: NONE, asked: 0 },
+      { program, request, ...messages, self, first, result, words, outstanding: NONE, asked: 0, rows },
       meter
     )
   }
@@ -189,7 +191,7 @@ export class Machine {
     const { first, second: results } = splitMessages(frame)
     const ids = new ValueReader(openMessage(first)).next('the ids') as readonly number[]
     this.#images.restore(image)
-    this.#arm(running.request, running.coordinates)
+    this.#arm(running, meter)
     meter.moduleBytes = running.program.used.memory
     this.#instance.host.asked = running.asked
     meter.beginInput(running.program.image.memory, results)
@@ -225,8 +227,12 @@ export class Machine {
       !CREATING_EVENTS.has(type) &&
       verdict.state === self &&
       this.#images.unchanged(words)
-    const repeatable = asked === 0 && isRepeatable(interpreter, request)
-    const part = { ...results(interpreter, meter, verdict, running, untouched), repeatable }
+    const repeatable = asked === 0 && !running.rows.isUsed && isRepeatable(interpreter, request)
+    const part = {
+      ...results(interpreter, meter, verdict, running, untouched),
+      repeatable,
+      rows: running.rows.last
+    }
     if (part.stateChanged || part.localChanged) this.#checkReadable(running, part, meter)
     // Fail only if the event would otherwise have no effect: a handler may legitimately modify the initial data to build its state.
     else if (WRITING.has(type) && part.decision === 'keep' && changedInitial(interpreter, running.program))
@@ -289,9 +295,14 @@ export class Machine {
     return { decision: 'wait', frame, stateChanged: false, localChanged: false, repeatable: false }
   }
 
-  // Sets the time and the coordinates that the handler can ask for.
-  #arm({ type, time, coordinates }: MachineRequest, sent: Uint8Array): void {
+  // Sets the time, the coordinates and the rows that the handler can ask for.
+  #arm(
+    { request, coordinates: sent, rows }: Pick<Running, 'request' | 'coordinates' | 'rows'>,
+    meter: InvocationMeter
+  ): void {
+    const { type, time, coordinates } = request
     const { host } = this.#instance
+    host.rows = (operands) => rows.call(this.#interpreter, meter, operands)
     host.clock = type === 'merge' ? undefined : time
     host.clockRead = false
     host.coordinates = coordinates ?? (() => sent)

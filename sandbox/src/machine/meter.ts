@@ -8,7 +8,7 @@
 // So the reported usage is the handler's alone. It is the same whether the state was decoded or came from a cached image, and whether the
 // outcome was serialised or found to be unchanged.
 import { steadyMs } from '@halley/clock'
-import { ATTEMPT, DEFAULT_LIMITS, extraFor, INPUT, type Limits } from '../limits.ts'
+import { ATTEMPT, DEFAULT_LIMITS, extraFor, INPUT, type Limits, ROW_LIMITS } from '../limits.ts'
 import { type Budget, explain, formatNumber, HANDLER_NAMES } from './exhaustion.ts'
 import { tooDeep } from './failures.ts'
 import type { Instance } from './instance.ts'
@@ -87,6 +87,8 @@ export class InvocationMeter {
   readonly #before: Spent
   readonly #overheads: Overheads
   #used: Used
+  // The handler's most memory before its floor last rose.
+  #peak: number
   // The steps of earlier phases, and the current phase's budget.
   #steps = 0
   #armed = 0
@@ -106,6 +108,7 @@ export class InvocationMeter {
     this.#before = before
     this.#overheads = overheads
     this.#used = before
+    this.#peak = before.memory
   }
 
   /**
@@ -156,6 +159,37 @@ export class InvocationMeter {
     // Garbage is collected when half of the default memory is spent. That must not depend on the limits, which are lower in an attempt.
     const half = (DEFAULT_LIMITS.memoryBytes + this.#extra) >>> 1
     this.#instance.setWord(this.#collectAt, Math.max(this.#floor + half, held + (half >>> 1)))
+  }
+
+  /** Decodes a message while the handler runs. Its heap and steps count as input, so they add to the handler's limits. */
+  receive<T>(message: Uint8Array, decode: () => T): T {
+    const { meters, view, setWord } = this.#instance
+    const [held, left, extra] = [meters.memory.value, meters.steps.value, this.#extra]
+    const collectAt = view.getUint32(this.#collectAt, true)
+    this.#peak = Math.max(this.#peak, meters.memoryPeak.value - this.#floor)
+    const allowed = ROW_LIMITS.inputSteps + INPUT.stepsPerByte * message.length
+    meters.steps.value = allowed
+    meters.memoryLimit.value = MAX_INT32
+    setWord(this.#collectAt, MAX_INT32)
+    const decoded = decode()
+    const [grown, taken] = [meters.memory.value - held, allowed - meters.steps.value]
+    this.#input += grown
+    this.#loading += taken
+    this.#steps += taken
+    const more = this.#budget().steps - Math.min(MAX_INT32, this.#limits.steps + extra)
+    this.#armed += more
+    meters.steps.value = left + more
+    meters.memoryLimit.value = Math.min(MAX_INT32, this.#floor + this.#budget().memoryBytes)
+    meters.memoryPeak.value = meters.memory.value
+    setWord(this.#collectAt, Math.min(MAX_INT32, collectAt + grown))
+    return decoded
+  }
+
+  /** Gives back steps that were the sandbox's own work. They count as loading, which has a price but no limit. */
+  refund(steps: number): void {
+    this.#instance.meters.steps.value += steps
+    this.#loading += steps
+    this.#steps += steps
   }
 
   /** Allocated bytes above this level count as the handler's memory. */
@@ -212,7 +246,7 @@ export class InvocationMeter {
     this.#used = {
       instructions: instructions - Math.max(0, meters.instructions.value),
       steps: steps - Math.max(0, meters.steps.value),
-      memory: Math.max(this.#before.memory, meters.memoryPeak.value - this.#floor)
+      memory: Math.max(this.#peak, meters.memoryPeak.value - this.#floor)
     }
   }
 

@@ -1,6 +1,7 @@
 // The requests, replies and error codes of the machine, which runs handlers in one interpreter (machine.ts). Unlike the sandbox's public
 // types (../contract.ts), they hold encoded messages instead of values.
 import type { Limits } from '../limits.ts'
+import type { RowChannel, RowExchange } from '../rows.ts'
 
 export type EventType =
   | 'load'
@@ -156,6 +157,8 @@ export interface MachineRequest {
   readonly frame: Uint8Array
   /** Encodes the coordinates and the whole seed when the handler asks for them. Undefined if they are in the frame. */
   readonly coordinates?: () => Uint8Array
+  /** Undefined if the invocation has no rows. */
+  readonly rows?: RowChannel | undefined
   /** Milliseconds since the epoch. */
   readonly time: number
   /** 64 bits of seed. */
@@ -174,6 +177,8 @@ export type MachineReply =
       readonly localChanged: boolean
       /** Whether the handler read neither the clock nor coordinates, drew no random number and made no host call. */
       readonly repeatable: boolean
+      /** The last writes of a handler that has used rows. */
+      readonly rows?: RowExchange | undefined
       readonly handlers: readonly string[]
       readonly usage: Usage
     }

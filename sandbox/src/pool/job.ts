@@ -1,6 +1,8 @@
 // Types shared by the sandbox's worker pool and its threads: a job, which is one queued run of a handler, and the control messages.
 import type { ErrorCode, MachineReply, MachineRequest } from '../machine/outcome.ts'
+import type { RowExchange } from '../rows.ts'
 import type { RingEnds } from './ring.ts'
+import type { AnswerEnds } from './row-channel.ts'
 
 /** Identifies a worker thread. A replacement worker gets a new id. */
 export type WorkerId = symbol
@@ -39,6 +41,7 @@ export interface WorkerData {
   readonly imageBytes: number
   readonly jobs: RingEnds
   readonly replies: RingEnds
+  readonly answers: AnswerEnds
 }
 
 /** The first message to a worker. */
@@ -46,5 +49,5 @@ export interface Start {
   readonly module: WebAssembly.Module
 }
 
-/** `ready`: the worker passed its self-check and accepts jobs. `replies`: the ring has replies to read. */
-export type FromWorker = 'ready' | 'replies'
+/** `ready`: the worker passed its self-check and accepts jobs. `replies`: the ring has replies to read. An exchange: the running job reads rows. */
+export type FromWorker = 'ready' | 'replies' | RowExchange

@@ -30,7 +30,8 @@ const JOB = {
   round: 6,
   frameBytes: 7,
   parcel: 8,
-  chain: 9
+  chain: 9,
+  hasRows: 10
 } as const
 
 interface JobParcel {
@@ -118,6 +119,7 @@ export class JobSender {
     numbers[at + JOB.frameBytes] = frame.length
     numbers[at + JOB.parcel] = parcel ? 1 : 0
     numbers[at + JOB.chain] = request.chain
+    numbers[at + JOB.hasRows] = request.rows === undefined ? 0 : 1
     if (inline) ring.bytes.set(frame, ring.bytesAt)
     ring.publish()
     ring.wake()
@@ -154,6 +156,7 @@ export interface ReceivedJob {
   /** Microseconds that it is expected to take. */
   readonly expected: number
   readonly round: number
+  readonly hasRows: boolean
   /** Its frame is valid only until `done`. */
   readonly request: MachineRequest
 }
@@ -198,7 +201,8 @@ export class JobReceiver {
       seed: ring.integers[at + JOB.seed]!,
       limits: this.#limits.get(numbers[at + JOB.limits]!)!
     }
-    return { code, expected: numbers[at + JOB.expected]!, round: numbers[at + JOB.round]!, request }
+    const hasRows = numbers[at + JOB.hasRows] === 1
+    return { code, hasRows, expected: numbers[at + JOB.expected]!, round: numbers[at + JOB.round]!, request }
   }
 
   done(): void {

@@ -1,6 +1,7 @@
 // Encodes the results of handler runs into a worker's ring buffer (ring.ts), and decodes them in the caller's thread. There is one reply
 // for each job, in the order of the jobs. The counterpart of jobs.ts.
 import type { Decision, InvocationError, MachineReply } from '../machine/outcome.ts'
+import type { RowExchange } from '../rows.ts'
 import { INLINE_BYTES, type RingEnds, RingReader, RingWriter } from './ring.ts'
 
 const REPLY = {
@@ -33,6 +34,7 @@ interface ReplyParcel {
   readonly handlers: readonly string[] | undefined
   /** A frame that is too large for the ring. */
   readonly frame: Uint8Array | undefined
+  readonly rows?: RowExchange | undefined
 }
 
 export class ReplySender {
@@ -72,14 +74,15 @@ export class ReplySender {
   }
 
   #outcome(reply: MachineReply & { ok: true }, withHandlers: boolean): void {
-    const { decision, frame, stateChanged, localChanged, repeatable, handlers } = reply
+    const { decision, frame, stateChanged, localChanged, repeatable, handlers, rows } = reply
     const inline = frame === undefined || frame.length <= INLINE_BYTES
-    const parcel = withHandlers || !inline
+    const parcel = withHandlers || !inline || rows !== undefined
     if (parcel)
       this.#ring.post({
         error: undefined,
         handlers: withHandlers ? handlers : undefined,
-        frame: inline ? undefined : frame
+        frame: inline ? undefined : frame,
+        rows
       })
     const changes =
       (stateChanged ? CHANGED.state : 0) |
@@ -147,6 +150,7 @@ export class ReplyReceiver {
       stateChanged: (changes & CHANGED.state) !== 0,
       localChanged: (changes & CHANGED.local) !== 0,
       repeatable: (changes & CHANGED.repeatable) !== 0,
+      ...(parcel?.rows && { rows: parcel.rows }),
       handlers: code.handlers,
       usage
     }

@@ -3,11 +3,13 @@
 import { MessageChannel, Worker } from 'node:worker_threads'
 import { INPUT, SANDBOX_LIMITS } from '../limits.ts'
 import type { MachineReply } from '../machine/outcome.ts'
+import type { RowExchange } from '../rows.ts'
 import { Fifo } from './fifo.ts'
 import { type FromWorker, failed, type Job, type Start, type WorkerData, type WorkerId } from './job.ts'
 import { JobSender, type SentCode } from './jobs.ts'
 import { ReplyReceiver } from './replies.ts'
 import { ringMemory } from './ring.ts'
+import { type AnswerEnds, sendAnswer } from './row-channel.ts'
 import { Watchdog } from './watchdog.ts'
 
 export interface SlotOwner {
@@ -39,7 +41,7 @@ export class Slot {
   // In the order in which the worker runs them: the first is the one that is running.
   readonly #dispatched = new Fifo<DispatchedJob>()
   #ahead = 0
-  /** Replies that were read. */
+  /** Replies that were read, and reads of rows that were answered. */
   #read = 0
   /** How many times the worker has returned its backlog, and how many replies for returned jobs are still to come. */
   #round = 0
@@ -106,7 +108,10 @@ export class Slot {
     const memory = { jobs: ringMemory(), replies: ringMemory() }
     const { port1: jobPort, port2: jobPortThere } = new MessageChannel()
     const { port1: replyPort, port2: replyPortThere } = new MessageChannel()
+    const { port1: answerPort, port2: answerPortThere } = new MessageChannel()
+    const count = new Int32Array(new SharedArrayBuffer(4))
     const workerData: WorkerData = {
+      answers: { count, port: answerPortThere },
       imageBytes: SANDBOX_LIMITS.imageBytes,
       jobs: { memory: memory.jobs, port: jobPortThere },
       replies: { memory: memory.replies, port: replyPortThere }
@@ -117,7 +122,7 @@ export class Slot {
     this.#withdrawn = 0
     const worker = new Worker(new URL('./worker.ts', import.meta.url), {
       workerData,
-      transferList: [jobPortThere, replyPortThere],
+      transferList: [jobPortThere, replyPortThere, answerPortThere],
       // A worker inherits the process's options by default, and some, such as an inline script, make no sense for it.
       execArgv: process.execArgv.filter((option) => option.startsWith('--experimental-strip-types')),
       resourceLimits: { stackSizeMb: SANDBOX_LIMITS.stackMegabytes }
@@ -129,6 +134,7 @@ export class Slot {
     worker.on('message', (message: FromWorker) => {
       if (worker !== this.#worker || this.#state === 'closed') return
       if (message === 'replies') this.#receive()
+      else if (message !== 'ready') this.#exchange({ count, port: answerPort }, message)
       else {
         this.#state = 'running'
         ready()
@@ -174,6 +180,13 @@ export class Slot {
     }
     this.#owner.requeue(requeue)
     if (this.#dispatched.length === 0) this.#worker.unref()
+  }
+
+  #exchange(ends: AnswerEnds, exchange: RowExchange): void {
+    // The job that asks is the first one without a reply.
+    this.#receive()
+    this.#read++
+    sendAnswer(ends, this.#dispatched.first!.job.request.rows!(exchange))
   }
 
   #take(): DispatchedJob | undefined {

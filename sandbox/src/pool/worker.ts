@@ -1,11 +1,14 @@
 // A worker thread of the sandbox: its interpreters (../machine/machines.ts), and a loop that runs the jobs in its ring buffer (ring.ts).
 // Between jobs the thread sleeps without returning to its event loop.
 import { parentPort, workerData } from 'node:worker_threads'
+import { steadyMs } from '@halley/clock'
 import { SANDBOX_LIMITS } from '../limits.ts'
 import { Machines } from '../machine/machines.ts'
+import type { RowAnswer, RowExchange } from '../rows.ts'
 import type { FromWorker, Start, WorkerData } from './job.ts'
 import { JobReceiver, type ReceivedJob } from './jobs.ts'
 import { ReplySender } from './replies.ts'
+import { awaitAnswer } from './row-channel.ts'
 
 /**
  * Microseconds for which replies are batched before the caller's thread is notified. Long enough to amortise the notification, and short
@@ -13,7 +16,7 @@ import { ReplySender } from './replies.ts'
  */
 const BATCH_MICROSECONDS = 300
 
-const { imageBytes, jobs: jobEnds, replies: replyEnds } = workerData as WorkerData
+const { imageBytes, jobs: jobEnds, replies: replyEnds, answers } = workerData as WorkerData
 const port = parentPort!
 const jobs = new JobReceiver(jobEnds)
 const replies = new ReplySender(replyEnds)
@@ -54,9 +57,21 @@ function work(machines: Machines): never {
 }
 
 // Runs a job, and returns its duration in microseconds.
-function run(machines: Machines, { code, request }: ReceivedJob): number {
-  const reply = machines.run(request)
-  replies.send(reply, reply.ok && !code.hasSentHandlers)
+function run(machines: Machines, { code, request, hasRows }: ReceivedJob): number {
+  let waitedMs = 0
+  const rows = (exchange: RowExchange): RowAnswer => {
+    const since = steadyMs()
+    const answer = awaitAnswer(answers, () => post(exchange))
+    waitedMs += steadyMs() - since
+    return answer
+  }
+  const reply = machines.run(hasRows ? { ...request, rows } : request)
+  // How long the caller's thread took to get round to an answer says nothing about the handler.
+  const microseconds = Math.max(0, reply.usage.microseconds - Math.round(1_000 * waitedMs))
+  replies.send(
+    waitedMs === 0 ? reply : { ...reply, usage: { ...reply.usage, microseconds } },
+    reply.ok && !code.hasSentHandlers
+  )
   if (reply.ok) code.hasSentHandlers = true
   return reply.usage.microseconds
 }

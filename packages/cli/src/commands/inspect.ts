@@ -1,5 +1,11 @@
 // halley inspect KEY: shows the versions of an object and the nodes that hold them, but never its state or its code.
-import type { BudgetUsage, Quorum, Timer, VersionSummary } from '@halley/model'
+import {
+  type BudgetUsage,
+  OBJECT_ROWS_BYTES,
+  type Quorum,
+  type Timer,
+  type VersionSummary
+} from '@halley/model'
 import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { askObject } from '../objects.ts'
@@ -50,12 +56,16 @@ function show(
   { versions, replicas, quorum, spent, coordinator, limits, revision }: Inspected
 ): string {
   const blocks = versions.map(
-    ({ version, kind, codeHash, owner, handlers, stateBytes, timers = [], writtenAt, expiresAt }) =>
+    ({ version, kind, codeHash, owner, handlers, stateBytes, rows, timers = [], writtenAt, expiresAt }) =>
       aligned([
         ['version', `${version}${kind === 'tombstone' ? ' (deleted)' : ''}`],
         ['code', codeHash === undefined ? undefined : `sha256 ${codeHash}`],
         ['handlers', handlers.length === 0 ? undefined : handlers.join(', ')],
         ['state', `${grouped(stateBytes)} of ${grouped(sizeLimit(codeHash, limits))} bytes`],
+        [
+          'rows',
+          rows && `${grouped(rows.count)}, with ${grouped(rows.bytes)} of ${grouped(OBJECT_ROWS_BYTES)} bytes`
+        ],
         ...timers.map((timer) => ['timer', showTimer(timer)] as const),
         ['written', new Date(writtenAt).toISOString()],
         ['put through', owner],
@@ -91,6 +101,7 @@ function sharesOf({ versions, spent, limits }: Pick<Inspected, 'versions' | 'spe
       used: stateBytes,
       allowed: sizeLimit(codeHash, limits)
     })),
+    { limit: 'rows', used: versions[0]?.rows?.bytes ?? 0, allowed: OBJECT_ROWS_BYTES },
     // A single version does not count towards that limit.
     {
       limit: 'concurrent versions',

@@ -47,6 +47,11 @@ export function addTry(program: Command, terminal: Terminal): void {
       'state of the replica, which handlers read as `local` (default: {})',
       objectArgument
     )
+    .option(
+      '--rows <json>',
+      'rows of an ordered object, such as {"card/1": "buy milk"} (default: none)',
+      objectArgument
+    )
     .option('--payload <json>', 'argument for the handler, which reads it as caller.payload', jsonArgument)
     .option('--incoming <json>', 'for update: the state that was put (default: the payload)', jsonArgument)
     .option(
@@ -89,7 +94,7 @@ export function addTry(program: Command, terminal: Terminal): void {
 function objectArgument(text: string): Value {
   const { value } = jsonArgument(text)
   if (isState(value)) return value
-  throw new InvalidArgumentError('A state is a JSON object, such as {"value": 1}.')
+  throw new InvalidArgumentError('It has to be a JSON object, such as {"value": 1}.')
 }
 
 function siblingsArgument(text: string): readonly PlainObject[] {
@@ -143,12 +148,12 @@ async function report(
   }
   const limits = readLimits(options)
   if (classNameOf(code) !== undefined) {
-    const { state, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
+    const { state, rows, ordered, methods } = await newInstance(sandbox, code, file, trial, limits)
     if (isBare && options.json) return JSON.stringify({ ordered, methods, state: toJson(state) })
     const shownState = printableLine(JSON.stringify(toJson(state)))
     if (isBare)
       return `a new instance of ${file}\n${aligned([['kind', showKind({ ordered })], ['state', shownState], ...methodRows(methods)])}`
-    trial = { ...trial, state, ordered }
+    trial = { ...trial, state, rows, ordered }
   } else if (call !== undefined) {
     throw new CliError(
       'METHOD_UNKNOWN',
@@ -156,12 +161,17 @@ async function report(
       { file }
     )
   }
-  const { outcome, calls } = await runEvent(sandbox, code, basename(file), trial, limits)
+  const { outcome, calls, rows } = await runEvent(sandbox, code, basename(file), trial, limits)
   if (!outcome.ok) throw call === undefined ? failure(file, outcome) : methodFailure(file, outcome, call[0])
   const warnings = await warningsAbout(code, outcome)
   const shares = sharesOf(outcome, code, limits)
   const all = { ...defaults, ...sandboxLimits(limits), sourceBytes: limits.codeBytes }
   return options.json === true
-    ? JSON.stringify({ ...trialJson(outcome, calls, all), shares, warnings })
-    : show(file, options.event, { outcome, calls, shares, warnings, wallClockMs: all.wallClockMs }, call?.[0])
+    ? JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })
+    : show(
+        file,
+        options.event,
+        { outcome, calls, rows, shares, warnings, wallClockMs: all.wallClockMs },
+        call?.[0]
+      )
 }

@@ -13,7 +13,7 @@ import {
 import { createOperatorKey, signCode } from 'halley'
 import { showLogged } from '../commands/logs.ts'
 import { CliError } from '../errors.ts'
-import { columns, printableLine } from '../print.ts'
+import { columns, plural, printableLine } from '../print.ts'
 import { errorIn } from '../trial/show.ts'
 import { typedValue } from './typed-value.ts'
 
@@ -25,6 +25,7 @@ const HELP = [
   ['watch', 'show each new state from now on; repeat to stop'],
   ['log', 'show again what the handlers logged, and why they failed'],
   ['replicas', 'show what each node holds of the object'],
+  ['rows [PREFIX]', 'show the first rows of an ordered object'],
   ['advance 1h', 'let an hour pass at once'],
   ['split', 'cut the network in two, with copies on both sides'],
   ['crash [NODE]', 'end a node as kill -9 does: this one, or the one that decides about the object'],
@@ -177,6 +178,8 @@ export class Session {
           .join('\n')
       case 'replicas':
         return this.#replicas()
+      case 'rows':
+        return this.#rows(typed)
       case 'advance':
         return this.#advance(typed)
       case 'split':
@@ -193,6 +196,15 @@ export class Session {
         if (/^n\d+$/.test(word)) return this.#at(word, typed)
         throw invalid(`there is no command ${JSON.stringify(word)}; help shows what there is`)
     }
+  }
+
+  async #rows(prefix: string): Promise<string> {
+    if (!this.#options.ordered) throw invalid('only an ordered object has rows; start with --ordered')
+    const { rows, count } = await this.#node.ordered.rows(this.#key, { prefix })
+    return [
+      ...rows.map(({ key, value }) => `${text(key)}  ${text(value)}`),
+      `${rows.length} of ${plural(count, 'row')}`
+    ].join('\n')
   }
 
   async #get(typed: string): Promise<string> {

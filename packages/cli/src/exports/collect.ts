@@ -10,6 +10,7 @@ import { bareKey, FORMS, hashBits, isOrdered, orderedKey } from '@halley/model'
 import type { Status } from 'halley'
 import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
+import { isRowsPart } from '../store-objects.ts'
 import type { Output } from './write.ts'
 
 export interface ExportTotals {
@@ -68,6 +69,7 @@ export class Collector {
 
   /** Counts an object that is in the output. */
   note(object: object): void {
+    if (isRowsPart(object)) return
     const { key, ordered, w, versions = [{ w }] } = object as Line
     this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
@@ -109,9 +111,13 @@ export class Collector {
     const { at, silent } = checkpoint
     const fetch = async (key: string): Promise<boolean> => {
       if (this.#keys.has(key)) return false
-      const { objects } = await this.#page({ key: bareKey(key), ordered: isOrdered(key) || undefined })
-      await write(objects)
-      return objects.length > 0
+      let next: string | undefined
+      do {
+        const page = await this.#page({ key: bareKey(key), ordered: isOrdered(key) || undefined, next })
+        await write(page.objects)
+        next = page.next
+      } while (next !== undefined)
+      return this.#keys.has(key)
     }
     let skipped = 0
     for await (const { keys } of checkpoint.ordered ? [] : keyPages(this.#retries))

@@ -6,12 +6,12 @@
 //   {"key":"seat","ordered":true,"value":"Ann"}
 //   {"end":true,"objects":2}                              with "incomplete":true if the export ended with EXPORT_INCOMPLETE
 //
-// People and other programs may leave both out.
+// People and other programs may leave both out. An object with many rows has further lines before its own (halley/src/rows.ts).
 import { isPlainObject, ModelError, parseJsonText, parseKey } from '@halley/model'
 import { CliError } from '../errors.ts'
 import { isNotText, linesOf } from '../lines.ts'
 import { plural } from '../print.ts'
-import type { ObjectToStore, Selection } from '../store-objects.ts'
+import { isRowsPart, type ObjectToStore, type Selection } from '../store-objects.ts'
 import { bytesOf, inputName } from '../streams.ts'
 
 /**
@@ -44,12 +44,12 @@ export async function* readExport(
     }
     const { key } = line
     if (typeof key === 'string') {
-      objects++
+      if (!isRowsPart(line)) objects++
       if (ordered && line.ordered !== true) {
         if (wanted.size === 0) skipped++
         continue
       }
-      missing.delete(key)
+      if (!isRowsPart(line)) missing.delete(key)
       if (wanted.size === 0 || wanted.has(key)) yield { line: number, key, object: line }
     } else if (line.halley === 'export') {
       if (isInside) throw cutOff(number)

@@ -10,6 +10,8 @@ import { failure } from './show.ts'
 interface Instance extends Pick<ClassView, 'ordered' | 'methods'> {
   /** The state after the constructor and onPut, overridden by the properties that the user gave. */
   readonly state: Value
+  /** The same for its rows. */
+  readonly rows?: Trial['rows']
 }
 
 /** @throws CliError with the sandbox's code, or REFUSED */
@@ -17,20 +19,26 @@ export async function newInstance(
   sandbox: Sandbox,
   code: string,
   file: string,
-  { state, payload: _, ...trial }: Trial,
+  { state, rows, payload: _, ...trial }: Trial,
   limits: ObjectLimits
 ): Promise<Instance> {
-  const run = async (step: Trial): Promise<Finished> => {
-    const { outcome } = await runEvent(sandbox, code, file, { ...trial, ...step }, limits)
+  const run = async (step: Trial): Promise<Finished & Pick<Trial, 'rows'>> => {
+    const { outcome, rows: written } = await runEvent(sandbox, code, file, { ...trial, ...step }, limits)
     if (!outcome.ok) throw failure(file, outcome)
-    return outcome
+    return { ...outcome, rows: written }
   }
   const { reply } = await run({ event: 'get', payload: [] })
   const { ordered, methods } = reply as unknown as Instance
   // These events create the state themselves.
-  if (trial.event === 'put' || trial.event === 'upgrade') return { ordered, methods, state: state ?? {} }
+  if (trial.event === 'put' || trial.event === 'upgrade')
+    return { ordered, methods, state: state ?? {}, rows }
   const created = await run({ event: 'put', ordered })
   if (created.decision === 'refuse')
     throw new CliError('REFUSED', `${file}: onPut refused to create the instance for this caller`, { file })
-  return { ordered, methods, state: { ...(created.state as object), ...(state as object) } }
+  return {
+    ordered,
+    methods,
+    state: { ...(created.state as object), ...(state as object) },
+    rows: { ...created.rows, ...rows }
+  }
 }

@@ -12,6 +12,8 @@ import { fileOf, showWarning } from './warnings.ts'
 export interface TrialResult {
   readonly outcome: Finished
   readonly calls: readonly AnsweredCall[]
+  /** All rows, if the handler has changed some. */
+  readonly rows: object | undefined
   readonly shares: readonly Share[]
   readonly warnings: readonly Warning[]
   readonly wallClockMs: number
@@ -20,7 +22,7 @@ export interface TrialResult {
 export function show(
   file: string,
   event: string,
-  { outcome, calls, shares, warnings, wallClockMs }: TrialResult,
+  { outcome, calls, rows, shares, warnings, wallClockMs }: TrialResult,
   method?: string
 ): string {
   const { decision, state, stateChanged, local, reply, actions, handlers, usage } = outcome
@@ -33,6 +35,7 @@ export function show(
       ['decision', method === undefined ? `${decision}: ${MEANINGS[decision]}` : undefined],
       ['reply', reply === undefined ? undefined : text(reply)],
       ['state', `${text(state)}${changed}`],
+      ['rows', rows && `${text(rows)} (changed)`],
       ['local', method !== undefined && text(local) === '{}' ? undefined : text(local)],
       ...calls.map((answered) => ['called', called(answered)] as const),
       ...actions.map((action) => ['action', asked(action)] as const),

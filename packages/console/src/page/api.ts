@@ -107,7 +107,7 @@ export function jsonOf(text: string): string {
 
 /** The object's state and code, or undefined if there is none. This runs no handler, and creates no groups. @throws ApiError */
 export async function exportOf(name: string): Promise<Json> {
-  const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true' : ''}`
+  const query = `key=${encodeURIComponent(bareKey(name))}${isOrdered(name) ? '&ordered=true&rows=false' : ''}`
   return (await ask('GET', `/v1/export?${query}`)).body.objects[0]
 }
 

@@ -15,6 +15,7 @@ import { isOrdered } from './keys.ts'
 import { Methods } from './methods.tsx'
 import { Card, Dialog, KeyName, Level, Meter, Name, NodeName, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
+import { Rows } from './rows.tsx'
 import { bytes, duration, grouped, jsonText, printable, relative } from './text.ts'
 import { Changes, Comparison, MAX_DIFFERENCES, Value } from './value.tsx'
 
@@ -121,6 +122,9 @@ function Contents({ name, access, reload, shown, isInstance }: ShownPart & { rea
         </Card>
       ) : (
         <Versions name={name} shown={shown} versions={versions} access={access} reload={reload} />
+      )}
+      {shown.inspection.versions[0].rows !== undefined && may(access, 'operate') && (
+        <Rows key={name} name={name} revision={shown.inspection.revision} />
       )}
       {!isInstance && versions?.at(-1)?.code !== undefined && (
         <Card title="Code" aside={<a href={linkTo('code', name)}>Edit and try</a>}>

@@ -2,7 +2,7 @@
 // (objects/calls.ts). Other keys are empty until the handler puts something there.
 import type { Value } from '@halley/model'
 import { callRefusal } from '@halley/objects'
-import type { Call, CallResult, Failed, Finished, Invocation, Sandbox } from '@halley/sandbox'
+import type { Call, CallResult, Failed, Finished, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 
 /** Id of the single node. */
 export const NODE = 'try'
@@ -13,6 +13,8 @@ export interface AnsweredCall {
 }
 
 export interface Ended {
+  /** If the handler has changed rows: all that there are now. */
+  readonly rows?: PlainObject
   readonly outcome: Finished | Failed
   /** The calls of the handler, in order. */
   readonly calls: readonly AnsweredCall[]

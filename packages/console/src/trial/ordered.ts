@@ -1,8 +1,19 @@
 // Applies the restrictions of ordered objects to a trial (run-event.ts), so that it fails where a node would, with the same messages
 // (objects/src/events/ordered.ts).
-import type { Failure } from '@halley/model'
+import {
+  ChangedAttachments,
+  decodedRow,
+  encodedRow,
+  encodeValue,
+  type Failure,
+  NO_ATTACHMENTS,
+  ROW_BYTES,
+  RowTransaction,
+  rowName,
+  spanOfRows
+} from '@halley/model'
 import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, replicaRefusal } from '@halley/objects'
-import type { Failed, Invocation, Sandbox } from '@halley/sandbox'
+import type { Failed, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 import type { Ended } from './network.ts'
 
 const NO_USAGE = { instructions: 0, steps: 0, memory: 0, microseconds: 0 }
@@ -20,8 +31,21 @@ export function trialRefusal({ event, local }: { event: string; local?: unknown 
   return failure && refused(failure)
 }
 
-export async function runOrdered(sandbox: Sandbox, invocation: Invocation): Promise<Ended> {
-  const outcome = await sandbox.invoke({ ...invocation, withholdLocal: true })
+/** @param given the object's rows, by their keys */
+export async function runOrdered(
+  sandbox: Sandbox,
+  invocation: Invocation,
+  given: PlainObject = {}
+): Promise<Ended> {
+  const stored = new ChangedAttachments(NO_ATTACHMENTS)
+  for (const [key, value] of Object.entries(given))
+    stored.set(rowName(key), encodeValue(value, `the row ${key}`, ROW_BYTES))
+  let transaction: RowTransaction | undefined
+  const rows = (): RowTransaction => {
+    transaction = new RowTransaction(stored)
+    return transaction
+  }
+  const outcome = await sandbox.invoke({ ...invocation, withholdLocal: true, rows })
   if (!outcome.ok)
     return outcome.error.code === LOCAL_WITHHELD ? refused(NO_LOCAL, outcome.usage) : { outcome, calls: [] }
   if (outcome.chain !== undefined) {
@@ -29,8 +53,14 @@ export async function runOrdered(sandbox: Sandbox, invocation: Invocation): Prom
     return refused(NO_CALLS, outcome.usage)
   }
   const timers = outcome.actions.filter((action) => action.type === 'setTimer')
-  const failure = replicaRefusal(outcome.handlers, timers)
-  return failure === undefined ? { outcome, calls: [] } : refused(failure, outcome.usage)
+  const failure = replicaRefusal(outcome.handlers, timers) ?? transaction?.failure
+  if (failure !== undefined) return refused(failure, outcome.usage)
+  const changes = outcome.decision === 'refuse' ? undefined : transaction?.changes
+  if (changes === undefined) return { outcome, calls: [] }
+  const after = Array.from(new ChangedAttachments(stored, changes).scan(spanOfRows({})), (row) =>
+    decodedRow(encodedRow(row))
+  )
+  return { outcome, calls: [], rows: Object.fromEntries(after.map(({ key, value }) => [key, value])) }
 }
 
 function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {

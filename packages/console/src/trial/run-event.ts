@@ -37,6 +37,8 @@ export interface Trial {
   readonly event: (typeof EVENTS)[number] | 'load'
   readonly state?: Value
   readonly local?: Value
+  /** The rows of an ordered object, by their keys. */
+  readonly rows?: PlainObject | undefined
   readonly payload?: Value
   /** The handlers' `caller.user`. */
   readonly user?: string
@@ -79,7 +81,7 @@ export async function runEvent(
   const given = state === undefined ? {} : { state }
   const invoke = (invocation: Pick<Invocation, 'event' | 'state'>) =>
     trial.ordered === true
-      ? runOrdered(sandbox, { ...common, ...invocation })
+      ? runOrdered(sandbox, { ...common, ...invocation }, trial.rows)
       : runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true)
   if (event === 'put') return invoke({ ...given, event: eventOf('put', trial, payload) })
   const loaded = await invoke({ ...given, event: eventOf('load', trial, undefined) })

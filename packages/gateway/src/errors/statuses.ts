@@ -61,6 +61,7 @@ export const STATUSES = {
   VALUE_TOO_LARGE: 413,
   STATE_TOO_LARGE: 413,
   RECORD_FULL: 413,
+  ROW_TOO_LARGE: 413,
   CODE_TOO_LARGE: 413,
   BODY_TOO_LARGE: 413,
   KEY_TOO_LARGE: 413,
@@ -73,6 +74,8 @@ export const STATUSES = {
   TIMER_INVALID: 422,
   STATE_NOT_REPLICAS: 422,
   ORDERED_UNSUPPORTED: 422,
+  ROWS_UNAVAILABLE: 422,
+  ROWS_EXCEEDED: 422,
   METHOD_WRITES: 422,
   INSTRUCTIONS_EXCEEDED: 422,
   STEPS_EXCEEDED: 422,
@@ -114,8 +117,9 @@ export const STATUSES = {
   CHAIN_TIMEOUT: 504,
   NO_REPLY: 504,
   TIMEOUT: 504,
-  // The storage of this owner, or of the whole node, is full until something is deleted.
-  STORAGE_EXCEEDED: 507
+  // The storage of this object, of its owner, or of the whole node, is full until something is deleted.
+  STORAGE_EXCEEDED: 507,
+  ROWS_FULL: 507
 } satisfies Record<
   FailureCode | ModelErrorCode | Exclude<GatewayErrorCode, StartCode> | LibraryCode | ErrorCode,
   number

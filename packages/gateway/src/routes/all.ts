@@ -13,6 +13,7 @@ import { methodRoutes } from './methods.ts'
 import { type Monitoring, operatorRoutes } from './operators.ts'
 import { repairRoutes } from './repair.ts'
 import { ringRoutes } from './ring.ts'
+import { rowsRoute } from './rows.ts'
 import { SOCKET_ROUTE } from './socket.ts'
 
 /** @param stopping ends all watches */
@@ -20,6 +21,7 @@ export function allRoutes(node: HalleyNode, monitoring: Monitoring, stopping: Ab
   return [
     ...keySpaceRoutes(node, stopping),
     ...keysRoutes(node),
+    rowsRoute(node.ordered),
     ...methodRoutes(node.classes, stopping),
     ...classRoutes(node.classes),
     SOCKET_ROUTE,

@@ -136,6 +136,10 @@ export const ERRORS_OF = {
     'CHAIN_TIMEOUT',
     'CHAIN_LOST',
     'SANDBOX_FAULT',
-    'CLOSED'
+    'CLOSED',
+    'ROWS_UNAVAILABLE',
+    'ROW_TOO_LARGE',
+    'ROWS_EXCEEDED',
+    'ROWS_FULL'
   ]
 } as const satisfies Readonly<Record<string, readonly AnsweredCode[]>>

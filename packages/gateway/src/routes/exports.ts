@@ -1,9 +1,10 @@
 // The routes that export and import all objects of a network, and that copy one node's database. They bypass handlers, which may hide or
 // protect an object, so they need the right `operate`.
 import { Readable } from 'node:stream'
-import { fromJson, ModelError, parseKey } from '@halley/model'
+import { fromJson, isPlainObject, ModelError, parseKey } from '@halley/model'
 import {
   type ExportedObject,
+  type ExportedRows,
   type ExportedVersion,
   type ExportPage,
   exportLine,
@@ -33,6 +34,7 @@ const EXPORT: RouteDescription = {
   query: {
     next: 'the `next` of the previous page',
     key: 'only this object',
+    rows: '`false`, with `key`: without its rows',
     ordered: '`true`: only ordered objects. `false`: none of them. Default: both kinds, or `false` with `key`'
   },
   statuses: { 200: 'always' },
@@ -55,11 +57,14 @@ const IMPORT: RouteDescription = {
     key: 'name of the object',
     ordered: '`true` for an ordered object. An old node refuses this property',
     ...VERSION,
-    versions: 'instead of these, if there are concurrent versions: a list of them'
+    versions: 'instead of these, if there are concurrent versions: a list of them',
+    rows: 'the [rows](rows.md) of an ordered object, each with `key` and `value`: at most 1,000, with 1 MiB',
+    series: 'for more rows, which come first and in parts: any text, the same in all requests',
+    part: 'with `series`: 0, 1 and so on. The last part has the state, and replaces the object'
   },
   statuses: { 200: 'the object is durable, or it had expired' },
   answer: {
-    versions: 'names of the new versions; empty if the object had expired',
+    versions: 'names of the new versions; empty if the object had expired, and for a part of its rows',
     revision: 'of an ordered object'
   },
   errors: [
@@ -69,6 +74,7 @@ const IMPORT: RouteDescription = {
     'an ordered object',
     'a write',
     'PRECONDITION_FAILED',
+    'ROWS_FULL',
     'CONDITIONS_UNSUPPORTED',
     'VALUE_INVALID',
     'VALUE_TOO_LARGE',
@@ -118,9 +124,9 @@ export function exportRoutes(node: HalleyNode): Route[] {
         const { ifNoneMatch } = readQuery(call)
         if (ifNoneMatch !== undefined && ifNoneMatch !== '*')
           throw new ModelError('REQUEST_INVALID', 'here, "ifNoneMatch" can only be *')
-        const { key, ordered, versions } = readObject(call)
+        const { key, ordered, versions, ...rows } = readObject(call)
         const store = ordered ? node.ordered : node
-        const result = await store.import(key, versions, { ifAbsent: ifNoneMatch === '*' })
+        const result = await store.import(key, versions, { ...rows, ifAbsent: ifNoneMatch === '*' })
         return { status: 200, body: { versions: result.versions, revision: result.revision } }
       }
     }
@@ -143,8 +149,13 @@ async function exportPage(
 ): Promise<ExportPage & { readonly ordered?: true }> {
   const ordered = readFlag(query, 'ordered')
   if (query.key !== undefined) {
+    if (ordered)
+      return {
+        ...(await node.ordered.exportOne(query.key, { next: query.next, withRows: readFlag(query, 'rows') })),
+        ordered
+      }
     if (query.next !== undefined) throw new ModelError('REQUEST_INVALID', 'with "key" there is only one page')
-    return ordered ? { ...(await node.ordered.exportOne(query.key)), ordered } : node.exportOne(query.key)
+    return node.exportOne(query.key)
   }
   const { next = ordered ? orderedCursor([]) : undefined } = query
   const [, names, cursor] = ORDERED_CURSOR.exec(next ?? '') ?? []
@@ -168,15 +179,30 @@ function readObject(call: Call): ExportedObject {
     key,
     ordered = false,
     versions,
+    rows,
+    series,
+    part,
     ...only
   } = readProperties(call, 'an import needs a body: {"key": …, "value": …}')
   if (typeof ordered !== 'boolean')
     throw new ModelError('REQUEST_INVALID', '"ordered" has to be true or false')
-  const name = { key: parseKey(key), ...(ordered && { ordered }) }
+  if (!ordered && (rows ?? series ?? part) !== undefined)
+    throw new ModelError('REQUEST_INVALID', 'only an ordered object has rows; add "ordered": true')
+  // The node checks the types of these.
+  const parts = { series, part, rows: Array.isArray(rows) ? rows.map(readRow) : rows } as ExportedRows
+  const name = { key: parseKey(key), ...(ordered && { ordered, ...parts }) }
+  if (part !== undefined && rows !== undefined && versions === undefined && Object.keys(only).length === 0)
+    return { ...name, versions: [] }
   if (versions === undefined) return { ...name, versions: [readVersion(only)] }
   if (Array.isArray(versions) && versions.length > 0 && Object.keys(only).length === 0)
     return { ...name, versions: versions.map(readVersion) }
   throw new ModelError('REQUEST_INVALID', '"versions" has to be a list, and replaces the other properties')
+}
+
+function readRow(row: unknown): unknown {
+  if (isPlainObject(row) && Object.keys(row).length === 2 && 'value' in row)
+    return { key: row.key, value: fromJson(row.value) }
+  throw new ModelError('REQUEST_INVALID', 'a row has a "key" and a "value", and nothing else')
 }
 
 function readVersion(version: unknown): ExportedVersion {

@@ -7,8 +7,9 @@ import { callerOptions, invalid, jsonOf, parseStrictJson, readQuery } from '../p
 import { requestIdOptions } from '../parsing/request-ids.ts'
 import { retryOptions } from '../parsing/retries.ts'
 import { ACTING_QUERY, JWT_HEADER, type RouteDescription } from './description.ts'
+import { withPatches } from './differences.ts'
 import { RETRY_HEADERS, WORK } from './objects.ts'
-import { WATCH, WATCH_HEADERS } from './watching.ts'
+import { PATCH, WATCH, WATCH_HEADERS } from './watching.ts'
 
 export const METHOD_PATH = '/v1/classes/:class/:id/:method'
 
@@ -58,6 +59,7 @@ const WATCH_METHOD: RouteDescription = {
   headers: WATCH_HEADERS,
   answer: {
     value: 'the result',
+    patch: PATCH,
     revision: WORK.revision,
     error: 'in an event `error`: what the method threw, or why the instance does not answer right now'
   },
@@ -76,7 +78,11 @@ export function methodRoutes(classes: Classes, stopping: AbortSignal): Route[] {
       about: WATCH_METHOD,
       answer: (call) => ({
         status: 200,
-        changes: resultsOf(classes, call, AbortSignal.any([stopping, call.signal()]))
+        changes: withPatches(
+          call,
+          'value',
+          resultsOf(classes, call, AbortSignal.any([stopping, call.signal()]))
+        )
       })
     }
   ]

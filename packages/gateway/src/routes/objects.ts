@@ -207,7 +207,7 @@ const INSPECT: RouteDescription = {
   answerHeaders: ANSWER_HEADERS,
   answer: {
     versions:
-      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner`, `handlers`, `stateBytes`, `timers`, `writtenAt` and `expiresAt` (milliseconds since 1970)',
+      'of each: `version`, `kind` (`value` or `tombstone`), `codeHash`, `owner`, `handlers`, `stateBytes`, `rows` (their `count` and `bytes`), `timers`, `writtenAt` and `expiresAt` (milliseconds since 1970)',
     replicas: 'of each: `node`, `role` (`home`, `fallback` or `leased`), and the names of its `versions`',
     quorum: '`n`, `r` and `w` of the object',
     spent: 'how much of their budgets the object and its owner have used ([objects.md](objects.md#budgets))',

@@ -7,14 +7,19 @@ import { GATEWAY_LIMITS } from '../limits.ts'
 import { readKey, readWatch } from '../parsing/read-request.ts'
 import { tagOf } from '../parsing/tags.ts'
 import { ACTING_QUERY, type RouteDescription } from './description.ts'
+import { withPatches } from './differences.ts'
 
 export const WATCH_HEADERS = {
   'Last-Event-ID':
     'the `id` of the last event that the client has. It is not repeated if it is still the current state',
+  'Halley-Patches': '`true`: an event may have a `patch` instead of the `value`',
   'Halley-Proof': 'as for a get. The watch ends when the signature is five minutes old',
   'Halley-JWT': 'as for a get. The watch ends with an event `error` when the JWT expires',
   'Halley-Heartbeat': `milliseconds between the comments that show that the node is alive, ${GATEWAY_LIMITS.minHeartbeatMs} to ${GATEWAY_LIMITS.heartbeatMs}. Default: the longest`
 }
+
+export const PATCH =
+  'instead of `value`: a JSON Patch (RFC 6902) of the last value. The first event of a connection never has one'
 
 export const WATCH: RouteDescription = {
   does: 'Sends the current state of an object, and then each later one, as server-sent events (`text/event-stream`). [Watching](watching.md) has examples.',
@@ -34,6 +39,7 @@ export const WATCH: RouteDescription = {
   answer: {
     found: 'whether there is an object. It may have been deleted, or have expired',
     value: 'the answer of the object',
+    patch: PATCH,
     version: 'name of the version',
     siblings: 'if there are concurrent versions: `value` and `version` of each',
     context: 'for a PUT or DELETE that is to supersede these versions',
@@ -52,11 +58,15 @@ export function watchRoute(path: string, store: Pick<HalleyNode, 'watch'>, stopp
     about: WATCH,
     answer: (call) => ({
       status: 200,
-      changes: statesOf(
-        store.watch(readKey(call), {
-          ...readWatch(call),
-          signal: AbortSignal.any([stopping, call.signal()])
-        })
+      changes: withPatches(
+        call,
+        'version',
+        statesOf(
+          store.watch(readKey(call), {
+            ...readWatch(call),
+            signal: AbortSignal.any([stopping, call.signal()])
+          })
+        )
       )
     })
   }

@@ -2,6 +2,7 @@
 // and the outcome back (outcomes.ts), with the cache of gets in front.
 import { steadyMs } from '@halley/clock'
 import {
+  type Attachments,
   bareKey,
   type Coordinate,
   codeLimits,
@@ -9,6 +10,7 @@ import {
   NO_USAGE,
   PAYLOAD_BYTES,
   PLAIN_VALUE_BYTES,
+  RowTransaction,
   type Value
 } from '@halley/model'
 import type { Network } from '@halley/network'
@@ -35,7 +37,7 @@ import { type Counters, countInvocation } from '../counters.ts'
 import type { Logs } from '../logs.ts'
 import type { Operators } from '../operators.ts'
 import { callOf, describeNodes, type NodeAddresses, nodeAddressesOf, resultOf } from './calls.ts'
-import { outcomeOf, refused, usageOf } from './outcomes.ts'
+import { outcomeOf, refused, usageOf, withRows } from './outcomes.ts'
 
 /** What handlers may know about the node that runs them. */
 export interface NodeFacts {
@@ -112,19 +114,29 @@ function begin(
 ): Outcome | Waiting | Promise<Outcome | Waiting> {
   const known = node.recollections?.of(invocation, node)
   if (known !== undefined) return known
+  const { attachments } = invocation
+  let rows: RowTransaction | undefined
+  const openRows = (stored: Attachments) => (): RowTransaction => {
+    rows = new RowTransaction(stored)
+    return rows
+  }
   let asked: SandboxInvocation
   try {
-    asked = invocationOf(invocation, node)
+    asked = invocationOf(invocation, node, attachments && openRows(attachments))
   } catch (error) {
     return logRefusal(invocation, node, refused(error, NO_USAGE))
   }
   const convert = (outcome: SandboxOutcome): Outcome | Waiting =>
-    translateOutcome(sandbox, invocation, node, outcome)
+    translateOutcome(sandbox, invocation, node, outcome, rows)
   const attempted = sandbox.attempt(asked)
   return attempted === undefined ? sandbox.invoke(asked).then(convert) : convert(attempted)
 }
 
-function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocation {
+function invocationOf(
+  invocation: Invocation,
+  node: NodeFacts,
+  rows: SandboxInvocation['rows']
+): SandboxInvocation {
   const { source, state, local, withholdLocal, key } = invocation
   const limits = codeLimits(source)
   return {
@@ -134,6 +146,7 @@ function invocationOf(invocation: Invocation, node: NodeFacts): SandboxInvocatio
     ...(state === undefined ? {} : { state: decodeValue(state, 'the state', PLAIN_VALUE_BYTES) }),
     ...(local === undefined ? {} : { local: decodeValue(local, 'the local state', PLAIN_VALUE_BYTES) }),
     ...(withholdLocal === true ? { withholdLocal } : {}),
+    rows,
     key: bareKey(key),
     node,
     // The workers serve objects round-robin, so an object with many events delays only itself.
@@ -162,7 +175,8 @@ function translateOutcome(
   sandbox: Sandbox,
   invocation: Invocation,
   node: NodeFacts,
-  outcome: SandboxOutcome
+  outcome: SandboxOutcome,
+  rows?: RowTransaction
 ): Outcome | Waiting {
   const { key, event, hash, signature, withholdLocal } = invocation
   const privileged = node.operators?.hasSigned(hash, signature) === true
@@ -173,7 +187,7 @@ function translateOutcome(
     const waits = waiting(sandbox, outcome, privileged)
     return 'chain' in waits ? waits : logRefusal(invocation, node, waits)
   }
-  const translated = outcomeOf(outcome, invocation)
+  const translated = withRows(outcomeOf(outcome, invocation), rows)
   if (willBeRerun(invocation, translated)) return translated
   // Only an ordered object gets here with `local` withheld. A timer has no client, so the failure is logged for its author.
   if (!translated.ok && translated.failure.code === LOCAL_WITHHELD)

@@ -1,7 +1,18 @@
 // Tracks long-running operator requests: leaving the ring, repairs, counting copies, listings and exports. The node's state machines have
 // no promises: each request is fed in with a number, and the effect that later answers it resolves its promise here.
 import type { Failure } from '@halley/model'
-import type { Collected, Collection, CopyCount, Effect, GroupView, Input, Listing, Page } from '@halley/node'
+import type {
+  Collected,
+  Collection,
+  CopyCount,
+  Effect,
+  GroupView,
+  Input,
+  Listing,
+  Page,
+  RowQuery,
+  RowsPage
+} from '@halley/node'
 import { errorOf, HalleyError } from '../errors.ts'
 
 /** The effects that answer such requests. */
@@ -55,6 +66,7 @@ export class OperatorRequests {
   readonly #exports = new Pending<Collected>()
   readonly #surveys = new Pending<readonly GroupView[]>()
   readonly #listings = new Pending<Page | Failure>()
+  readonly #rows = new Pending<RowsPage | Failure>()
 
   /** Resolves when this node has left the ring and holds no copies any more. */
   get gone(): Promise<void> {
@@ -92,6 +104,10 @@ export class OperatorRequests {
     return this.#listings.ask((id) => feed({ type: 'order.list', id, group, listing }))
   }
 
+  rows(query: RowQuery, feed: (input: Input) => void): Promise<RowsPage | Failure> {
+    return this.#rows.ask((id) => feed({ type: 'order.rows', id, query }))
+  }
+
   note(answer: Answer): void {
     switch (answer.type) {
       case 'membership.gone':
@@ -108,6 +124,8 @@ export class OperatorRequests {
         return this.#exports.take(answer.id)?.resolve(answer.page)
       case 'operator.surveyed':
         return this.#surveys.take(answer.id)?.resolve(answer.groups)
+      case 'operator.rows':
+        return this.#rows.take(answer.id)?.resolve(answer.page)
       case 'operator.listed':
         return this.#listings.take(answer.id)?.resolve(answer.page)
     }
@@ -120,7 +138,8 @@ export class OperatorRequests {
       this.#counts,
       this.#exports,
       this.#surveys,
-      this.#listings
+      this.#listings,
+      this.#rows
     ])
       pending.stop()
   }

@@ -24,23 +24,18 @@ export function orderDisk(storage: Storage): OrderDisk {
       }
     },
     *scan(span) {
-      const before = keyOf(span.before)
-      for (
-        let [after, limit] = [keyOf(span.after), SCANNED.first];
-        ;
-        limit = Math.min(4 * limit, SCANNED.max)
-      ) {
+      const rest = { after: keyOf(span.after), before: keyOf(span.before), reverse: span.reverse }
+      for (let limit = SCANNED.first; ; limit = Math.min(4 * limit, SCANNED.max)) {
         const damaged: Uint8Array[] = []
         let count = 0
         for (const entry of storage.scan('meta', {
-          after,
-          before,
+          ...rest,
           limit,
           onCorrupt: ({ key }) => damaged.push(key)
         })) {
           for (const key of damaged.splice(0)) yield [nameOf(key), DAMAGED]
           yield [nameOf(entry.key), entry.value]
-          after = entry.key
+          rest[span.reverse ? 'before' : 'after'] = entry.key
           count++
         }
         if (count === limit) continue

@@ -9,6 +9,7 @@ import {
   ModelError,
   PLAIN_VALUE_BYTES,
   parseDuration,
+  type RowTransaction,
   type Usage,
   VALUE_BYTES
 } from '@halley/model'
@@ -26,6 +27,17 @@ export function outcomeOf(outcome: Finished | Failed, invocation: Invocation): O
   } catch (error) {
     return { ...refused(error, usage), ...costs }
   }
+}
+
+/** The outcome with what its handler did with rows, or a failure if the object has no room for them. */
+export function withRows(outcome: Outcome, transaction: RowTransaction | undefined): Outcome {
+  if (transaction === undefined) return outcome
+  const rows = transaction.usage
+  if (!outcome.ok) return { ...outcome, rows }
+  const { failure, changes: attached } = transaction
+  return failure === undefined
+    ? { ...outcome, rows, attached }
+    : { ok: false, failure, usage: outcome.usage, rows }
 }
 
 function encodeSuccess(outcome: Finished, usage: Usage, given: Invocation): Succeeded {

@@ -170,21 +170,22 @@ function readInspected(from: Reader): Inspected {
   }
 }
 
-const VERSION = { codeHash: 1, owner: 2, timers: 4, expiresAt: 8 }
+const VERSION = { codeHash: 1, owner: 2, timers: 4, expiresAt: 8, rows: 16 }
 const VERSION_KINDS = ['value', 'tombstone'] as const
 
 /**
- * kind (1 byte) · flags (codeHash, owner, timers, expiresAt) · dot · number of handlers · their names · stateBytes · writtenAt
- * · codeHash (32 bytes) · owner · timers · expiresAt
+ * kind (1 byte) · flags (codeHash, owner, timers, expiresAt, rows) · dot · number of handlers · their names · stateBytes · writtenAt
+ * · codeHash (32 bytes) · owner · timers · expiresAt · number and bytes of the rows
  */
 function writeVersion(to: Writer, version: VersionSummary): void {
-  const { dot, kind, codeHash, owner, handlers, stateBytes, timers, writtenAt, expiresAt } = version
+  const { dot, kind, codeHash, owner, handlers, stateBytes, timers, writtenAt, expiresAt, rows } = version
   to.byte(VERSION_KINDS.indexOf(kind))
   to.byte(
     (codeHash === undefined ? 0 : VERSION.codeHash) |
       (owner === undefined ? 0 : VERSION.owner) |
       (timers === undefined ? 0 : VERSION.timers) |
-      (expiresAt === undefined ? 0 : VERSION.expiresAt)
+      (expiresAt === undefined ? 0 : VERSION.expiresAt) |
+      (rows === undefined ? 0 : VERSION.rows)
   )
   writeDot(to, dot)
   to.varint(handlers.length)
@@ -195,11 +196,12 @@ function writeVersion(to: Writer, version: VersionSummary): void {
   if (owner !== undefined) to.text(owner)
   if (timers !== undefined) writeTimers(to, timers)
   if (expiresAt !== undefined) to.varint(expiresAt)
+  if (rows !== undefined) for (const number of [rows.count, rows.bytes]) to.varint(number)
 }
 
 function readVersion(from: Reader): VersionSummary {
   const kind = from.oneOf('the kind', VERSION_KINDS)
-  const flags = from.flags('the version', 15)
+  const flags = from.flags('the version', 31)
   const version: Draft<VersionSummary> = {
     kind,
     dot: readDot(from),
@@ -211,6 +213,8 @@ function readVersion(from: Reader): VersionSummary {
   if (flags & VERSION.owner) version.owner = readNode(from)
   if (flags & VERSION.timers) version.timers = readTimers(from)
   if (flags & VERSION.expiresAt) version.expiresAt = from.varint('expiresAt')
+  if (flags & VERSION.rows)
+    version.rows = { count: from.varint('the rows'), bytes: from.varint('their bytes') }
   return version
 }
 

@@ -38,6 +38,10 @@ const BYTE_MICROS = 0.02
  */
 const LOADING_MICROS = 0.01
 
+/** The price of a read of rows, which a worker waits for, and of each row that is read or written. Their bytes are priced as any others. */
+const READ_MICROS = 20
+const ROW_MICROS = 2
+
 /** The price per byte of source that is loaded for the first time, in addition to its steps. */
 const SOURCE_BYTE_MICROS = 0.3
 
@@ -62,13 +66,16 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     return { micros: MAX_MICROS, bytes: 0, taken: Math.max(MAX_MICROS, measured) }
   const { instructions, steps } = outcome.usage
   const bytes = repliedBytes(outcome)
-  const moved = bytesIn(invocation) + bytes + changedBytes(outcome)
+  const { reads = 0, rows = 0, bytes: rowBytes = 0 } = outcome.rows ?? {}
+  const moved = bytesIn(invocation) + bytes + changedBytes(outcome) + rowBytes
   const loaded = bringsCode(invocation) ? invocation.source.length : 0
   const charged =
     INVOCATION_MICROS +
     (invocation.event === 'timer' ? TICK_MICROS : 0) +
     instructions * INSTRUCTION_MICROS +
     steps * STEP_MICROS +
+    reads * READ_MICROS +
+    rows * ROW_MICROS +
     Math.max(moved * BYTE_MICROS, (outcome.loading ?? 0) * LOADING_MICROS) +
     loaded * SOURCE_BYTE_MICROS
   const micros = Math.ceil(charged)

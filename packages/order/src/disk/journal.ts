@@ -2,29 +2,18 @@
 //
 // One write is in flight at a time, and carries whatever has queued up, so all groups share one sync. The queue may be cut anywhere. Callers
 // therefore order their changes so that every prefix is a valid state to restart from.
+import type { Span } from '@halley/model'
 
 /** Sets a key, or removes it with `null`. Keys are bytes, written as Latin-1 text so that they can be compared and used in maps. */
 export type Change = readonly [key: string, value: Uint8Array | null]
 
 export type Pair = readonly [key: string, value: Uint8Array]
 
-/** The keys after one and before another, both excluded. */
-export interface Span {
-  readonly after: string
-  readonly before: string
-}
-
 /** What is durable. A value whose checksum is wrong is read as no bytes; no real value is empty. */
 export interface Disk {
   read(key: string): Uint8Array | undefined
   /** In the order of the keys. */
   scan(span: Span): Iterable<Pair>
-}
-
-/** All keys that continue the prefix. */
-export function under(prefix: string): Span {
-  const last = prefix.charCodeAt(prefix.length - 1)
-  return { after: prefix, before: `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}` }
 }
 
 /** A number below 2^48 as a part of a key. Such keys sort as their numbers do. */

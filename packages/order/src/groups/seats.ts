@@ -8,8 +8,8 @@
 //                                    remains ──an invitation, or the group serves──► purged
 //
 // Only a founding or a recovery creates a group. An invitation creates an empty seat, which has no vote until the leader gives it one.
-import { type Millis, type NodeId, sha256 } from '@halley/model'
-import { type Change, type Disk, Journal, under } from '../disk/journal.ts'
+import { type Millis, type NodeId, sha256, under } from '@halley/model'
+import { type Change, type Disk, Journal } from '../disk/journal.ts'
 import {
   CHECKPOINT,
   FOUNDING,

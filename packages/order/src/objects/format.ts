@@ -7,6 +7,8 @@
 //   w time key            the object has to be woken then: a timer is due, or its lifetime ends
 //   r generation name     the receipt of a request (receipts.ts)
 //   u owner               bytes that the objects of an owner take;  `u` alone: those of all
+//   x life name           an attachment of an object, such as a row (attached.ts);  `x life \0 table`: the totals of a table
+//   g life                the attachments of this life are garbage
 import {
   CAPABILITY_CHARACTERS,
   type ClientResponse,
@@ -16,12 +18,13 @@ import {
   readRecord,
   readResponse,
   type Sibling,
+  type Totals,
   WireError,
   writeCode,
   writeRecord,
   writeResponse
 } from '@halley/model'
-import { format } from '../disk/layout.ts'
+import { Damaged, type Format, format, isLocalDamage } from '../disk/layout.ts'
 import { readHash, writeHash } from '../wire/notes.ts'
 import { readOptional, writeOptional } from '../wire/raft.ts'
 
@@ -32,17 +35,13 @@ export const KEYS = {
   uses: 'h',
   wake: 'w',
   receipt: 'r',
-  usage: 'u'
+  usage: 'u',
+  attached: 'x',
+  garbage: 'g'
 } as const
 
-/** The UTF-8 bytes of a text, as a part of a key. */
-export function textKey(text: string): string {
-  return Buffer.from(text).toString('latin1')
-}
-
-export function keyText(key: string): string {
-  return Buffer.from(key, 'latin1').toString()
-}
+/** Begins the key of an object that no client can name or list (imports.ts). */
+export const HIDDEN = '\0'
 
 /** The value of a key that needs none. */
 export const MARK = new Uint8Array([1])
@@ -83,6 +82,30 @@ export const BYTES = format<number>(
   (to, bytes) => to.varint(bytes),
   (from) => from.varint('the bytes', 0, HIGHEST_SUM)
 )
+
+export const TOTALS = format<Totals>(
+  (to, { count, bytes }) => {
+    to.varint(count)
+    to.varint(bytes)
+  },
+  (from) => ({
+    count: from.varint('the count', 0, HIGHEST_SUM),
+    bytes: from.varint('the bytes', 0, HIGHEST_SUM)
+  })
+)
+
+/** A byte in front tells any value from a damaged one. */
+export const ATTACHMENT: Format<Uint8Array> = {
+  encode(value) {
+    const bytes = new Uint8Array(1 + value.length)
+    bytes.set(value, 1)
+    return bytes
+  },
+  decode(bytes) {
+    if (bytes?.[0] !== 0) throw new Damaged('a stored row is damaged', isLocalDamage(bytes))
+    return bytes.subarray(1)
+  }
+}
 
 export interface Receipt {
   /** Of the request, to notice another one with the same id. */

@@ -1,14 +1,27 @@
 // Reads ordered objects straight from the disks of members, for restoring a backup and for tools that show replicas. Nodes never read
 // objects this way. Each object is as of the last entry in a member's log, which may not have been committed.
-import { bareKey, EMPTY_RECORD, type Key, type ObjectRecord } from '@halley/model'
-import { type Disk, Journal, under } from '../disk/journal.ts'
+import {
+  bareKey,
+  EMPTY_RECORD,
+  type Key,
+  keyText,
+  type ObjectRecord,
+  type Sibling,
+  spanOfRows,
+  textKey,
+  under
+} from '@halley/model'
+import { type Disk, Journal } from '../disk/journal.ts'
 import { FOUNDING, FOUNDING_KEY, groupKeys, MAX_GROUPS, SEAT, unlessDamaged } from '../disk/layout.ts'
+import { PAGE_ROWS } from '../notes.ts'
 import { ORDER_DEFAULTS } from '../options.ts'
 import { groupOf } from '../order.ts'
 import { Log } from '../raft/log.ts'
 import { isBehind } from '../raft/raft.ts'
+import { attachmentsIn } from './attached.ts'
 import { Codes } from './codes.ts'
-import { KEYS, keyText, readVersion, textKey } from './format.ts'
+import { HIDDEN, KEYS, readVersion } from './format.ts'
+import { pageOfRows } from './row-pages.ts'
 import { View } from './view.ts'
 
 /** One member's copy. Empty if the node has no data of the key's group. @throws Damaged */
@@ -18,15 +31,36 @@ export function recordOnDisk(disk: Disk, key: Key): ObjectRecord {
   return view === undefined ? EMPTY_RECORD : recordIn(view, textKey(bareKey(key)))
 }
 
-/** All objects by their keys as clients see them, each from the longest log of its group. A damaged one has no record. */
-export function* recordsOnDisks(disks: readonly Disk[]): Iterable<[string, ObjectRecord | undefined]> {
+/**
+ * All objects by their keys as clients see them, each from the longest log of its group, with the pages of its rows. A damaged object has
+ * no record. The pages end with undefined if a row is damaged.
+ */
+export function* recordsOnDisks(
+  disks: readonly Disk[]
+): Iterable<[string, ObjectRecord | undefined, RowPages]> {
   for (let group = 0; group < MAX_GROUPS; group++) {
     const view = latestView(disks, group)
     if (view === undefined) continue
     for (const [key] of view.scan(under(KEYS.object))) {
       const name = key.slice(KEYS.object.length)
-      yield [keyText(name), unlessDamaged(() => recordIn(view, name))]
+      if (name.startsWith(HIDDEN)) continue
+      const record = unlessDamaged(() => recordIn(view, name))
+      yield [keyText(name), record, rowPages(view, record?.siblings[0])]
     }
+  }
+}
+
+type RowPages = Iterable<ReturnType<typeof pageOfRows> | undefined>
+
+function* rowPages(view: View, version: Sibling | undefined): RowPages {
+  if (version === undefined) return
+  for (let after: string | undefined; ; ) {
+    const page = unlessDamaged(() =>
+      pageOfRows(attachmentsIn(view, version.born), spanOfRows({ after }), PAGE_ROWS)
+    )
+    yield page
+    if (page === undefined || page.isLast) return
+    after = page.rows.at(-1)?.key
   }
 }
 

@@ -22,9 +22,10 @@ import {
   OUTCOME_UNKNOWN,
   REPLY_LOST,
   sha256,
+  under,
   VALUE_BYTES
 } from '@halley/model'
-import { type Change, keyNumber, numberKey, under } from '../disk/journal.ts'
+import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { KEYS, RECEIPT } from './format.ts'
 import type { Store } from './store.ts'
 

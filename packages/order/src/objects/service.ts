@@ -10,6 +10,7 @@
 // replies do wait. If the term ends before, they are dropped, and the client's node asks the next leader. A receipt is the stored answer to
 // a request, for its retries (receipts.ts).
 import {
+  type Attachments,
   type Caller,
   type ClientRequest,
   type ClientResponse,
@@ -20,6 +21,7 @@ import {
   type Key,
   type Millis,
   mayTakeEffect,
+  NO_TOTALS,
   type NodeId,
   type ObjectRecord,
   type ReadObject,
@@ -27,10 +29,12 @@ import {
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
-import type { Query, Result } from '../notes.ts'
+import type { Query, Result, RowQuery, RowsPage } from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
+import { stage, stagedFor } from './imports.ts'
 import { type IdentifiedRequest, identify, Receipts } from './receipts.ts'
+import { RowPages } from './row-pages.ts'
 import { type Draft, Store, type StoreInit } from './store.ts'
 import { Wakes } from './wakes.ts'
 
@@ -50,7 +54,7 @@ export interface OrderedEvent {
   end(response: ClientResponse | undefined): void
 }
 
-export interface ServiceInit extends Omit<StoreInit, 'changed'> {
+export interface ServiceInit extends Omit<StoreInit, 'changing' | 'changed'> {
   readonly self: NodeId
   readonly counts: OrderCounts
   /** Has the objects core run an event. */
@@ -75,6 +79,9 @@ interface Run {
   /** Later attempts at the same request. */
   readonly waiting: (() => void)[]
   draft?: Draft
+  /** The life whose attachments the event has read, and the damage that it met there. */
+  readLife?: string | undefined
+  damage?: Damaged
 }
 
 /** Answers and uncommitted bytes beyond which requests are refused. They pile up while the majority is slow or out of reach. */
@@ -91,6 +98,7 @@ export class Service {
   readonly #init: ServiceInit
   readonly #store: Store
   readonly #receipts: Receipts
+  readonly #rowPages: RowPages
   readonly #wakes: Wakes
   readonly #askers = new Set<Requester>()
   readonly #byName = new Map<string, Run>()
@@ -99,7 +107,12 @@ export class Service {
 
   constructor(init: ServiceInit) {
     this.#init = init
-    this.#store = new Store({ ...init, changed: (key, wakeAt) => this.#changed(key, wakeAt) })
+    this.#store = new Store({
+      ...init,
+      changing: (version, changes) => this.#rowPages.changing(version, changes),
+      changed: (key, wakeAt) => this.#changed(key, wakeAt)
+    })
+    this.#rowPages = new RowPages(this.#store)
     this.#receipts = new Receipts(this.#store, init.options.receiptMs)
     this.#wakes = new Wakes(this.#store, (key) => {
       const run = { requester: undefined, identified: undefined, actions: [], waiting: [] }
@@ -134,7 +147,8 @@ export class Service {
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (!this.#hasRoom) this.#answer(requester, failed(BUSY))
     else if (query.kind === 'request') this.#admit(requester, query.request, query.caller)
-    else this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
+    else if (query.kind === 'list') this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
+    else this.#serveRows(requester, query)
   }
 
   tick(): void {
@@ -147,6 +161,8 @@ export class Service {
       this.#notify(key)
     }
     for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#receipts.sweep(); ) left--
+    for (let left = SWEEPS; left > 0 && this.#hasRoom && this.#store.sweep(); ) left--
+    this.#rowPages.sweep()
   }
 
   /** A checkpoint is durable. */
@@ -205,7 +221,7 @@ export class Service {
     this.#init.run({
       request,
       caller,
-      read: () => this.#read(request),
+      read: () => this.#read(run, request),
       commit: (commit) => this.#commit(run, request, commit),
       afterwards: (action) => run.actions.push(action),
       end: (response) => this.#end(run, request, response)
@@ -219,7 +235,7 @@ export class Service {
     return found === DAMAGED && 'restored' in request ? { version: undefined } : found
   }
 
-  #read(request: EventRequest): ReadObject | Failure {
+  #read(run: Run, request: EventRequest): ReadObject | Failure {
     // Loading decides whether the object has expired, so the event's time must not be later.
     const at = this.#store.time
     const found = this.#load(request)
@@ -235,30 +251,75 @@ export class Service {
       answers.set(nodeOf(seat), match >= needed ? record : undefined)
     }
     const quorum = { n: voters.length, r: majority, w: majority }
-    return { record, local: null, quorum, list: voters.map(nodeOf), answers, at }
+    const attachments = this.#attachments(run, found.version)
+    return { record, local: null, quorum, list: voters.map(nodeOf), answers, at, attachments }
   }
 
-  #commit(run: Run, request: EventRequest, { key, base, edits }: Commit): ReturnType<OrderedEvent['commit']> {
+  /** A handler reads these between two steps of the core. So they change nothing and never throw; `#misread` has the consequences. */
+  #attachments(run: Run, version: Sibling | undefined): Attachments {
+    const stored = this.#store.attachmentsOf(version)
+    const guarded = <T>(read: () => T): T | undefined => {
+      run.readLife = version?.born
+      try {
+        return this.#isOver ? undefined : read()
+      } catch (error) {
+        if (!(error instanceof Damaged)) throw error
+        run.damage = error
+        return undefined
+      }
+    }
+    return {
+      get: (name) => guarded(() => stored.get(name)),
+      totals: (table) => guarded(() => stored.totals(table)) ?? NO_TOTALS,
+      *scan(span) {
+        const pairs = stored.scan(span)[Symbol.iterator]()
+        for (let next = guarded(() => pairs.next()); next && !next.done; next = guarded(() => pairs.next()))
+          yield next.value
+      }
+    }
+  }
+
+  /** A failure if the event has read attachments that were damaged, or that may have been swept because the object expired meanwhile. */
+  #misread({ readLife, damage }: Run, key: Key): Failure | undefined {
+    if (damage !== undefined) return this.#retire(damage)
+    return readLife === undefined || this.#store.isAlive(key, readLife) ? undefined : ELSEWHERE
+  }
+
+  #commit(
+    run: Run,
+    request: EventRequest,
+    { key, base, edits, attached }: Commit
+  ): ReturnType<OrderedEvent['commit']> {
     const found = this.#load(request)
     if ('code' in found) return found
     const before = found.version
     // The object has expired while the handler ran, and a reader may have seen that.
     if (before?.dot.counter !== base.siblings[0]?.dot.counter) return ELSEWHERE
     const content = edits.at(-1)?.content
-    if (content === undefined) return { record: base, dots: [] }
-    const version = this.#store.next(content)
-    const draft = { key, before, after: version.kind === 'value' ? version : undefined }
-    const failure = this.#store.roomFailure(draft)
+    const restored = 'restored' in request ? request.restored?.siblings[0] : undefined
+    const staged = restored && this.#readOrRetire(() => stagedFor(this.#store, key, restored))
+    if (staged !== undefined && 'code' in staged) return staged
+    const life = staged && { born: staged.version.born }
+    const version = content === undefined ? attached && before : this.#store.next({ ...content, ...life })
+    if (version === undefined) return { record: base, dots: [] }
+    const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
+    const failure = this.#misread(run, key) ?? this.#readOrRetire(() => this.#store.roomFailure(draft))
     if (failure !== undefined) return failure
     run.draft = draft
-    return { record: this.#store.recordOf(version), dots: [version.dot] }
+    return { record: this.#store.recordOf(version), dots: version === before ? [] : [version.dot] }
   }
 
   #end(run: Run, request: EventRequest, response: ClientResponse | undefined): void {
     if (this.#isOver) return
     const { requester, identified, draft, waiting } = run
     for (const name of identified?.names ?? []) this.#byName.delete(name)
-    if (response?.ok === false && response.failure === ELSEWHERE) this.#fail(requester, ELSEWHERE)
+    const isDiscarded = response?.ok === false && response.failure === ELSEWHERE
+    const failure = isDiscarded
+      ? ELSEWHERE
+      : draft === undefined
+        ? this.#misread(run, request.key)
+        : undefined
+    if (failure !== undefined) this.#fail(requester, failure)
     else this.#conclude(run, response)
     if (request.op === 'tick') this.#wakes.ended(request.key, draft !== undefined)
     this.#init.touched()
@@ -282,13 +343,27 @@ export class Service {
     leader.afterCommit(release)
   }
 
+  #serveRows(requester: Requester, query: RowQuery): void {
+    const page = this.#readOrRetire(() =>
+      query.kind === 'rows'
+        ? this.#rowPages.read(query.key, query)
+        : (stage(this.#store, query.key, query) ?? STAGED)
+    )
+    if ('code' in page) this.#fail(requester, page)
+    else this.#confirm(requester, { kind: 'rows', ...page })
+  }
+
   #readOrRetire<T>(read: () => T): T | Failure {
     try {
       return read()
     } catch (error) {
       if (!(error instanceof Damaged)) throw error
-      return error.isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
+      return this.#retire(error)
     }
+  }
+
+  #retire({ isLocal }: Damaged): Failure {
+    return isLocal && this.#init.damaged() ? ELSEWHERE : DAMAGED
   }
 
   // ── answers ──
@@ -340,11 +415,13 @@ export class Service {
   }
 }
 
-/** Entries of expired receipts that one heartbeat adds. That is faster than a group can issue them. */
+/** Entries that one heartbeat adds to remove expired receipts, and as many for garbage. That is faster than a group can issue them. */
 const SWEEPS = 4
 
 /** Attempts that may wait for an earlier attempt at the same request. */
 const WAITING_ATTEMPTS = 16
+
+const STAGED: RowsPage = { revision: 0, totals: NO_TOTALS, rows: [], isLast: true }
 
 function failed(failure: Failure): Result {
   return { kind: 'response', response: { ok: false, failure }, isRecorded: false }

@@ -9,27 +9,36 @@
 //   expire early.
 import {
   type Actor,
+  type AttachmentChange,
+  type Attachments,
   bareKey,
   type Content,
   type Failure,
+  justBefore,
   type Key,
+  keyText,
   LruMap,
   type Millis,
+  NO_ATTACHMENTS,
   type ObjectRecord,
   orderedKey,
+  ROWS_TABLE,
   revisionAt,
   type Sibling,
   siblingBytes,
+  textKey,
+  under,
   VALUE_BYTES
 } from '@halley/model'
-import { type Change, keyNumber, numberKey, under } from '../disk/journal.ts'
+import { type Change, keyNumber, numberKey } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
 import type { Listed, Listing, ObjectRevision, Page } from '../notes.ts'
 import type { OrderOptions } from '../options.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
+import { type Attaching, attach, attachedBytes, attachmentsIn, garbageMark, nextSweep } from './attached.ts'
 import { Codes } from './codes.ts'
-import { BYTES, CLOCKS, HIGHEST_SUM, KEYS, keyText, MARK, OBJECT, readVersion, textKey } from './format.ts'
+import { BYTES, CLOCKS, HIDDEN, HIGHEST_SUM, KEYS, MARK, OBJECT, readVersion } from './format.ts'
 import { View } from './view.ts'
 
 export interface StoreInit {
@@ -43,6 +52,8 @@ export interface StoreInit {
   readonly wall: () => Millis
   /** The values that the node's other groups have under a key of the state. */
   readonly elsewhere: (key: string) => readonly Uint8Array[]
+  /** An entry is about to change these attachments. */
+  readonly changing: (version: Sibling, changes: readonly AttachmentChange[]) => void
   /** An entry has changed the object. `wakeAt`: when it has to be woken next. */
   readonly changed: (key: Key, wakeAt: Millis | undefined) => void
 }
@@ -52,6 +63,10 @@ export interface Draft {
   readonly key: Key
   readonly before: Sibling | undefined
   readonly after: Sibling | undefined
+  /** Changes of the attachments of `after`. If nothing else changes, `after` is `before`. */
+  readonly attached?: readonly AttachmentChange[] | undefined
+  /** A hidden object that is removed, and whose life `after` continues (imports.ts). */
+  readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
 }
 
 /** If the group's time is ahead by more, some leader's clock was simply wrong. Waiting for it would stop all timers. */
@@ -72,6 +87,9 @@ export class Store {
   #timeAt: Millis
   /** The group's age when the monotonic clock showed 0. */
   readonly #ageOffset: Millis
+  #mayHaveGarbage = true
+  /** A draft is checked for room before it is appended, and its attachments are looked up only once. */
+  readonly #attaching = new WeakMap<Draft, Attaching>()
 
   constructor(init: StoreInit) {
     this.#init = init
@@ -114,6 +132,23 @@ export class Store {
     return undefined
   }
 
+  /** Whether the object that has this life is still there. */
+  isAlive(key: Key, born: string): boolean {
+    return unlessDamaged(() => this.#stored(key))?.born === born
+  }
+
+  attachmentsOf(version: Sibling | undefined): Attachments {
+    return version === undefined ? NO_ATTACHMENTS : attachmentsIn(this.view, version.born)
+  }
+
+  /** Removes some attachments of objects that are gone. Returns whether more may be left. */
+  sweep(): boolean {
+    const next = this.#mayHaveGarbage ? nextSweep(this.view) : undefined
+    if (next !== undefined) this.append(next)
+    this.#mayHaveGarbage = next !== undefined
+    return this.#mayHaveGarbage
+  }
+
   /** The object as the objects core expects it. An absent object has the revision of its group, so that revisions only grow. */
   recordOf(version: Sibling | undefined): ObjectRecord {
     const context = { [this.#init.actor]: this.revisionOf(version).revision }
@@ -139,8 +174,10 @@ export class Store {
       ...changes,
       ...(draft === undefined ? [] : this.#changes(draft))
     ]
+    if (draft?.after && draft.attached) this.#init.changing(draft.after, draft.attached)
+    if (draft?.staged) this.#cache.delete(draft.staged.key)
     this.view.add(this.#init.leader.append(all), all)
-    if (draft === undefined) return
+    if (draft === undefined || draft.after === draft.before) return
     this.#remember(draft.key, draft.after)
     this.#init.changed(draft.key, wakeTime(draft.after))
   }
@@ -148,7 +185,7 @@ export class Store {
   /** Why there is no room for the draft, if so. */
   roomFailure(draft: Draft): Failure | undefined {
     const { options, groups, elsewhere } = this.#init
-    for (const [key, growth] of growthOf(draft)) {
+    for (const [key, growth] of this.#growthOf(draft)) {
       const isAll = key === KEYS.usage
       const allowed = isAll ? options.storageBytes : options.ownerStorageBytes
       const here = countOf(this.view.read(key)) + growth
@@ -173,10 +210,9 @@ export class Store {
 
   #page({ prefix, after, limit, withRecords }: Listing, expired: Draft[]): Page {
     const start = KEYS.object + textKey(prefix)
-    // No UTF-8 text has the byte 255, so this lies between the prefix and all earlier keys.
-    const justBefore = `${start.slice(0, -1)}${String.fromCharCode(start.charCodeAt(start.length - 1) - 1)}\xff`
+    const first = prefix === '' ? `${KEYS.object + HIDDEN}\xff` : justBefore(start)
     const from = KEYS.object + textKey(after)
-    const span = { after: after === '' || from < justBefore ? justBefore : from, before: under(start).before }
+    const span = { after: after === '' || from < first ? first : from, before: under(start).before }
     const [objects, unread]: [Listed[], string[]] = [[], []]
     let [seen, bytes, last] = [0, 0, after]
     for (const [name, value] of this.view.scan(span)) {
@@ -190,13 +226,16 @@ export class Store {
       } else {
         const { dot, state, writtenAt, code } = version
         const record = withRecords ? this.recordOf(version) : undefined
+        const hasRows =
+          withRecords && unlessDamaged(() => this.attachmentsOf(version).totals(ROWS_TABLE).count) !== 0
         objects.push({
           key: last,
           revision: dot.counter,
           stateBytes: state.length,
           writtenAt,
           codeHash: code?.hash,
-          record
+          record,
+          ...(hasRows && { hasRows })
         })
         bytes += withRecords ? siblingBytes(version) : state.length
       }
@@ -227,11 +266,17 @@ export class Store {
   }
 
   #changes(draft: Draft): Change[] {
-    const { key, before, after } = draft
+    const { key, before, after, staged } = draft
     const name = textKey(bareKey(key))
-    const changes: Change[] = []
+    const changes = [...this.#attachingOf(draft).changes]
+    // Its alarm stays, and is dropped when it finds no object.
+    if (staged !== undefined) changes.push([KEYS.object + textKey(bareKey(staged.key)), null])
+    if (before && before.born !== after?.born && attachedBytes(this.view, before.born) !== undefined) {
+      changes.push(garbageMark(before.born))
+      this.#mayHaveGarbage = true
+    }
     if (after === undefined) changes.push([KEYS.object + name, null])
-    else {
+    else if (after !== before) {
       const { code, ...version } = after
       changes.push([KEYS.object + name, OBJECT.encode({ codeId: code && this.#codes.idOf(code), version })])
     }
@@ -239,13 +284,43 @@ export class Store {
     const [wasDue, isDue] = [wakeTime(before), wakeTime(after)]
     if (wasDue !== isDue && wasDue !== undefined) changes.push([KEYS.wake + numberKey(wasDue) + name, null])
     if (wasDue !== isDue && isDue !== undefined) changes.push([KEYS.wake + numberKey(isDue) + name, MARK])
-    for (const [counter, growth] of growthOf(draft)) {
+    for (const [counter, growth] of this.#growthOf(draft)) {
       const bytes = countOf(this.view.read(counter)) + growth
       changes.push([counter, bytes > 0 ? BYTES.encode(bytes) : null])
     }
     return changes
   }
+
+  #attachingOf(draft: Draft): Attaching {
+    const { after, attached } = draft
+    if (after === undefined || attached === undefined) return NOTHING_ATTACHED
+    const attaching = this.#attaching.get(draft) ?? attach(this.view, after.born, attached)
+    this.#attaching.set(draft, attaching)
+    return attaching
+  }
+
+  /** By how many bytes the draft changes each counter of usage. */
+  #growthOf(draft: Draft): Map<string, number> {
+    const { before, after } = draft
+    const growth = new Map<string, number>()
+    // Attachments that stay with their owner cancel out, and need not be looked up.
+    const isMoved = before?.born !== after?.born || before?.owner !== after?.owner
+    const add = (version: Sibling | undefined, sign: 1 | -1, more: number): void => {
+      if (version === undefined) return
+      const attached = isMoved ? (attachedBytes(this.view, version.born) ?? 0) : 0
+      for (const key of new Set([KEYS.usage, KEYS.usage + textKey(version.owner ?? '')]))
+        growth.set(key, (growth.get(key) ?? 0) + sign * (siblingBytes(version) + attached) + more)
+    }
+    add(before, -1, 0)
+    add(draft.staged?.version, -1, 0)
+    add(after, 1, this.#attachingOf(draft).growth)
+    // Most events keep the size, and then need not read any counter.
+    for (const [key, bytes] of growth) if (bytes === 0) growth.delete(key)
+    return growth
+  }
 }
+
+const NOTHING_ATTACHED: Attaching = { changes: [], growth: 0 }
 
 /** When a timer of the object is due or its lifetime ends, whichever comes first. */
 export function wakeTime(version: Sibling | undefined): Millis | undefined {
@@ -259,22 +334,6 @@ export function wakeTime(version: Sibling | undefined): Millis | undefined {
 
 /** In the year 6429. Keys have six bytes for a time. */
 const LATEST_WAKE = 2 ** 47
-
-/** By how many bytes the draft changes each counter of usage. */
-function growthOf({ before, after }: Draft): Map<string, number> {
-  const growth = new Map<string, number>()
-  for (const [version, sign] of [
-    [before, -1],
-    [after, 1]
-  ] as const) {
-    if (version === undefined) continue
-    for (const key of new Set([KEYS.usage, KEYS.usage + textKey(version.owner ?? '')]))
-      growth.set(key, (growth.get(key) ?? 0) + sign * siblingBytes(version))
-  }
-  // Most events keep the size, and then need not read any counter.
-  for (const [key, bytes] of growth) if (bytes === 0) growth.delete(key)
-  return growth
-}
 
 /** A damaged counter starts again from 0. That only makes a limit more generous. */
 function countOf(bytes: Uint8Array | undefined): number {

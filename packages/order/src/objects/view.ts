@@ -2,12 +2,13 @@
 //
 // So the next event of an object need not wait for the commit of the last one. Answers do wait (raft/leader.ts), and if the leader loses its
 // term, this view is thrown away with them.
-import type { Change, Pair, Span } from '../disk/journal.ts'
+import { SortedChanges, type Span } from '@halley/model'
+import type { Change, Pair } from '../disk/journal.ts'
 import type { Log } from '../raft/log.ts'
 
 export class View {
   readonly #log: Log
-  readonly #unapplied = new Map<string, { readonly index: number; readonly value: Uint8Array | null }>()
+  readonly #unapplied = new SortedChanges<{ readonly index: number; readonly value: Uint8Array | null }>()
 
   constructor(log: Log) {
     this.#log = log
@@ -22,7 +23,7 @@ export class View {
   /** A checkpoint is durable, so its changes can be read from the disk. */
   applied(): void {
     const { checkpoint } = this.#log
-    for (const [key, { index }] of this.#unapplied) if (index <= checkpoint.index) this.#unapplied.delete(key)
+    this.#unapplied.drop(({ index }) => index <= checkpoint.index)
   }
 
   read(key: string): Uint8Array | undefined {
@@ -31,18 +32,7 @@ export class View {
   }
 
   /** In the order of the keys. */
-  *scan(span: Span): Iterable<Pair> {
-    const newer = [...this.#unapplied.keys()].filter((key) => key > span.after && key < span.before).sort()
-    let at = 0
-    for (const stored of this.#log.scan(span)) {
-      while (at < newer.length && (newer[at] as string) <= stored[0]) yield* this.#pair(newer[at++] as string)
-      if (newer[at - 1] !== stored[0]) yield stored
-    }
-    for (const key of newer.slice(at)) yield* this.#pair(key)
-  }
-
-  #pair(key: string): Pair[] {
-    const value = this.read(key)
-    return value === undefined ? [] : [[key, value]]
+  scan(span: Span): Iterable<Pair> {
+    return this.#unapplied.over(this.#log.scan(span), span)
   }
 }

@@ -3,10 +3,10 @@
 //
 // The leader goes through the due objects in passes. An object whose tick could not run, for example for lack of budget, is still due at
 // the end of the pass, and is tried again a little later without holding up the others.
-import { type Key, type Millis, orderedKey } from '@halley/model'
-import { keyNumber, NUMBER_KEY_BYTES, under } from '../disk/journal.ts'
+import { type Key, keyText, type Millis, orderedKey, under } from '@halley/model'
+import { keyNumber, NUMBER_KEY_BYTES } from '../disk/journal.ts'
 import { unlessDamaged } from '../disk/layout.ts'
-import { KEYS, keyText } from './format.ts'
+import { KEYS } from './format.ts'
 import { type Store, wakeTime } from './store.ts'
 
 /** Ticks in flight. */

@@ -62,7 +62,7 @@ export class Watches {
     // No object has revision 1, so the first poll returns at once.
     const revision = typeof known !== 'object' ? 1 : known.exists ? known.revision : 0
     watched.cancel = this.#init.ask(key, { kind: 'watch', key, revision }, (outcome) => {
-      watched.known = 'revision' in outcome ? outcome : 'unreachable'
+      watched.known = 'exists' in outcome ? outcome : 'unreachable'
       this.#poll(key, watched)
       this.#init.onChange(key)
     })

@@ -59,6 +59,8 @@ export interface Follower {
   retryMs: number
   /** Its node no longer has the seat, or has less than it acknowledged. */
   isLost: boolean
+  /** It is installing a snapshot, or has not caught up since. */
+  isCopying: boolean
 }
 
 /** An answer that waits until its entries are committed and, for a read, until its round is confirmed. */
@@ -150,10 +152,23 @@ export class Leader {
 
   /** No follower needs the log up to here. */
   get shared(): number {
-    let shared = this.#commit
-    for (const { mode, match, isLost } of this.followers.values())
-      if (!isLost) shared = Math.min(shared, typeof mode === 'object' ? mode.checkpoint.index : match)
-    return shared
+    return this.#reached(({ isLost }) => !isLost)
+  }
+
+  /** The same for the followers that are catching up from a snapshot, and still answer. They need all entries since it began. */
+  get copied(): number {
+    const since = this.#init.now() - 2 * LONGEST_RETRY_MS
+    return this.#reached(({ isLost, isCopying, heardAt }) => !isLost && isCopying && heardAt > since)
+  }
+
+  #reached(counts: (follower: Follower) => boolean): number {
+    let reached = this.#commit
+    for (const follower of this.followers.values()) {
+      const { mode, match } = follower
+      if (counts(follower))
+        reached = Math.min(reached, typeof mode === 'object' ? mode.checkpoint.index : match)
+    }
+    return reached
   }
 
   /** Something happens in the group, so it does not rest. */
@@ -200,7 +215,8 @@ export class Leader {
       heardAt: this.#init.now(),
       retryAt: 0,
       retryMs: this.#init.times.heartbeatMs,
-      isLost: false
+      isLost: false,
+      isCopying: false
     }
     this.followers.set(seat, follower)
     this.#retry(seat, follower)
@@ -274,6 +290,8 @@ export class Leader {
     else if (message.type === 'installed') this.#installed(from, follower, message)
     else this.#appended(follower, message.index)
     if (follower.isLost) return
+    follower.isCopying =
+      typeof follower.mode === 'object' || (follower.isCopying && follower.match < this.#log.checkpoint.index)
     follower.heardAt = this.#init.now()
     follower.round = Math.max(follower.round, message.round)
     this.#advance()

@@ -10,6 +10,7 @@
 // The state is fuzzy, as in ZooKeeper: each key has the value of some committed index at or after the checkpoint. Entries only set and remove
 // keys, so replaying the log from the checkpoint makes the state exact, and every leader has all committed entries. Therefore a checkpoint
 // need not be atomic, and a snapshot can be read from a state that keeps changing and be written in place.
+import { type Span, under } from '@halley/model'
 import {
   type Change,
   changeBytes,
@@ -17,9 +18,7 @@ import {
   keyNumber,
   numberKey,
   type Pair,
-  type Span,
-  type Ticket,
-  under
+  type Ticket
 } from '../disk/journal.ts'
 import { CHECKPOINT, Damaged, ENTRY, type GroupKeys, unlessDamaged } from '../disk/layout.ts'
 import type { Members } from './members.ts'
@@ -44,6 +43,15 @@ interface Item {
 
 /** Keys that one piece of a snapshot may carry or replace. */
 const PIECE_KEYS = 2_000
+
+/**
+ * The log may be this many times longer than its limits while a member catches up from a snapshot. Copying a gigabyte takes minutes, and
+ * has to begin again if the entries since its start are dropped.
+ */
+const COPY_PATIENCE = 16
+
+/** Entries that one checkpoint drops. New entries wait behind their removal. */
+const DROPPED = 20_000
 
 export class Log {
   readonly #journal: Journal
@@ -159,9 +167,13 @@ export class Log {
     return this.#journal.disk.read(this.#keys.state + key)
   }
 
-  *scan({ after, before }: Span = ALL_KEYS): Iterable<Pair> {
+  *scan({ after, before, reverse }: Span = ALL_KEYS): Iterable<Pair> {
     const { state } = this.#keys
-    for (const [key, value] of this.#journal.disk.scan({ after: state + after, before: state + before }))
+    for (const [key, value] of this.#journal.disk.scan({
+      after: state + after,
+      before: state + before,
+      reverse
+    }))
       yield [key.slice(state.length), value]
   }
 
@@ -172,9 +184,10 @@ export class Log {
   /**
    * Applies the committed entries to the state, and drops the entries that nobody needs. `done` is called when that is durable.
    * @param shared all members have the log up to here
+   * @param copied the members that are catching up from a snapshot have it up to here
    */
-  apply(commit: number, shared: number, done: () => void): void {
-    const base = this.#nextBase(commit, shared)
+  apply(commit: number, shared: number, done: () => void, copied = commit): void {
+    const base = this.#nextBase(commit, shared, copied)
     if (this.isWritingState || (commit === this.#checkpoint.index && base.index === this.#base.index)) return
     const changes = new Map<string, Uint8Array | null>()
     for (let index = this.#checkpoint.index + 1; index <= commit; index++)
@@ -192,10 +205,14 @@ export class Log {
     this.#journal.after(this.#stateTicket, this.#dropper(this.#base.index, base.index))
   }
 
-  #nextBase(commit: number, shared: number): Position {
+  #nextBase(commit: number, shared: number, copied: number): Position {
     const { logEntries, logBytes } = this.#limits
-    let index = Math.max(this.#base.index, Math.min(commit, shared), commit - logEntries)
-    while (this.bytesBetween(index, commit) > logBytes) index++
+    const keeping = (wanted: number, times: number): number => {
+      let index = Math.max(this.#base.index, Math.min(commit, wanted), commit - times * logEntries)
+      while (this.bytesBetween(index, commit) > times * logBytes) index++
+      return index
+    }
+    const index = Math.min(keeping(shared, 1), keeping(copied, COPY_PATIENCE), this.#base.index + DROPPED)
     return { index, term: this.termAt(index) as number }
   }
 

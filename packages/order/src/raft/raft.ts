@@ -345,7 +345,12 @@ export class Raft {
   // Not during a snapshot: old entries would overwrite its newer values, and nothing would replay what lies between.
   #apply(): void {
     if (this.#incoming === undefined)
-      this.log.apply(this.#commit, this.#leader?.shared ?? this.#shared, this.#init.applied)
+      this.log.apply(
+        this.#commit,
+        this.#leader?.shared ?? this.#shared,
+        this.#init.applied,
+        this.#leader?.copied
+      )
   }
 }
 

@@ -46,6 +46,7 @@ import {
   writeRaftMessage,
   writeSeat
 } from './raft.ts'
+import { readRowQuery, readRowsPage, writeRowQuery, writeRowsPage } from './rows.ts'
 
 export interface Packet {
   /** Absent: the sender knows of none. */
@@ -205,7 +206,7 @@ function readGroupStatus(from: Reader): GroupStatus {
   }
 }
 
-const QUERIES = ['request', 'watch', 'list'] as const
+const QUERIES = ['request', 'watch', 'list', 'rows', 'stage'] as const
 
 /** Keys are written without the mark of ordered ones. */
 function writeQuery(to: Writer, query: Query): void {
@@ -222,6 +223,9 @@ function writeQuery(to: Writer, query: Query): void {
       to.text(query.after)
       to.varint(query.limit)
       return to.byte(Number(query.withRecords))
+    case 'rows':
+    case 'stage':
+      return writeRowQuery(to, query)
   }
 }
 
@@ -234,6 +238,9 @@ function readQuery(from: Reader): Query {
     }
     case 'watch':
       return { kind, key: orderedKey(readKey(from)), revision: readCounter(from, 'the revision') }
+    case 'rows':
+    case 'stage':
+      return readRowQuery(from, kind)
     case 'list': {
       const [prefix, after] = [from.utf8('the prefix', KEY_BYTES), from.utf8('after', KEY_BYTES)]
       return {
@@ -247,7 +254,7 @@ function readQuery(from: Reader): Query {
   }
 }
 
-const RESULTS = ['elsewhere', 'response', 'presence', 'page'] as const
+const RESULTS = ['elsewhere', 'response', 'presence', 'page', 'rows'] as const
 
 function writeResult(to: Writer, result: Result): void {
   to.byte(RESULTS.indexOf(result.kind))
@@ -264,6 +271,8 @@ function writeResult(to: Writer, result: Result): void {
       writeList(to, result.objects, writeListed)
       writeList(to, result.unread, writeText)
       return writeOptional(to, result.next, writeText)
+    case 'rows':
+      return writeRowsPage(to, result)
   }
 }
 
@@ -276,6 +285,8 @@ function readResult(from: Reader): Result {
       return { kind, response: readResponse(from), isRecorded: readBoolean(from, 'recorded') }
     case 'presence':
       return { kind, revision: readCounter(from, 'the revision'), exists: readBoolean(from, 'exists') }
+    case 'rows':
+      return { kind, ...readRowsPage(from) }
     case 'page': {
       const objects = from.list('objects', PAGE_OBJECTS, readListed)
       return {
@@ -288,21 +299,32 @@ function readResult(from: Reader): Result {
   }
 }
 
-function writeListed(to: Writer, { key, revision, stateBytes, writtenAt, codeHash, record }: Listed): void {
+const [RECORD, ROWS] = [1, 2]
+
+function writeListed(
+  to: Writer,
+  { key, revision, stateBytes, writtenAt, codeHash, record, hasRows }: Listed
+): void {
   to.text(key)
   for (const number of [revision, stateBytes, writtenAt]) to.varint(number)
   writeOptional(to, codeHash, writeHash)
-  writeOptional(to, record, writeRecord)
+  to.byte((record ? RECORD : 0) | (hasRows ? ROWS : 0))
+  if (record) writeRecord(to, record)
 }
 
 function readListed(from: Reader): Listed {
-  return {
+  const listed = {
     key: readKey(from),
     revision: readCounter(from, 'the revision'),
     stateBytes: from.varint('the bytes'),
     writtenAt: from.varint('writtenAt'),
-    codeHash: readOptional(from, readHash),
-    record: readOptional(from, readRecord)
+    codeHash: readOptional(from, readHash)
+  }
+  const flags = from.flags('the object', RECORD | ROWS)
+  return {
+    ...listed,
+    record: flags & RECORD ? readRecord(from) : undefined,
+    ...(flags & ROWS ? { hasRows: true } : {})
   }
 }
 

@@ -69,7 +69,7 @@ function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): 
 
 function drawKeys(prng: Prng): KeyPlan[] {
   return Array.from({ length: 1 + prng.below(4) }, (_, at) => {
-    const program = prng.pick([undefined, undefined, 'list', 'list', 'ticking-list'])
+    const program = prng.pick([undefined, undefined, 'list', 'row-list', 'ticking-list'])
     return { key: `k${at}`, ...(program === undefined ? {} : { program }) }
   })
 }

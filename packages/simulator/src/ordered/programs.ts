@@ -1,6 +1,6 @@
 // The test objects for simulated runs with ordered objects. Each holds a list. A change appends a unique text and answers with the whole
 // list, so every answer reveals the order of all earlier changes.
-import { encodeValue, type Value } from '@halley/model'
+import { encodeValue, type Row, type RowTransaction, type Value } from '@halley/model'
 import type { Handlers, Properties } from '../world/programs.ts'
 
 /** A timer event appends this prefix, followed by the time at which it was due. */
@@ -32,6 +32,7 @@ const LIST: Handlers = {
 
 export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
   list: LIST,
+  'row-list': Object.fromEntries(Object.entries(LIST).map(([name, handler]) => [name, withRows(handler)])),
   'ticking-list': {
     ...LIST,
     onPut: ({ state }) => ({
@@ -44,6 +45,39 @@ export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
       return { state: withItem(state, `${TICK}${timer?.due}`), ...stop }
     }
   }
+}
+
+/**
+ * The same handler, which also keeps each item in a row, and moves one more row with each change. If the rows that it finds do not belong
+ * to its state, it adds an item that no client has sent.
+ */
+function withRows(handler: Handlers[string]): Handlers[string] {
+  return (event) => {
+    const { rows } = event
+    if (rows === undefined) return handler(event)
+    const before = handler === LIST.onPut ? [] : listIn(event.state.items)
+    const expected = rowsOf(before)
+    const reverse = before.length % 2 === 1
+    const found = [rows.list({ reverse }, 1_000), rows.count({})]
+    const isRight =
+      JSON.stringify(found) ===
+      JSON.stringify([{ value: reverse ? expected.toReversed() : expected }, { value: expected.length }])
+    const state = isRight ? event.state : withItem(event.state, `the rows ${JSON.stringify(found)}`)
+    const result = handler({ ...event, state })
+    const after = listIn((result.state ?? state).items)
+    if (after.length > before.length) write(rows, expected, rowsOf(after))
+    return result
+  }
+}
+
+function rowsOf(items: readonly string[]): Row[] {
+  const rows = items.map((value, at) => ({ key: `item/${1_000 + at}`, value }))
+  return items.length === 0 ? [] : [...rows, { key: `length/${items.length}`, value: null }]
+}
+
+function write(rows: RowTransaction, before: readonly Row[], after: readonly Row[]): void {
+  for (const { key } of before.slice(-1)) rows.set(key, undefined)
+  for (const { key, value } of after.slice(Math.max(0, before.length - 1))) rows.set(key, value)
 }
 
 export function isTick(item: string): boolean {

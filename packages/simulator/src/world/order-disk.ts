@@ -9,8 +9,17 @@ export class OrderMap implements OrderDisk {
     return this.#values.get(key)
   }
 
-  *scan({ after, before }: Parameters<OrderDisk['scan']>[0]): Iterable<readonly [string, Uint8Array]> {
-    for (let key = this.#next(after); key !== undefined && key < before; key = this.#next(key))
+  *scan({
+    after,
+    before,
+    reverse
+  }: Parameters<OrderDisk['scan']>[0]): Iterable<readonly [string, Uint8Array]> {
+    const step = (key: string): string | undefined => (reverse ? this.#previous(key) : this.#next(key))
+    for (
+      let key = step(reverse ? before : after);
+      key !== undefined && key > after && key < before;
+      key = step(key)
+    )
       yield [key, this.#values.get(key) as Uint8Array]
   }
 
@@ -39,6 +48,10 @@ export class OrderMap implements OrderDisk {
 
   #next(key: string): string | undefined {
     return this.#keys[this.#countUpTo(key)]
+  }
+
+  #previous(key: string): string | undefined {
+    return this.#keys[this.#countUpTo(key) - (this.#values.has(key) ? 2 : 1)]
   }
 
   /** The number of keys up to and including this one. */

@@ -2,7 +2,15 @@
 // something that a node could easily get wrong. An object's source only names its program:
 //
 //   {"program":"counter"}      its onGet adds one to `this.count` and to `local.gets`
-import { decodeValue, encodeValue, type NodeId, REPLICAS, type Tick, type Value } from '@halley/model'
+import {
+  decodeValue,
+  encodeValue,
+  type NodeId,
+  REPLICAS,
+  type RowTransaction,
+  type Tick,
+  type Value
+} from '@halley/model'
 import type { Effect, Input } from '@halley/node'
 
 /** What a node hands to the sandbox, and what it gets back. */
@@ -24,6 +32,8 @@ interface Event {
   readonly results: readonly CallResult[]
   readonly state: Properties
   readonly local: Properties
+  /** Undefined unless the object is ordered. */
+  readonly rows: RowTransaction | undefined
   readonly incoming: Properties
   /** The states of a merge's versions. */
   readonly siblings: readonly Properties[]

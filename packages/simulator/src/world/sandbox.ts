@@ -9,6 +9,7 @@ import {
   NO_USAGE,
   type NodeId,
   type Prng,
+  RowTransaction,
   type Value
 } from '@halley/model'
 import type { Effect } from '@halley/node'
@@ -136,6 +137,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
   const state = propertiesOf(invocation.state)
   const local = propertiesOf(invocation.local)
   const handler = handlers[HANDLERS[invocation.event]]
+  const rows = invocation.attachments && new RowTransaction(invocation.attachments)
   const result =
     handler?.({
       key: invocation.key,
@@ -144,6 +146,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
       results,
       state,
       local,
+      rows,
       incoming: propertiesOf(invocation.incoming),
       siblings: (invocation.siblings ?? []).map((version) => propertiesOf(version.state)),
       timer: invocation.timer,
@@ -162,6 +165,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
     deleteSelf: result.deleteSelf ?? false,
     ...(result.replies === undefined ? {} : { replies: result.replies }),
     ...(result.timers === undefined ? {} : { timers: result.timers }),
+    attached: rows?.changes,
     handlers: Object.keys(handlers),
     usage: { instructions: 20, steps: 5, memory: 1_000 }
   }

@@ -87,8 +87,9 @@ export interface Watcher {
 export type OperatorQuery =
   | { readonly type: 'order.survey' | 'order.recover' }
   | Omit<Input & { type: 'order.list' }, 'id'>
+  | Omit<Input & { type: 'order.rows' }, 'id'>
 
-export type Report = Extract<Effect, { type: 'operator.surveyed' | 'operator.listed' }>
+export type Report = Extract<Effect, { type: 'operator.surveyed' | 'operator.listed' | 'operator.rows' }>
 
 /** An operator who waits for the answer to one question. */
 export interface Operator {
@@ -306,6 +307,7 @@ export class World {
         )
       case 'operator.surveyed':
       case 'operator.listed':
+      case 'operator.rows':
         return this.#operators.take(host.id, effect.id)?.told(effect)
       case 'storage.remember':
         host.disk.uptime = effect.uptime

@@ -260,17 +260,18 @@ function copyOf(found: Buffer | undefined): Uint8Array | undefined {
 
 function readChunk(
   tree: Tree,
-  { after, before }: Span,
+  { after, before, reverse = false }: Span,
   entries: number,
   bytes: number,
   transaction?: Transaction
 ): Entry[] {
   const found: Entry[] = []
   let left = bytes
-  const start = after === undefined ? {} : { start: after, exclusiveStart: true }
-  const end = before === undefined ? {} : { end: before }
+  const [first, last] = reverse ? [before, after] : [after, before]
+  const start = first === undefined ? {} : { start: first, exclusiveStart: true }
+  const end = last === undefined ? {} : { end: last }
   const within = transaction === undefined ? {} : { transaction }
-  for (const { key, value } of tree.getRange({ ...start, ...end, ...within, limit: entries })) {
+  for (const { key, value } of tree.getRange({ ...start, ...end, ...within, reverse, limit: entries })) {
     found.push({ key: plain(key), value })
     left -= key.length + value.length
     if (left <= 0) break

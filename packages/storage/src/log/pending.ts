@@ -4,7 +4,7 @@
 // There are two generations, one for each segment of the log. While the older one is being written to the database, new changes go into the
 // newer one. It is harmless that the database already has a part of the older generation: the pending changes hide it.
 import assert from 'node:assert/strict'
-import type { Span } from '../engine.ts'
+import { type Span, spanBeyond } from '../engine.ts'
 import { addWriteSize, emptyWriteSize, type WriteSize } from '../lmdb/room.ts'
 import { type Change, type Entry, SPACES, type Space } from '../port.ts'
 import { SortedMap, toText } from '../sorted-map.ts'
@@ -108,6 +108,7 @@ export class PendingChanges {
     const newer = this.#newer.in(space).keys(span)
     const older = this.#older?.in(space).keys(span) ?? []
     const keys = older.length === 0 ? newer : [...new Set([...older, ...newer])].sort()
+    if (span.reverse && older.length > 0) keys.reverse()
     return keys.map((key) => this.#find(space, key)!)
   }
 
@@ -132,25 +133,32 @@ export function mergedChunk(
   entries: number,
   bytes: number
 ): Entry[] {
-  let { after } = span
+  let rest = span
   let wanted = entries
   for (;;) {
-    const stored = readChunk({ after, before: span.before }, wanted, bytes)
+    const stored = readChunk(rest, wanted, bytes)
     const end = stored.at(-1)?.key
     // Changes after the last entry of this chunk belong to the next one.
-    const changes = pending.within(space, { after, before: end === undefined ? span.before : keyAfter(end) })
-    const found = merge(stored, changes, entries, bytes)
+    const found = merge(stored, changesUpTo(pending, space, rest, end), entries, bytes, span.reverse ? -1 : 1)
     if (found.length > 0 || end === undefined) return found
-    after = end
+    rest = spanBeyond(rest, end)
     wanted = Math.min(MAX_ENTRIES, wanted * GROWTH)
   }
+}
+
+function changesUpTo(pending: PendingChanges, space: Space, span: Span, end?: Uint8Array): Change[] {
+  if (end === undefined) return pending.within(space, span)
+  const earlier = pending.within(space, span.reverse ? { ...span, after: end } : { ...span, before: end })
+  const last = pending.get(space, end)
+  return last === undefined ? earlier : [...earlier, last]
 }
 
 function merge(
   stored: readonly Entry[],
   changes: readonly Change[],
   entries: number,
-  bytes: number
+  bytes: number,
+  direction: 1 | -1
 ): Entry[] {
   if (changes.length === 0) return stored.slice(0, entries)
   const found: Entry[] = []
@@ -158,7 +166,8 @@ function merge(
   let [entryAt, changeAt] = [0, 0]
   while (found.length < entries && left > 0 && (entryAt < stored.length || changeAt < changes.length)) {
     const [entry, change] = [stored[entryAt], changes[changeAt]]
-    const order = entry === undefined ? 1 : change === undefined ? -1 : Buffer.compare(entry.key, change.key)
+    const order =
+      entry === undefined ? 1 : change === undefined ? -1 : direction * Buffer.compare(entry.key, change.key)
     if (order <= 0) entryAt++
     if (order >= 0) changeAt++
     const next = order < 0 ? entry : entryOf(change!)
@@ -172,11 +181,4 @@ function merge(
 /** A copy of the entry that the change makes; undefined if it removes one. */
 function entryOf({ key, value }: Change): Entry | undefined {
   return value === null ? undefined : { key: new Uint8Array(key), value: new Uint8Array(value) }
-}
-
-/** The next possible key: the same with a zero byte at its end. */
-function keyAfter(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1)
-  next.set(key)
-  return next
 }

@@ -1,0 +1,64 @@
+// The patches that a gateway computes, as the client applies them.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { differences } from '@halley/gateway'
+import { createPrng, type Prng } from '@halley/model'
+import { applyPatch } from '../src/patch.ts'
+
+const NAMES = ['a', 'b', 'key', 'id', '', '0', '7', '10', '4294967290', 'a/b', '~1', 'length', 'toString']
+
+function drawn(prng: Prng, depth: number): unknown {
+  const parts = () => Array.from({ length: prng.below(7) }, () => drawn(prng, depth - 1))
+  if (depth === 0 || prng.chance(0.2))
+    return prng.pick([null, 0, 1, 'long '.repeat(60), 'longer '.repeat(60)])
+  return prng.chance(0.5) ? parts() : Object.fromEntries(parts().map((part) => [prng.pick(NAMES), part]))
+}
+
+function changed(prng: Prng, json: unknown): unknown {
+  if (typeof json !== 'object' || json === null || prng.chance(0.03))
+    return prng.chance(0.1) ? drawn(prng, 1) : json
+  const entries = Object.entries(json).map(([name, part]) => [name, changed(prng, part)] as const)
+  while (prng.chance(0.3)) {
+    const taken = prng.chance(0.6)
+      ? entries.splice(prng.below(entries.length), 1)
+      : [[prng.pick(NAMES), drawn(prng, 1)] as const]
+    if (prng.chance(0.7)) entries.splice(prng.below(entries.length + 1), 0, ...taken)
+  }
+  return Array.isArray(json) ? entries.map(([, part]) => part) : Object.fromEntries(entries)
+}
+
+test('a patch gives exactly the new value, with its properties in order', () => {
+  const used = new Set<string>()
+  for (let seed = 0; seed < 1_500; seed++) {
+    const prng = createPrng(`patches ${seed}`)
+    const before = drawn(prng, 3)
+    const after = changed(prng, before)
+    const patch = differences(before, after, '/value')
+    const state = JSON.parse(JSON.stringify({ value: before }))
+    applyPatch(state, JSON.parse(JSON.stringify(patch)))
+    assert.equal(JSON.stringify(state.value), JSON.stringify(after), `seed ${seed}`)
+    for (const { op } of patch) used.add(op)
+  }
+  assert.deepEqual([...used].sort(), ['add', 'move', 'remove', 'replace'])
+})
+
+test('the patch for a page of rows has only the rows that have changed', () => {
+  const row = (key: number, title = `card ${key}`) => ({
+    key: `${key}`,
+    value: { title, note: 'n'.repeat(100) }
+  })
+  const page = Array.from({ length: 100 }, (_, at) => row(at))
+  const operations = (after: readonly unknown[]) =>
+    differences(page, after).map(({ op, path }) => `${op} ${path}`)
+  assert.deepEqual(operations([...page.slice(1), row(100)]), ['remove /0', 'add /99'])
+  assert.deepEqual(operations([row(-1), ...page.slice(0, -1)]), ['add /0', 'remove /100'])
+  assert.deepEqual(operations(page.with(50, row(50, 'renamed'))), ['replace /50/value/title'])
+  assert.deepEqual(operations([...page.slice(1), page[0]]), ['remove /0', 'add /99'])
+  assert.deepEqual(operations([page[99], ...page.slice(0, -1)]), ['add /0', 'remove /100'])
+})
+
+test('a patch cannot reach a prototype', () => {
+  for (const path of ['/__proto__/polluted', '/constructor/prototype/polluted'])
+    assert.throws(() => applyPatch({}, [{ op: 'add', path, value: true }]), TypeError)
+  assert.equal('polluted' in {}, false)
+})

@@ -1,0 +1,170 @@
+// Attachments: the records that an ordered object keeps beside its state, such as its rows. They form one sorted map, change in the log
+// entry of the event that changes them, and end with the object.
+//
+// A name is a string of bytes, written as Latin-1 text so that `<` compares it as the disk does. Its first character names its table.
+
+export type Attachment = readonly [name: string, value: Uint8Array]
+
+/** Sets a name, or removes it with `null`. */
+export type AttachmentChange = readonly [name: string, value: Uint8Array | null]
+
+/** The names after one and before another, both excluded. */
+export interface Span {
+  readonly after: string
+  readonly before: string
+  /** From the last name to the first. */
+  readonly reverse?: boolean | undefined
+}
+
+/** The size of a table. `bytes` includes the names. */
+export interface Totals {
+  readonly count: number
+  readonly bytes: number
+}
+
+export interface Attachments {
+  get(name: string): Uint8Array | undefined
+  scan(span: Span): Iterable<Attachment>
+  totals(table: string): Totals
+}
+
+export const NO_TOTALS: Totals = { count: 0, bytes: 0 }
+
+export const NO_ATTACHMENTS: Attachments = { get: () => undefined, scan: () => [], totals: () => NO_TOTALS }
+
+/** The UTF-8 bytes of a text, as a part of a name. */
+export function textKey(text: string): string {
+  return Buffer.from(text).toString('latin1')
+}
+
+export function keyText(key: string): string {
+  return Buffer.from(key, 'latin1').toString()
+}
+
+/** All names that continue the prefix. */
+export function under(prefix: string): Span {
+  const last = prefix.charCodeAt(prefix.length - 1)
+  return { after: prefix, before: `${prefix.slice(0, -1)}${String.fromCharCode(last + 1)}` }
+}
+
+/** A bound between this name and all earlier ones, if they end in UTF-8 text, which never has the byte 255. */
+export function justBefore(name: string): string {
+  const last = name.charCodeAt(name.length - 1)
+  return name.slice(0, -1) + (last === 0 ? '' : `${String.fromCharCode(last - 1)}\xff`)
+}
+
+/** The totals after a name's value has changed from one size to another. Undefined: there is no value. */
+export function resized(totals: Totals, name: string, from?: number, to?: number): Totals {
+  const bytesOf = (size?: number): number => (size === undefined ? 0 : name.length + size)
+  return {
+    count: totals.count + Number(to !== undefined) - Number(from !== undefined),
+    bytes: totals.bytes + bytesOf(to) - bytesOf(from)
+  }
+}
+
+/** Changes that are not stored yet, in the order of their names. */
+export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
+  readonly #items = new Map<string, Item>()
+  #sorted: string[] = []
+  /** Names that are not in `#sorted` yet. Most changes are never scanned, so they are sorted in on demand. */
+  #added: string[] = []
+
+  get(name: string): Item | undefined {
+    return this.#items.get(name)
+  }
+
+  set(name: string, item: Item): void {
+    if (!this.#items.has(name)) this.#added.push(name)
+    this.#items.set(name, item)
+  }
+
+  entries(): IteratorObject<[string, Item]> {
+    return this.#items.entries()
+  }
+
+  drop(isDone: (item: Item) => boolean): void {
+    for (const [name, item] of this.#items) if (isDone(item)) this.#items.delete(name)
+    this.#sorted = this.#sorted.filter((name) => this.#items.has(name))
+    this.#added = this.#added.filter((name) => this.#items.has(name))
+  }
+
+  /** A scan of the stored pairs in the span, with the changes applied. */
+  *over(stored: Iterable<Attachment>, { after, before, reverse }: Span): Iterable<Attachment> {
+    if (this.#added.length > FEW) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
+    for (const name of this.#added.splice(0)) this.#sorted.splice(this.#countBelow(name), 0, name)
+    const newer = this.#sorted.slice(this.#countBelow(`${after}\0`), this.#countBelow(before))
+    if (reverse) newer.reverse()
+    const isDue = (name: string | undefined, next: string): boolean =>
+      name !== undefined && (reverse ? name >= next : name <= next)
+    let at = 0
+    for (const pair of stored) {
+      while (isDue(newer[at], pair[0])) yield* this.#pair(newer[at++] as string)
+      if (newer[at - 1] !== pair[0]) yield pair
+    }
+    while (at < newer.length) yield* this.#pair(newer[at++] as string)
+  }
+
+  #pair(name: string): Attachment[] {
+    const value = this.#items.get(name)?.value
+    return value ? [[name, value]] : []
+  }
+
+  #countBelow(name: string): number {
+    let [low, high] = [0, this.#sorted.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((this.#sorted[middle] as string) < name) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+}
+
+/** Up to this many names are inserted one by one. Sorting is faster for more. */
+const FEW = 64
+
+/** Attachments with changes on top. The base stays as it is. */
+export class ChangedAttachments implements Attachments {
+  readonly #base: Attachments
+  readonly #changes = new SortedChanges<{ readonly value: Uint8Array | null }>()
+  /** Of the tables whose totals were asked for. Computing them reads each changed name. */
+  readonly #totals = new Map<string, Totals>()
+
+  constructor(base: Attachments, changes: Iterable<AttachmentChange> = []) {
+    this.#base = base
+    for (const [name, value] of changes) this.set(name, value)
+  }
+
+  /** The last change of each name. */
+  get changes(): AttachmentChange[] {
+    return Array.from(this.#changes.entries(), ([name, { value }]) => [name, value])
+  }
+
+  set(name: string, value: Uint8Array | null): void {
+    const totals = this.#totals.get(name.charAt(0))
+    if (totals) this.#totals.set(name.charAt(0), resized(totals, name, this.get(name)?.length, value?.length))
+    this.#changes.set(name, { value })
+  }
+
+  get(name: string): Uint8Array | undefined {
+    const change = this.#changes.get(name)
+    return change === undefined ? this.#base.get(name) : (change.value ?? undefined)
+  }
+
+  scan(span: Span): Iterable<Attachment> {
+    return this.#changes.over(this.#base.scan(span), span)
+  }
+
+  totals(table: string): Totals {
+    const totals =
+      this.#totals.get(table) ??
+      this.changes
+        .filter(([name]) => name.startsWith(table))
+        .reduce(
+          (sum, [name, value]) => resized(sum, name, this.#base.get(name)?.length, value?.length),
+          this.#base.totals(table)
+        )
+    this.#totals.set(table, totals)
+    return totals
+  }
+}

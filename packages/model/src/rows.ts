@@ -1,0 +1,179 @@
+// Rows: the sorted collection that handlers of an ordered object have beside `this` (docs/rows.md). They are one table of its attachments.
+// The sandbox limits what a handler writes (ROW_LIMITS); this file limits what it reads, and what an object holds.
+import {
+  type Attachment,
+  type AttachmentChange,
+  type Attachments,
+  ChangedAttachments,
+  justBefore,
+  keyText,
+  type Span,
+  textKey
+} from './attachments.ts'
+import { ModelError } from './errors.ts'
+import type { Failure } from './failure.ts'
+import { decodeValue, type EncodedValue, encodeValue, type Value } from './values/value.ts'
+
+export const ROWS_TABLE = 'r'
+
+/** Bytes of a row's encoded value. */
+export const ROW_BYTES = 65_536
+
+/** Bytes of all rows of an object, with their keys. */
+export const OBJECT_ROWS_BYTES = 2 ** 30
+
+/** What one handler may read. The node's main thread decodes it, in about 20 ms at most. */
+const READ = { rows: 10_000, bytes: 1_048_576 }
+
+export type Row<T = Value> = { readonly key: string; readonly value: T }
+
+/** Which rows to list or count. Keys are in the order of their UTF-8 bytes. */
+export interface RowRange {
+  /** Only keys that begin with this text. */
+  readonly prefix?: string | undefined
+  /** The lowest key, included. */
+  readonly start?: string | undefined
+  /** The highest key, excluded. */
+  readonly end?: string | undefined
+  /** Only the rows that follow this key, in the direction of the list. */
+  readonly after?: string | undefined
+  /** From the highest key to the lowest. */
+  readonly reverse?: boolean | undefined
+}
+
+/** What a handler did with rows, for its price. */
+export interface RowUsage {
+  readonly reads: number
+  /** Read and written. */
+  readonly rows: number
+  readonly bytes: number
+}
+
+export function rowName(key: string): string {
+  return ROWS_TABLE + textKey(key)
+}
+
+export function encodedRow([name, value]: Attachment): Row<EncodedValue> {
+  return { key: keyText(name.slice(ROWS_TABLE.length)), value }
+}
+
+export function decodedRow({ key, value }: Row<EncodedValue>): Row {
+  return { key, value: decodeValue(value, 'the row', ROW_BYTES) }
+}
+
+export function spanOfRows({ prefix = '', start, end, after, reverse }: RowRange): Span {
+  const lower = [justBefore(rowName(prefix))]
+  const upper = [`${rowName(prefix)}\xff`]
+  if (start !== undefined) lower.push(justBefore(rowName(start)))
+  if (end !== undefined) upper.push(rowName(end))
+  if (after !== undefined) (reverse ? upper : lower).push(rowName(after))
+  return { after: lower.sort().at(-1) as string, before: upper.sort()[0] as string, reverse }
+}
+
+export function rowsFull(used: number): Failure | undefined {
+  if (used <= OBJECT_ROWS_BYTES) return undefined
+  const message = `the rows of the object would take ${used} bytes; ${OBJECT_ROWS_BYTES} are allowed`
+  return { code: 'ROWS_FULL', message, details: { used, allowed: OBJECT_ROWS_BYTES } }
+}
+
+type Read<T> = { readonly value: T } | Failure
+
+/** The rows as one run of a handler sees them: with its own changes, which are stored nowhere else. */
+export class RowTransaction {
+  readonly #base: Attachments
+  readonly #changed: ChangedAttachments
+  readonly #read = { reads: 0, rows: 0, bytes: 0 }
+  readonly #written = { rows: 0, bytes: 0 }
+  /** A value that the sandbox allows, but that cannot be stored. */
+  #invalid: Failure | undefined
+
+  constructor(base: Attachments) {
+    this.#base = base
+    this.#changed = new ChangedAttachments(base)
+  }
+
+  /** Undefined if there are none. Deleting a row that does not exist is none. */
+  get changes(): AttachmentChange[] | undefined {
+    const { changes } = this.#changed
+    const hasEffect = changes.some(([name, value]) => value !== null || this.#base.get(name) !== undefined)
+    return hasEffect ? changes : undefined
+  }
+
+  get usage(): RowUsage {
+    const [{ reads, rows, bytes }, written] = [this.#read, this.#written]
+    return { reads, rows: rows + written.rows, bytes: bytes + written.bytes }
+  }
+
+  /** Why the changes cannot be stored, if so. Changes that free space always can. */
+  get failure(): Failure | undefined {
+    if (this.#invalid !== undefined || this.#written.rows === 0) return this.#invalid
+    const before = this.#base.totals(ROWS_TABLE).bytes
+    if (before + this.#written.bytes <= OBJECT_ROWS_BYTES) return undefined
+    const after = this.#changed.totals(ROWS_TABLE).bytes
+    return after > before ? rowsFull(after) : undefined
+  }
+
+  get(key: string): Read<Value | undefined> {
+    this.#read.reads++
+    if (this.#isSpent) return TOO_MUCH
+    const name = rowName(key)
+    const value = this.#changed.get(name)
+    if (value === undefined) return { value }
+    return this.#take([name, value]) ? { value: decodedRow({ key, value }).value } : TOO_MUCH
+  }
+
+  list(range: RowRange, limit: number): Read<Row[]> {
+    const found = this.#scan(range, limit)
+    return found === undefined ? TOO_MUCH : { value: found.map(encodedRow).map(decodedRow) }
+  }
+
+  count(range: RowRange): Read<number> {
+    const { prefix, start, end, after } = range
+    if (!prefix && (start ?? end ?? after) === undefined) {
+      this.#read.reads++
+      return { value: this.#changed.totals(ROWS_TABLE).count }
+    }
+    const found = this.#scan(range, Number.POSITIVE_INFINITY)
+    return found === undefined ? TOO_MUCH : { value: found.length }
+  }
+
+  set(key: string, value: Value | undefined): void {
+    try {
+      const bytes = value === undefined ? null : encodeValue(value, 'the row', ROW_BYTES)
+      const name = rowName(key)
+      this.#changed.set(name, bytes)
+      this.#written.rows++
+      this.#written.bytes += name.length + (bytes?.length ?? 0)
+    } catch (error) {
+      if (!(error instanceof ModelError)) throw error
+      this.#invalid ??= { code: error.code, message: error.message }
+    }
+  }
+
+  #scan(range: RowRange, limit: number): Attachment[] | undefined {
+    this.#read.reads++
+    if (this.#isSpent) return undefined
+    const found: Attachment[] = []
+    for (const row of limit === 0 ? [] : this.#changed.scan(spanOfRows(range))) {
+      if (!this.#take(row)) return undefined
+      if (found.push(row) === limit) break
+    }
+    return found
+  }
+
+  /** Counts a row as read. Returns whether that is allowed. */
+  #take([name, value]: Attachment): boolean {
+    this.#read.rows++
+    this.#read.bytes += name.length + value.length
+    return !this.#isSpent
+  }
+
+  get #isSpent(): boolean {
+    return this.#read.rows > READ.rows || this.#read.bytes > READ.bytes
+  }
+}
+
+const TOO_MUCH: Failure = {
+  code: 'ROWS_EXCEEDED',
+  message: `a handler may read or count ${READ.rows} rows, with ${READ.bytes} bytes in all; use a smaller limit or range`
+}

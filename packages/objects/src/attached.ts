@@ -1,0 +1,31 @@
+// Which changes of an ordered object's attachments (model/attachments.ts) an event commits. A handler's changes share the fate of its
+// changes to `this`, and each handler of an event sees those of the earlier ones.
+import { type AttachmentChange, ChangedAttachments } from '@halley/model'
+import type { Invocation, Outcome } from './invocation.ts'
+import { deploys, type EventContext, type Step, type TurnRequest } from './step.ts'
+
+export function withAttachments({ attachments, outcomes }: EventContext, invocation: Invocation): Invocation {
+  if (attachments === undefined) return invocation
+  const earlier = changesOf(outcomes)
+  const changed = earlier.length === 0 ? attachments : new ChangedAttachments(attachments, earlier)
+  return { ...invocation, attachments: changed }
+}
+
+/** The outcome without its changes of attachments, if its state is not kept either: it refused, or was only asked to allow a deploy. */
+export function keptOf(request: TurnRequest, { event }: Invocation, outcome: Outcome): Outcome {
+  if (!outcome.ok || outcome.attached === undefined) return outcome
+  const isDropped = outcome.decision === 'refuse' || (event === 'update' && deploys(request))
+  return isDropped ? { ...outcome, attached: undefined } : outcome
+}
+
+/** The changes that commit with a step. */
+export function attachedBy(
+  { outcomes }: EventContext,
+  { edits, rejected, attached = [] }: Step & { do: 'commit' }
+): readonly AttachmentChange[] {
+  return edits.length === 0 || rejected !== undefined ? attached : [...changesOf(outcomes), ...attached]
+}
+
+function changesOf(outcomes: readonly Outcome[]): AttachmentChange[] {
+  return outcomes.flatMap((outcome) => (outcome.ok ? (outcome.attached ?? []) : []))
+}

@@ -1,0 +1,83 @@
+// Imports an object with rows. They do not fit into one entry, and yet the object has to be replaced at once. So the rows are first staged
+// in a hidden object, part by part. The put that restores the state then takes over that object's life, and with it the rows.
+//
+// The hidden object counts towards the storage limits and expires like any other, so an import that is abandoned leaves nothing behind.
+// Its state is the token of its last part. Each part names the token before it, so none can be missing, or come from another import.
+import {
+  type Content,
+  type Failure,
+  type Key,
+  orderedKey,
+  ROWS_TABLE,
+  rowName,
+  rowsFull,
+  type Sibling,
+  sha256
+} from '@halley/model'
+import type { RowPart } from '../notes.ts'
+import { HIDDEN } from './format.ts'
+import type { Draft, Store } from './store.ts'
+
+/** How long staged rows wait for their next part. */
+const STAGED_MS = 3_600_000
+
+/** A token is 16 hex digits that begin with these. A restored version names one as its `born`, which has no other meaning there. */
+const TOKEN_MARK = '5746ed00'
+
+/** The token of the rows of an import, up to and including one part. */
+export function stagingToken(series: string, part: number): string {
+  return TOKEN_MARK + sha256(`${series} ${part}`).slice(0, 8)
+}
+
+/** Appends the entry that stages a part, unless it is a retry. @throws Damaged */
+export function stage(
+  store: Store,
+  key: Key,
+  { after: previous, token, rows }: RowPart
+): Failure | undefined {
+  const hidden = hiddenKey(key)
+  const before = store.load(hidden)
+  if (previous !== undefined && tokenOf(before) !== previous)
+    return tokenOf(before) === token ? undefined : INCOMPLETE
+  const content = {
+    kind: 'value',
+    state: Buffer.from(token),
+    writtenAt: store.time,
+    expiresAt: store.time + STAGED_MS
+  } as const
+  const next = store.next({ ...content, born: before?.born ?? '' })
+  const after =
+    previous === undefined
+      ? { ...next, born: sha256(`${hidden} ${next.dot.counter} ${store.time}`).slice(0, 16) }
+      : next
+  const attached = rows.map((row) => [rowName(row.key), row.value] as const)
+  const bytes = attached.reduce((sum, [name, value]) => sum + name.length + value.length, 0)
+  const draft = { key: hidden, before, after, attached }
+  const failure =
+    rowsFull(store.attachmentsOf(after).totals(ROWS_TABLE).bytes + bytes) ?? store.roomFailure(draft)
+  if (failure === undefined) store.append([], draft)
+  return failure
+}
+
+/** The staged object whose rows a restored version takes over. Undefined if the version names none. @throws Damaged */
+export function stagedFor(store: Store, key: Key, restored: Content | undefined): Draft['staged'] | Failure {
+  if (!restored?.born.startsWith(TOKEN_MARK)) return undefined
+  const version = store.load(hiddenKey(key))
+  return version !== undefined && tokenOf(version) === restored.born
+    ? { key: hiddenKey(key), version }
+    : INCOMPLETE
+}
+
+function hiddenKey(key: Key): Key {
+  return orderedKey(HIDDEN + sha256(key))
+}
+
+function tokenOf(version: Sibling | undefined): string | undefined {
+  return version && Buffer.from(version.state).toString()
+}
+
+const INCOMPLETE: Failure = {
+  code: 'CONFLICT',
+  message:
+    'earlier parts of the rows are missing: they were skipped, have expired, or were replaced by another import. Import the object again, from its part 0'
+}

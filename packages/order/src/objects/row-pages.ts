@@ -1,0 +1,115 @@
+// Reads an object's rows for an operator, without a handler: for listings and exports.
+//
+// An export takes many pages, and has to show rows and state as of one revision while events continue. So the leader keeps a snapshot for
+// it: the former values of the rows that have changed since. A snapshot exists only in this leader's memory. If it is lost, the page names
+// another revision, and the export of that object begins again.
+import {
+  type AttachmentChange,
+  type Attachments,
+  ChangedAttachments,
+  encodedRow,
+  type Key,
+  type Millis,
+  ROWS_TABLE,
+  type Sibling,
+  type Span
+} from '@halley/model'
+import { unlessDamaged } from '../disk/layout.ts'
+import type { RowListing, RowsPage } from '../notes.ts'
+import type { Store } from './store.ts'
+
+/** A page ends when it has this many bytes. */
+const PAGE_BYTES = 512 * 1024
+
+/** Snapshots of one group, the bytes of former values in each, and how long one is kept without a read. */
+const SNAPSHOTS = { count: 4, bytes: 32 * 1024 * 1024, idleMs: 60_000 }
+
+/** What a former value takes in memory besides its bytes. */
+const OVERHEAD_BYTES = 200
+
+interface Snapshot {
+  readonly version: Sibling
+  /** The current rows, with the former values on top. */
+  readonly rows: ChangedAttachments
+  readonly saved: Set<string>
+  bytes: number
+  readAt: Millis
+}
+
+export function pageOfRows(
+  attachments: Attachments,
+  span: Span,
+  limit: number
+): Pick<RowsPage, 'rows' | 'isLast'> {
+  const rows: RowsPage['rows'][number][] = []
+  let bytes = 0
+  for (const row of attachments.scan(span)) {
+    if (rows.length === limit || bytes >= PAGE_BYTES) return { rows, isLast: false }
+    rows.push(encodedRow(row))
+    bytes += row[0].length + row[1].length
+  }
+  return { rows, isLast: true }
+}
+
+export class RowPages {
+  readonly #store: Store
+  readonly #snapshots = new Set<Snapshot>()
+
+  constructor(store: Store) {
+    this.#store = store
+  }
+
+  /** @throws Damaged */
+  read(key: Key, { span, limit, snapshot: wanted }: RowListing): RowsPage {
+    const store = this.#store
+    const current = store.load(key)
+    const kept = [...this.#snapshots].find(
+      ({ version }) => version.dot.counter === wanted && version.born === current?.born
+    )
+    const version = kept?.version ?? current
+    const totals = store.attachmentsOf(current).totals(ROWS_TABLE)
+    const page = pageOfRows(kept?.rows ?? store.attachmentsOf(current), span, limit)
+    const found = { revision: version?.dot.counter ?? 0, totals, ...page }
+    const isWanted = version !== undefined && (wanted === 0 || wanted === found.revision)
+    if (!isWanted) return found
+    if (page.isLast) return { ...found, record: store.recordOf(version) }
+    if (kept === undefined) this.#begin(version)
+    else kept.readAt = store.age
+    return found
+  }
+
+  /** To be called before the attachments of an object change. */
+  changing(version: Sibling, changes: readonly AttachmentChange[]): void {
+    for (const snapshot of this.#snapshots) {
+      if (snapshot.version.born !== version.born) continue
+      const isSaved = unlessDamaged(() => save(snapshot, changes))
+      if (!isSaved || snapshot.bytes > SNAPSHOTS.bytes) this.#snapshots.delete(snapshot)
+    }
+  }
+
+  /** Drops the snapshots that nobody reads. */
+  sweep(): void {
+    for (const snapshot of this.#snapshots)
+      if (this.#store.age - snapshot.readAt > SNAPSHOTS.idleMs) this.#snapshots.delete(snapshot)
+  }
+
+  #begin(version: Sibling): void {
+    const store = this.#store
+    const [stalest] = [...this.#snapshots].sort((a, b) => a.readAt - b.readAt)
+    if (stalest !== undefined && this.#snapshots.size === SNAPSHOTS.count) this.#snapshots.delete(stalest)
+    const rows = new ChangedAttachments(store.attachmentsOf(version))
+    this.#snapshots.add({ version, rows, saved: new Set(), bytes: 0, readAt: store.age })
+  }
+}
+
+function save(snapshot: Snapshot, changes: readonly AttachmentChange[]): true {
+  const { rows, saved } = snapshot
+  for (const [name] of changes) {
+    if (saved.has(name)) continue
+    const former = rows.get(name)
+    saved.add(name)
+    rows.set(name, former ?? null)
+    snapshot.bytes += OVERHEAD_BYTES + name.length + (former?.length ?? 0)
+  }
+  return true
+}

@@ -1,0 +1,85 @@
+// The queries about rows, and their answer, as bytes. Fields are written in the order in which notes.ts lists them.
+import {
+  bareKey,
+  type EncodedValue,
+  justBefore,
+  KEY_BYTES,
+  orderedKey,
+  type Reader,
+  ROW_BYTES,
+  ROWS_TABLE,
+  type Row,
+  readKey,
+  readRecord,
+  WireError,
+  type Writer,
+  writeRecord
+} from '@halley/model'
+import { PAGE_ROWS, type RowQuery, type RowsPage } from '../notes.ts'
+import { readBoolean, readCounter, readOptional, writeList, writeOptional } from './raft.ts'
+
+export function writeRowQuery(to: Writer, query: RowQuery): void {
+  to.text(bareKey(query.key))
+  if (query.kind === 'stage') {
+    writeOptional(to, query.after, writeToken)
+    writeToken(to, query.token)
+    return writeList(to, query.rows, writeRow)
+  }
+  const { after, before, reverse = false } = query.span
+  for (const bound of [after, before]) to.bytes(Buffer.from(bound, 'latin1'))
+  to.byte(Number(reverse))
+  to.varint(query.limit)
+  writeOptional(to, query.snapshot, (_, revision) => to.varint(revision))
+}
+
+export function readRowQuery(from: Reader, kind: RowQuery['kind']): RowQuery {
+  const key = orderedKey(readKey(from))
+  if (kind === 'stage')
+    return { kind, key, after: readOptional(from, readToken), token: readToken(from), rows: readRows(from) }
+  const span = { after: readBound(from), before: readBound(from), reverse: readBoolean(from, 'reverse') }
+  const limit = from.varint('the limit', 1, PAGE_ROWS)
+  return { kind, key, span, limit, snapshot: readOptional(from, () => readCounter(from, 'the revision')) }
+}
+
+export function writeRowsPage(to: Writer, { revision, totals, rows, isLast, record }: RowsPage): void {
+  for (const number of [revision, totals.count, totals.bytes]) to.varint(number)
+  writeList(to, rows, writeRow)
+  to.byte(Number(isLast))
+  writeOptional(to, record, writeRecord)
+}
+
+export function readRowsPage(from: Reader): RowsPage {
+  return {
+    revision: readCounter(from, 'the revision'),
+    totals: { count: from.varint('the count'), bytes: from.varint('the bytes') },
+    rows: readRows(from),
+    isLast: readBoolean(from, 'last'),
+    record: readOptional(from, readRecord)
+  }
+}
+
+function readBound(from: Reader): string {
+  const bound = Buffer.from(from.view('the bound', KEY_BYTES + 2)).toString('latin1')
+  if (bound.startsWith(ROWS_TABLE) || bound === justBefore(ROWS_TABLE)) return bound
+  throw new WireError('the bound is outside the rows')
+}
+
+function writeRow(to: Writer, { key, value }: Row<EncodedValue>): void {
+  to.text(key)
+  to.bytes(value)
+}
+
+function readRows(from: Reader): Row<EncodedValue>[] {
+  return from.list('rows', PAGE_ROWS, () => ({
+    key: from.utf8('the key', KEY_BYTES),
+    value: from.bytes('the row', ROW_BYTES)
+  }))
+}
+
+function writeToken(to: Writer, token: string): void {
+  to.hex(token, 16)
+}
+
+function readToken(from: Reader): string {
+  return from.hex(8)
+}

@@ -1,0 +1,197 @@
+// The machine's side of `comet.rows` (../rows.ts): checks a handler's arguments, charges them, and puts what it reads into its heap.
+import { ATTEMPT, ROW_LIMITS } from '../limits.ts'
+import type { Row, RowChannel, RowExchange, RowRange, RowRead, RowWrite } from '../rows.ts'
+import { openMessage, ValueReader } from '../values/decode.ts'
+import { encodeParts } from '../values/encode.ts'
+import { encodedSize } from '../values/size.ts'
+import { isPlainObject, SizeError, type Value, ValueError } from '../values/value.ts'
+import { formatNumber } from './exhaustion.ts'
+import { copyOperands, spend } from './host-functions.ts'
+import { AttemptEnded } from './instance.ts'
+import { deserialise, type Interpreter, type Pointer } from './interpreter.ts'
+import type { InvocationMeter } from './meter.ts'
+import { InvocationFailure } from './outcome.ts'
+
+/** Steps for each call, besides one for each byte of its arguments. */
+const CALL_STEPS = 250
+
+/** Further steps for a read. They bound how often a worker waits for the caller's thread. */
+const READ_STEPS = 1_000
+
+/** Serialising any object takes some 1,500 steps, more in a large module. Those of a write are refunded, or 1,000 writes would not fit. */
+const FREE_COPY_STEPS = 3_000
+
+/** An error that the handler can catch. */
+class RowError extends Error {
+  readonly code: string
+
+  constructor(message: string, code = 'ARGUMENT_INVALID') {
+    super(message)
+    this.code = code
+  }
+}
+
+/** The use of rows by one run of a handler. */
+export class RowAccess {
+  isUsed = false
+  readonly #channel: RowChannel | undefined
+  #unsent: RowWrite[] = []
+  #isFirst = true
+  readonly #written = { rows: 0, bytes: 0 }
+
+  constructor(channel: RowChannel | undefined) {
+    this.#channel = channel
+  }
+
+  /** What the caller has to be told when the handler has finished. Undefined if it has used no rows. */
+  get last(): RowExchange | undefined {
+    return this.isUsed && this.#channel !== undefined ? this.#exchange() : undefined
+  }
+
+  /**
+   * @param operands [method, the prefix of `within`, first argument, second argument]
+   * @returns [result], [error code, message], or 0 if an argument is not a value
+   */
+  call(interpreter: Interpreter, meter: InvocationMeter, operands: Pointer): Pointer {
+    if (!meter.inHandler) return 0
+    this.isUsed = true
+    spend(interpreter, CALL_STEPS)
+    const { steps } = interpreter.instance.meters
+    const [left, written] = [steps.value, this.#written.rows]
+    const bytes = copyOperands(interpreter, operands)
+    const copying = left - steps.value
+    if (bytes === undefined) return 0
+    let found: readonly (Value | undefined)[]
+    try {
+      found = [this.#run(interpreter, new ValueReader(openMessage(bytes)), bytes.length)]
+    } catch (error) {
+      if (!(error instanceof RowError || error instanceof ValueError)) throw error
+      found = [error instanceof RowError ? error.code : 'VALUE_INVALID', error.message]
+    }
+    if (this.#written.rows > written) meter.refund(Math.min(copying, FREE_COPY_STEPS))
+    const parts = found.map((value) => ({
+      name: 'a row',
+      value,
+      maxBytes: Number.POSITIVE_INFINITY,
+      wrapping: 2
+    }))
+    const message = encodeParts(parts).bytes
+    if (interpreter.instance.host.attempted && message.length > ATTEMPT.limits.stateBytes)
+      throw new AttemptEnded()
+    if (found.length > 1 || found[0] === undefined) return deserialise(interpreter, message)
+    return meter.receive(message, () => deserialise(interpreter, message))
+  }
+
+  #run(interpreter: Interpreter, reader: ValueReader, length: number): Value | undefined {
+    spend(interpreter, length)
+    const next = (name: string): Value | undefined => {
+      try {
+        return reader.next(name, ROW_LIMITS.rowBytes)
+      } catch (error) {
+        if (!(error instanceof SizeError)) throw error
+        throw tooLarge(name, 'more than that')
+      } finally {
+        // Shared parts make a value larger than its message.
+        spend(interpreter, Math.max(0, reader.spent - length))
+      }
+    }
+    const [method, base, first] = [next('the method'), next('the prefix') as string, next('the key')]
+    if (this.#channel === undefined)
+      throw new RowError(
+        'comet.rows exists only in ordered objects; deploy this one with --ordered, or as a class that is ordered',
+        'ROWS_UNAVAILABLE'
+      )
+    if (method !== 'put' && method !== 'delete') spend(interpreter, READ_STEPS)
+    if (method === 'get') return this.#read({ type: 'get', key: keyOf(base, first) })
+    if (method === 'count') return this.#read({ type: 'count', range: rangeOf(base, first) })
+    if (method !== 'list') return this.#write(keyOf(base, first), next('the row'))
+    const rows = this.#read({
+      type: 'list',
+      range: rangeOf(base, first),
+      limit: limitOf(first)
+    }) as readonly Row[]
+    return base === '' ? rows : rows.map(({ key, value }) => ({ key: key.slice(base.length), value }))
+  }
+
+  #read(read: RowRead): Value | undefined {
+    const answer = (this.#channel as RowChannel)({ ...this.#exchange(), read })
+    if ('fault' in answer) throw new InvocationFailure({ code: 'SANDBOX_FAULT', message: answer.fault })
+    if ('code' in answer) throw new RowError(answer.message, answer.code)
+    return answer.value
+  }
+
+  #write(key: string, value: Value | undefined): undefined {
+    const size = value === undefined ? 0 : encodedSize(value)
+    if (size > ROW_LIMITS.rowBytes) throw tooLarge('the row', formatNumber(size))
+    const written = this.#written
+    const bytes = written.bytes + Buffer.byteLength(key) + size
+    if (written.rows === ROW_LIMITS.writtenRows || bytes > ROW_LIMITS.writtenBytes)
+      throw new RowError(
+        `a handler may put or delete ${formatNumber(ROW_LIMITS.writtenRows)} rows, with ${formatNumber(ROW_LIMITS.writtenBytes)} bytes in all; leave the rest to another event`,
+        'ROWS_EXCEEDED'
+      )
+    written.rows++
+    written.bytes = bytes
+    this.#unsent.push([key, value])
+  }
+
+  #exchange(): RowExchange {
+    const exchange = { isFirst: this.#isFirst, writes: this.#unsent }
+    this.#isFirst = false
+    this.#unsent = []
+    return exchange
+  }
+}
+
+function tooLarge(what: string, size: string): RowError {
+  return new RowError(
+    `${what} may take ${formatNumber(ROW_LIMITS.rowBytes)} bytes encoded, and takes ${size}`,
+    'ROW_TOO_LARGE'
+  )
+}
+
+function keyOf(base: string, key: Value | undefined, what = 'the key of a row'): string {
+  if (typeof key !== 'string')
+    throw new RowError(
+      `${what} has to be a string${typeof key === 'number' ? '; pad numbers with zeros, so that they sort' : ''}`
+    )
+  const bytes = Buffer.byteLength(base + key)
+  if (bytes <= ROW_LIMITS.keyBytes) return base + key
+  throw new RowError(
+    `${what} has ${formatNumber(bytes)} bytes; at most ${formatNumber(ROW_LIMITS.keyBytes)} are allowed`
+  )
+}
+
+/** `null` counts as absent, because that is how a client's `undefined` arrives. */
+function rangeOf(base: string, options: Value | undefined): RowRange {
+  const given = options ?? {}
+  if (!isPlainObject(given))
+    throw new RowError("a range of rows has to be an object, such as { prefix: 'card/' }")
+  const { prefix, start, end, after, reverse, limit: _, ...others } = given
+  const [unknown] = Object.keys(others)
+  if (unknown !== undefined)
+    throw new RowError(
+      `a range of rows has no option ${unknown.slice(0, 64)}; it has prefix, start, end, after, reverse and limit`
+    )
+  if (typeof (reverse ?? false) !== 'boolean') throw new RowError('reverse has to be true or false')
+  const bound = (name: string, key: Value | undefined): string | undefined =>
+    key === undefined || key === null ? undefined : keyOf(base, key, name)
+  return {
+    prefix: bound('prefix', prefix ?? ''),
+    start: bound('start', start),
+    end: bound('end', end),
+    after: bound('after', after),
+    reverse: reverse === true
+  }
+}
+
+function limitOf(options: Value | undefined): number {
+  const limit = (options as { readonly limit?: Value } | null | undefined)?.limit ?? ROW_LIMITS.usualPage
+  if (typeof limit !== 'number' || !Number.isInteger(limit) || limit < 0)
+    throw new RowError('limit has to be a whole number')
+  if (limit <= ROW_LIMITS.pageRows) return limit
+  throw new RowError(
+    `a page has at most ${formatNumber(ROW_LIMITS.pageRows)} rows; ask for the next one with after`,
+    'ROWS_EXCEEDED'
+  )
+}

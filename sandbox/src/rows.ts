@@ -1,0 +1,69 @@
+// `comet.rows`: a sorted collection that the sandbox's caller keeps, and that handlers read without `await`.
+//
+//   handler ──► machine/rows.ts ──exchange──► [pool/row-channel.ts, from a worker] ──► the caller's `Rows`
+//
+// A read blocks the handler until the caller's thread has answered. Writes need no answer, so they travel with the next read, or with the
+// handler's reply.
+import type { Value } from './values/value.ts'
+
+/** Which rows to list or count. Keys are in the order of their UTF-8 bytes. */
+export type RowRange = {
+  readonly prefix?: string | undefined
+  /** The lowest key, included. */
+  readonly start?: string | undefined
+  /** The highest key, excluded. */
+  readonly end?: string | undefined
+  /** Only the rows that follow this key, in the direction of the list. */
+  readonly after?: string | undefined
+  readonly reverse?: boolean | undefined
+}
+
+export type Row = { readonly key: string; readonly value: Value }
+
+/** The value of a read, or the `code` and `message` of the error that the handler gets instead. */
+export type RowResult<T = Value | undefined> =
+  | { readonly value: T }
+  | { readonly code: string; readonly message: string }
+
+/** The rows as one run of a handler sees them. Reads have to show the run's own writes. Keys and sizes have been checked (ROW_LIMITS). */
+export interface Rows {
+  get(key: string): RowResult
+  list(range: RowRange, limit: number): RowResult<readonly Row[]>
+  count(range: RowRange): RowResult<number>
+  /** Without a value it deletes the row. */
+  set(key: string, value: Value | undefined): void
+}
+
+export type RowWrite = readonly [key: string, value: Value | undefined]
+
+export type RowRead =
+  | { readonly type: 'get'; readonly key: string }
+  | { readonly type: 'list'; readonly range: RowRange; readonly limit: number }
+  | { readonly type: 'count'; readonly range: RowRange }
+
+export interface RowExchange {
+  /** The first one of a run. An invocation may be run again from its start, in another thread. */
+  readonly isFirst: boolean
+  readonly writes: readonly RowWrite[]
+  readonly read?: RowRead
+}
+
+/** `fault`: the caller's `Rows` threw. That ends the run. */
+export type RowAnswer = RowResult | { readonly fault: string }
+
+export type RowChannel = (exchange: RowExchange) => RowAnswer
+
+export function rowChannel(open: () => Rows): RowChannel {
+  let rows: Rows | undefined
+  return ({ isFirst, writes, read }) => {
+    try {
+      if (isFirst || rows === undefined) rows = open()
+      for (const [key, value] of writes) rows.set(key, value)
+      if (read === undefined) return { value: undefined }
+      if (read.type === 'get') return rows.get(read.key)
+      return read.type === 'list' ? rows.list(read.range, read.limit) : rows.count(read.range)
+    } catch (error) {
+      return { fault: `the rows are unavailable: ${(error as Error).message}` }
+    }
+  }
+}
