@@ -32,6 +32,12 @@ export const EXPERIMENTS: Readonly<Record<string, string>> = {
 }
 
 export const SUITES: Readonly<Record<string, Entry>> = {
+  counters: {
+    what: 'changes a second of a busy object beside workerd and etcd, also with distant nodes; needs wrk and etcd',
+    takes: '7 min',
+    heading: 'A busy object',
+    load: () => import('./suites/counters.ts')
+  },
   peers: {
     what: 'latencies and rates beside kad-dht, hyperdht, bittorrent-dht, and OpenDHT and Redis if they are installed',
     takes: '13 min',

@@ -1,0 +1,60 @@
+// What the suite `counters` needs of a system: nodes that keep durable counters, and the HTTP request that raises one.
+import { type AddressInfo, connect, createServer } from 'node:net'
+import { createPrng } from '@halley/model'
+import { Pipe } from '../../../test/force/proxy/pipe.ts'
+import { FAIR } from '../../../test/force/proxy/weather.ts'
+
+/** A POST. In its path and body, `%s` stands for the counter's name, which is four digits. */
+export interface Change {
+  readonly path: string
+  readonly body: string
+}
+
+export interface Contender {
+  readonly urls: readonly string[]
+  readonly change: Change
+  /** Kills the node that orders the changes of this counter, and returns the URL of another. Absent for a single node. */
+  killLeader?(counter: string): Promise<string>
+  stop(): Promise<void>
+}
+
+export interface Layout {
+  readonly nodes: number
+  /** The round trip between nodes. With 0 they connect directly. */
+  readonly rttMs: number
+}
+
+/** Nodes listen for each other here. Outgoing sockets are not bound to this address, so a free port stays free. */
+export const PEER_HOST = '127.0.0.2'
+
+/** The port of PEER_HOST at which the other nodes reach this one. */
+export async function portForPeers(port: number, { rttMs }: Layout): Promise<number> {
+  if (rttMs === 0) return port
+  const [weather, prng] = [{ ...FAIR, delayMs: rttMs / 2 }, createPrng('delays')]
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (dialled) => {
+    const onward = connect({ host: PEER_HOST, port, allowHalfOpen: true, noDelay: true })
+    for (const [source, sink] of [
+      [dialled, onward],
+      [onward, dialled]
+    ] as const) {
+      new Pipe(source, sink, () => weather, prng)
+      // Nodes start one by one, and are killed. The pipe passes the end on.
+      source.on('error', () => {})
+    }
+  })
+  await new Promise<void>((resolve) => server.unref().listen(0, PEER_HOST, resolve))
+  return (server.address() as AddressInfo).port
+}
+
+/** Raises a counter once, and returns the answer's body. @throws Error if that fails, or takes longer than `limitMs` */
+export async function raise(url: string, change: Change, counter: string, limitMs = 10_000): Promise<string> {
+  const answer = await fetch(url + change.path.replace('%s', counter), {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: change.body.replace('%s', counter),
+    signal: AbortSignal.timeout(limitMs)
+  })
+  const body = await answer.text()
+  if (!answer.ok) throw new Error(`${answer.url}: ${body}`)
+  return body
+}

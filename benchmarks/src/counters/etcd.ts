@@ -1,0 +1,44 @@
+// etcd as a contender, with default flags. It has no handlers, so a change is a plain put through its HTTP gateway.
+import { join } from 'node:path'
+import { freePort, Program } from '../../../test/support/program.ts'
+import { type Contender, type Layout, PEER_HOST, portForPeers } from './contender.ts'
+
+export async function startEtcd(layout: Layout, folder: string): Promise<Contender> {
+  const at = (port: number): string => `http://${PEER_HOST}:${port}`
+  const members = await Promise.all(
+    Array.from({ length: layout.nodes }, async (_, number) => {
+      const [port, clientPort] = [await freePort(PEER_HOST), await freePort(PEER_HOST)]
+      const advertised = at(await portForPeers(port, layout))
+      return { name: `n${number}`, listens: at(port), advertised, url: at(clientPort) }
+    })
+  )
+  const cluster = members.map(({ name, advertised }) => `${name}=${advertised}`).join(',')
+  const programs = members.map(
+    ({ name, listens, advertised, url }) =>
+      new Program('etcd', [
+        ...['--name', name, '--data-dir', join(folder, name), '--initial-cluster', cluster],
+        ...['--listen-peer-urls', listens, '--initial-advertise-peer-urls', advertised],
+        ...['--listen-client-urls', url, '--advertise-client-urls', url]
+      ])
+  )
+  await Promise.all(programs.map((program) => program.prints('ready to serve client requests')))
+  const urls = members.map(({ url }) => url)
+  return {
+    urls,
+    // Keys and values are in base64, which four digits are.
+    change: { path: '/v3/kv/put', body: '{"key":"%s","value":"MQ=="}' },
+    async killLeader() {
+      const leader = (await Promise.all(urls.map(isLeader))).indexOf(true)
+      if (leader === -1) throw new Error('etcd has no leader')
+      await programs[leader]?.stop('SIGKILL')
+      return urls[(leader + 1) % urls.length] as string
+    },
+    stop: async () => void (await Promise.all(programs.map((program) => program.stop('SIGKILL'))))
+  }
+}
+
+async function isLeader(url: string): Promise<boolean> {
+  const answer = await fetch(`${url}/v3/maintenance/status`, { method: 'POST', body: '{}' })
+  const { leader, header } = (await answer.json()) as { leader: string; header: { member_id: string } }
+  return leader === header.member_id
+}
