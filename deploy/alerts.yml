@@ -60,6 +60,11 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ $value }} connections, and soon takes no more.'
 
+      - alert: HalleyOutboxStuck
+        expr: halley_outbox_oldest_seconds > 900
+        annotations:
+          summary: 'A message or a webhook has waited for {{ $value | humanizeDuration }} at {{ $labels.instance }}. Check the destinations.'
+
       - alert: HalleyClockWrong
         expr: halley_clock_ahead_seconds != 0
         for: 5m

@@ -6,6 +6,7 @@ import { runExample as counter } from './counter/run.ts'
 import { runExample as lease } from './lease/run.ts'
 import { runExample as lifetimes } from './lifetimes/run.ts'
 import { runExample as oneTime } from './one-time/run.ts'
+import { runExample as orders } from './orders/run.ts'
 import { runExample as password } from './password/run.ts'
 import { runExample as pubSub } from './pub-sub/run.ts'
 import { runExample as pubSubTree } from './pub-sub-tree/run.ts'
@@ -24,6 +25,7 @@ const EXAMPLES = {
   lease,
   lifetimes,
   'one-time': oneTime,
+  orders,
   password,
   'pub-sub': pubSub,
   'pub-sub-tree': pubSubTree,

@@ -35,7 +35,7 @@ export interface Caller {
 export interface SandboxEvent {
   readonly type: EventType
   readonly caller?: Caller
-  /** For an update: the value that was put. For an upgrade: the object's state under its previous code. */
+  /** For an update: the value that was put. For an upgrade: the object's state under its previous code. For a message or an answer: that. */
   readonly incoming?: Value
   /** For a merge: the concurrent versions. */
   readonly siblings?: Value
@@ -92,6 +92,16 @@ export type Action =
       readonly on?: 'primary' | 'replica'
     }
   | { readonly type: 'clearTimer'; readonly name: string }
+  /** A message to the object with the key `to`. */
+  | {
+      readonly type: 'send'
+      readonly to: string
+      readonly method: string
+      readonly args: readonly Value[]
+      readonly options?: Value
+    }
+  /** An HTTP request to the destination `to`. The caller checks its options. */
+  | { readonly type: 'webhook'; readonly to: string; readonly options?: Value }
   /** Answers a caller of this or an earlier event, identified by its capability. */
   | { readonly type: 'reply'; readonly capability: string; readonly data: Value }
 

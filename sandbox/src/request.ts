@@ -150,7 +150,10 @@ function argumentsOf(event: SandboxEvent): readonly [Argument, Argument] {
   switch (event.type) {
     case 'update':
     case 'upgrade':
+    case 'message':
       return [{ name: 'the incoming value', value: event.incoming }, caller]
+    case 'answer':
+      return [{ name: 'the answer', value: event.incoming, wrapping: 2 }, NONE]
     case 'timer':
       return [{ name: 'the timer', value: event.timer }, NONE]
     case 'merge':

@@ -23,6 +23,8 @@ const CALLS = {
   'log(…) ': 'log("a")',
   'reply(capability, data)': 'reply("c", 1)',
   'replyAll(capabilities, data)': 'replyAll(["c"], 1)',
+  'send(key, ': 'send("o").add(1)',
+  'webhook(destination, options)': 'webhook("d")',
   'answer(value)': 'answer(1)',
   'lookup()': 'lookup()',
   'get(ownKey, nodes, payload?)': 'get("k", ["a"])',

@@ -62,7 +62,9 @@ describe('onMerge answers', () => {
       'delete("k")',
       'reply("c")',
       'setTimer("t", { every: "1m" })',
-      'clearTimer("t")'
+      'clearTimer("t")',
+      'send("k")',
+      'webhook("d")'
     ]
     const body = `const found = {}
       ${calls.map((call, at) => `try { comet.${call}; found[${at}] = 'done' } catch ({ code }) { found[${at}] = code }`).join('\n')}

@@ -3,6 +3,7 @@
 //
 //   declare const comet: Comet
 
+import type { AnyClass, Receiver } from './remote.ts'
 import type { Rows } from './rows.ts'
 
 export interface Comet {
@@ -36,6 +37,16 @@ export interface Comet {
   setTimer(name: string, options: TimerOptions): void
   clearTimer(name: string): void
   /**
+   * Sends a message from one ordered object to another: `comet.send<Account>('account/bob').deposit(5)`. It commits with this event, and
+   * takes effect exactly once, after this object's earlier messages to that receiver. The result goes to `onAnswer`.
+   */
+  send<T = AnyClass>(key: string, options?: SendOptions): Receiver<T>
+  /**
+   * Sends an HTTP request from an ordered object to a destination that the operator has named. It commits with this event, and is delivered
+   * at least once. The response goes to `onAnswer`.
+   */
+  webhook(destination: string, options?: WebhookOptions): void
+  /**
    * Gets this object from the copies at the given nodes. `key` has to be its own key.
    * All promises of `comet` reject with an Error that has a `code`.
    */
@@ -62,6 +73,56 @@ export interface Comet {
   /** Sets the answer that the client gets once the event is durable. For a put, a delete, or a get whose `onGet` returns nothing. */
   answer(value?: unknown): void
 }
+
+export interface SendOptions {
+  /** A value that `onAnswer` gets back. It is not sent. */
+  readonly context?: unknown
+}
+
+export interface WebhookOptions extends SendOptions {
+  /** Default: POST. */
+  readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  /** Is appended to the destination's URL, and may have a query. */
+  readonly path?: string
+  /** A string or bytes are sent as they are, and any other value as JSON. */
+  readonly body?: unknown
+  /** Default: by the type of the body. */
+  readonly contentType?: string
+  /** It is given up after this many. Default: 440, which take three days. */
+  readonly attempts?: number
+}
+
+/** The argument of `onMessage`. */
+export interface Message {
+  /** The key of the sender. */
+  readonly from: string
+  /** The class of the sender, if it is an instance. */
+  readonly class?: string
+  readonly method: string
+  readonly args: readonly unknown[]
+}
+
+/** The argument of `onAnswer`: what became of a message or a webhook. */
+export type Answer<Context = unknown> = {
+  /** For a webhook, its Idempotency-Key. */
+  readonly id: string
+  /** The key of the receiver, or the name of the destination. */
+  readonly to: string
+  readonly method: string
+  readonly context: Context
+  /** Absent if it succeeded. */
+  readonly error?: { readonly code: string; readonly message: string }
+} & (
+  | { readonly kind: 'message'; readonly args: readonly unknown[]; readonly value?: unknown }
+  | {
+      readonly kind: 'webhook'
+      readonly path: string
+      /** Absent if there was no complete response. */
+      readonly status?: number
+      /** Parsed if it is JSON. Otherwise text, or bytes if it is not UTF-8. */
+      readonly body?: unknown
+    }
+)
 
 /** A node near the key. */
 export interface Neighbor {

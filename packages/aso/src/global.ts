@@ -3,7 +3,7 @@ import type { Comet } from './comet.ts'
 import type { Caller } from './object.ts'
 
 interface CometInClass extends Comet {
-  /** The caller of this event, as handlers get it. `onTimer`, `onMerge` and `selectReplicas` have none. */
+  /** The caller of this event, as handlers get it. `onTimer`, `onAnswer`, `onMerge` and `selectReplicas` have none. */
   readonly caller: Caller
 }
 

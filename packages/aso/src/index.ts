@@ -1,14 +1,18 @@
 // @halley/aso: the types for writing active objects in TypeScript, and the reader of their source files. ASO stands for "active storage
 // object", the name in the Comet paper.
 export type {
+  Answer,
   Comet,
   Coordinates,
   Duration,
+  Message,
   Neighbor,
   NodeAnswer,
   NodeTook,
+  SendOptions,
   Tick,
-  TimerOptions
+  TimerOptions,
+  WebhookOptions
 } from './comet.ts'
 export { SourceError, type SourceErrorCode } from './errors.ts'
 export { comet, Refusal } from './global.ts'

@@ -18,7 +18,7 @@
 //
 // `local` and `comet` are declared in the object's own file, because the type of `local` differs for each object, and because both exist
 // only in handlers.
-import type { Coordinates, Neighbor, Tick } from './comet.ts'
+import type { Answer, Coordinates, Message, Neighbor, Tick } from './comet.ts'
 import type { Storable, Unstorable } from './storable.ts'
 
 /**
@@ -89,6 +89,10 @@ interface Handlers<Own extends object, Payload, Incoming> {
   onGet?(caller: Caller<Payload>): unknown
   /** Runs when a timer of the object is due. If onPut sets no timer, the object has one named `tick`, every ten minutes. */
   onTimer?(timer: Tick): unknown
+  /** Runs for a message from another ordered object, and returns its answer. Throw to refuse it. Without this handler, all are refused. */
+  onMessage?(message: Message, caller: Caller<never>): unknown
+  /** Runs once for each message and webhook that this object has sent, with what became of it. */
+  onAnswer?(answer: Answer): unknown
   /**
    * Runs when the object is first stored, and every ten minutes. Returns the nodes that hold copies besides the homes: elements of
    * `neighbors`, or their ids. Changes of `this` are dropped.

@@ -6,6 +6,13 @@ export type Remote<T> = {
   readonly [Name in keyof T as T[Name] extends Method ? Exclude<Name, Hidden> : never]: RemoteMethod<T[Name]>
 }
 
+/** The same methods as messages (`comet.send`). Their results go to the sender's `onAnswer`. */
+export type Receiver<T> = {
+  readonly [Name in keyof Remote<T> & keyof T]: T[Name] extends (...args: infer Args) => unknown
+    ? (...args: Args) => void
+    : never
+}
+
 export type RemoteMethod<M> = M extends (...args: infer Args) => infer Result
   ? {
       (...args: Args): Promise<Received<Result>>
@@ -37,7 +44,7 @@ type Method = (...args: any[]) => unknown
 
 type Hidden =
   | `_${string}`
-  | `on${'Put' | 'Update' | 'Upgrade' | 'Get' | 'Delete' | 'Timer' | 'Merge'}`
+  | `on${'Put' | 'Update' | 'Upgrade' | 'Get' | 'Delete' | 'Timer' | 'Merge' | 'Message' | 'Answer'}`
   | 'selectReplicas'
   | (typeof NOT_METHODS)[number]
 

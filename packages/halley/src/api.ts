@@ -293,6 +293,8 @@ export interface Status {
   readonly load: Readonly<Record<string, number>>
   /** The current use of budgets and storage. */
   readonly budgets: BudgetsView
+  /** The messages and webhooks that wait in the groups which this node leads, and the age of the oldest. */
+  readonly outbox?: { readonly sends: number; readonly oldestMs: number }
   /** Counted since the start. */
   readonly counters: Readonly<Record<string, number>>
 }

@@ -55,6 +55,8 @@ import { orderedObjects } from './ordered.ts'
 import { RunningNode } from './running-node.ts'
 import type { Provider } from './sign-in/provider.ts'
 import { OWN_VERSION } from './versions.ts'
+import { type Destinations, destinationsOf, usersOf } from './webhooks/destinations.ts'
+import type { Poster } from './webhooks/poster.ts'
 
 /** Functions that close what was opened. They are called in reverse order. */
 type Closers = (() => Promise<void>)[]
@@ -71,7 +73,8 @@ export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNo
 }
 
 async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
-  const chosen = nodeOptions(options)
+  const destinations = destinationsOf(options.webhooks)
+  const chosen = { ...nodeOptions(options), destinations: usersOf(destinations) }
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
   if (options.data !== undefined) prepareDataFolder(options.data)
@@ -89,6 +92,9 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   checkRingStatus(identity.id, known, chosen, options.rejoin === true, held)
   const sandbox = new SandboxOnDemand(() => beginSandbox(options, chosen.limits))
   closers.push(() => sandbox.close())
+
+  const poster = await posterOf(destinations)
+  closers.push(async () => poster?.close())
 
   const book = new AddressBook(storage, () => counters.add('addressBookFailures'))
   const boot = drawBoot()
@@ -123,6 +129,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     operators,
     logs,
     getCache,
+    poster,
     refusals: health.refusals,
     log: health.log,
     classes: () => classes
@@ -235,6 +242,13 @@ async function providerOf(
   const provider = await Provider.open(options, log)
   if (!isClosed) log(SIGN_IN_OPEN)
   return provider
+}
+
+async function posterOf(destinations: Destinations): Promise<Poster | undefined> {
+  if (destinations.size === 0) return undefined
+  // Loaded on demand, so that other nodes never load TLS.
+  const { Poster } = await import('./webhooks/poster.ts')
+  return new Poster(destinations)
 }
 
 const SIGN_IN_OPEN = {

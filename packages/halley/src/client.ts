@@ -305,13 +305,14 @@ export class Client {
     this.#counters.add('inspections')
     const response = await this.#ask(checked(() => ({ op: 'inspect' as const, key: this.#key(key) })))
     if (response.op !== 'inspect') throw mismatch(response)
-    const { coordinator, versions, replicas, quorum, spent, context } = response
+    const { coordinator, versions, replicas, quorum, spent, outbox, context } = response
     return {
       coordinator,
       versions,
       replicas,
       quorum,
       spent,
+      ...(outbox === undefined ? {} : { outbox }),
       limits: this.#limits,
       ...contextIn(this.#key(key), context)
     }

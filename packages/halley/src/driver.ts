@@ -30,6 +30,7 @@ import { type Read, read, startupInputs, store, storeUptime } from './adapters/d
 import { feedIndex } from './adapters/disk-index.ts'
 import { diskSources } from './adapters/disk-sources.ts'
 import { type Running, run } from './adapters/evaluate.ts'
+import { findClass, postWebhook } from './adapters/mail.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
 import { orderEvent, writeOrder } from './adapters/order-disk.ts'
@@ -39,6 +40,7 @@ import { STOPPING } from './errors.ts'
 import type { UntimedEvent } from './health/event-monitor.ts'
 import type { Refusals } from './health/refusals.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from './health/request-tracer.ts'
+import type { Poster } from './webhooks/poster.ts'
 
 export interface DriverInit extends Running {
   readonly storage: Storage
@@ -47,7 +49,9 @@ export interface DriverInit extends Running {
   /** Receives log events. If absent, nothing is logged. */
   readonly log?: (event: UntimedEvent) => void
   /** Absent in a node without classes, such as one in a test of other things. */
-  readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources'>
+  readonly classes?: () => Pick<NodeClasses, 'catalog' | 'sources' | 'receiverOf'>
+  /** Absent in a node without destinations of webhooks. */
+  readonly poster?: Poster | undefined
   /** Tracks which nodes refuse writes. */
   readonly refusals?: Refusals
 }
@@ -299,6 +303,12 @@ export class Driver {
         return storeUptime(storage, effect.uptime)
       case 'order.write':
         return this.#later(writeOrder(storage, effect))
+      case 'order.post':
+        return this.#later(postWebhook(this.#init.poster, effect))
+      case 'order.findClass':
+        return this.#later(findClass(this.#init.classes?.(), effect))
+      case 'order.undelivered':
+        return this.#init.logs.rejected({ ...effect, event: 'answer' })
       case 'order.damaged':
       case 'order.foreign':
         return this.#init.log?.(orderEvent(effect))

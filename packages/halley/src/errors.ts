@@ -34,6 +34,11 @@ export const LIBRARY_ERRORS = {
     advice: '[sign-in.md](sign-in.md) has examples.',
     retry: false
   },
+  WEBHOOKS_INVALID: {
+    means: 'a destination of webhooks is incomplete or wrong, or one of its credentials cannot be read',
+    advice: '[outbox.md](outbox.md#destinations) has an example.',
+    retry: false
+  },
   TUNING_INVALID: {
     means: 'an option in `tuning` is unknown or out of bounds',
     advice: '[options.md](options.md#tuning) lists them.',

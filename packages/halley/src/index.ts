@@ -64,3 +64,4 @@ export type {
   WriteResult
 } from './requests.ts'
 export type { ListedRows, RowsOptions } from './rows.ts'
+export type { Credential, DestinationOptions } from './webhooks/destinations.ts'

@@ -18,6 +18,7 @@ import type { DeclaredOptions } from './declared-options.ts'
 import { HalleyError } from './errors.ts'
 import type { LogEvent } from './health/event-monitor.ts'
 import type { LogLine } from './requests.ts'
+import type { DestinationOptions } from './webhooks/destinations.ts'
 
 export interface CreateNodeOptions extends DeclaredOptions {
   /** Folder for the identity and the objects of the node. Default: none, the node keeps everything in memory. */
@@ -29,13 +30,18 @@ export interface CreateNodeOptions extends DeclaredOptions {
    * 100,000 `memoryBytes`, 102,400 `stateBytes` and 1,048,576 `codeBytes`.
    */
   readonly limits?: Partial<ObjectLimits>
+  /** The destinations of webhooks, by name. Give all nodes the same. Default: none. */
+  readonly webhooks?: Readonly<Record<string, DestinationOptions>>
   /** Called with each event that an operator should know of, such as another node that is down. Default: nothing is logged. */
   readonly log?: (event: LogEvent) => void
   /** Called with each line that a handler or a method logs at this node, and with each of their failures. Default: none. */
   readonly onObjectLog?: (key: string, line: Omit<LogLine, 'seq'>) => void
   /** Advanced options: docs/options.md lists them. */
   readonly tuning?: Partial<
-    Omit<NodeOptions, 'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed' | 'trustsClasses'>
+    Omit<
+      NodeOptions,
+      'quorum' | 'placement' | 'strict' | 'limits' | 'isClosed' | 'trustsClasses' | 'destinations'
+    >
   >
 }
 

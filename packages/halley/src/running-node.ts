@@ -200,6 +200,7 @@ export class RunningNode implements HalleyNode {
       uptimeMs: Math.round(steadyMs() - this.#startedAt),
       load: { ...node.load, background: inFlight, leftovers, watchers: node.watchers },
       budgets: node.budgets(steadyNow()),
+      outbox: node.backlog,
       counters: { ...counters.all(), ...node.counts }
     }
   }

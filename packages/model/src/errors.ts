@@ -49,7 +49,7 @@ export const MODEL_ERRORS = {
 
 export type ModelErrorCode =
   | keyof typeof MODEL_ERRORS
-  | Extract<FailureCode, 'VALUE_TOO_LARGE' | 'REQUEST_INVALID' | 'TIMER_INVALID'>
+  | Extract<FailureCode, 'VALUE_TOO_LARGE' | 'REQUEST_INVALID' | 'TIMER_INVALID' | 'SEND_INVALID'>
 
 export type ErrorDetails = Readonly<Record<string, string | number>>
 

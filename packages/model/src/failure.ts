@@ -122,6 +122,33 @@ export const FAILURES = {
     advice: 'Delete rows, or spread them over several objects.',
     retry: false
   },
+  // messages and webhooks
+  SEND_INVALID: {
+    means: 'a handler gave `comet.send` or `comet.webhook` something that cannot be sent',
+    advice: 'Correct the handler: the message says what is allowed.',
+    retry: false
+  },
+  OUTBOX_UNSUPPORTED: {
+    means: 'an always-writable object sent a message or a webhook, or was sent a message',
+    advice: 'Make the object or its class ordered.',
+    retry: false
+  },
+  OUTBOX_FULL: {
+    means: 'too many messages and webhooks of the object, or of its group, wait; details: used, allowed',
+    advice: '`halley inspect KEY --ordered` shows what they wait for.',
+    retry: true
+  },
+  SENDS_EXCEEDED: {
+    means:
+      'the messages and webhooks that one request or tick has caused are used up; details: used, allowed',
+    advice: 'Look for a loop. Long work continues in a timer, whose tick has a new budget.',
+    retry: false
+  },
+  DESTINATION_UNKNOWN: {
+    means: 'a handler sent a webhook to a destination that the node does not have, or not for this class',
+    advice: 'An operator names [destinations](outbox.md#destinations) with `--webhooks`, at every node.',
+    retry: false
+  },
   // the ring
   RING_ABSENT: {
     means: 'the node is in no ring',

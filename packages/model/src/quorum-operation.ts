@@ -2,6 +2,7 @@
 // other, so the shared types are here.
 import type { AttachmentChange, Attachments } from './attachments.ts'
 import type { Key } from './key.ts'
+import type { Sending } from './mail.ts'
 import type { Quorum } from './quorum.ts'
 import type { Edit, ObjectRecord } from './record/record.ts'
 import type { NodeId } from './request.ts'
@@ -58,6 +59,8 @@ export interface Commit {
   readonly formerN?: number
   /** The change was made by a get. Such an object is read through its coordinator, so some copies may be written late. */
   readonly byGet?: true
+  /** The messages and webhooks of an ordered object. */
+  readonly sending?: Sending
   /** The replica-local state. Null deletes it. */
   readonly local?: EncodedValue | null
   /** For an ordered object. Of two changes of a name the later one counts. They are dropped if the edits delete the object. */

@@ -8,6 +8,7 @@ import type { InstanceTerms } from './instance.ts'
 import type { Key } from './key.ts'
 import { CAPABILITY_CHARACTERS } from './limits.ts'
 import type { Login } from './login.ts'
+import type { Mail, OutboxSummary } from './mail.ts'
 import type { Quorum } from './quorum.ts'
 import type { ObjectRecord } from './record/record.ts'
 import type { Timer } from './record/timer.ts'
@@ -120,6 +121,7 @@ export interface GetRequest {
   /** The get is for a watcher that has had an answer before. Its onGet runs, but its changes are discarded. */
   readonly watching?: true
   readonly instance?: InstanceTerms
+  readonly mail?: Mail
 }
 
 export interface DeleteRequest {
@@ -259,6 +261,8 @@ export interface InspectResponse extends SuccessResponse {
   readonly replicas: readonly ReplicaSummary[]
   readonly quorum: Quorum
   readonly spent: BudgetUsage
+  /** For an ordered object whose messages or webhooks wait, or have failed. */
+  readonly outbox?: OutboxSummary
 }
 
 export interface FailedResponse {

@@ -2,6 +2,7 @@
 export { isGossip, Ring, type RingStart, ringStatusOf } from '@halley/membership'
 export {
   type Beginnings,
+  type ClassResult,
   type GroupMember,
   type GroupView,
   groupOf,
@@ -19,6 +20,8 @@ export {
   recordsOnDisks,
   seatsOn,
   stagingToken,
+  type Webhook,
+  type WebhookResult,
   withoutSeats
 } from '@halley/order'
 export type { Collected, Collection, CopyCount, HintsState } from '@halley/replication'

@@ -14,7 +14,7 @@ import type {
   Wake
 } from '@halley/model'
 import type { Debt, Outcome, Waiting } from '@halley/objects'
-import type { Beginnings, Listing, RowQuery } from '@halley/order'
+import type { Beginnings, Listing, MailInput, RowQuery } from '@halley/order'
 import type { BackgroundInput, Copy, Damage, PreferenceList } from '@halley/replication'
 import type { WatchCursor } from './watchers.ts'
 
@@ -98,6 +98,8 @@ export type Input =
   | { readonly type: 'order.rows'; readonly id: number; readonly query: RowQuery }
   /** A page of one group's objects. Answered by `operator.listed`. */
   | { readonly type: 'order.list'; readonly id: number; readonly group: number; readonly listing: Listing }
+  /** Answers `order.post` and `order.findClass`. */
+  | MailInput
   /** Answers `sandbox.invoke` and `sandbox.resume`. */
   | { readonly type: 'sandbox.finished'; readonly turn: number; readonly outcome: Outcome | Waiting }
   /**

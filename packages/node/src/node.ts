@@ -326,6 +326,11 @@ export class Node {
     return this.#ordered.order.leaderless
   }
 
+  /** The messages and webhooks that wait in the groups which this node leads. */
+  get backlog(): Ordered['order']['backlog'] {
+    return this.#ordered.order.backlog
+  }
+
   /** The number of groups of ordered objects, if this node knows that they were created. */
   get groups(): number | undefined {
     return this.#ordered.order.groups
@@ -433,6 +438,8 @@ export class Node {
       case 'order.recover':
       case 'order.list':
       case 'order.rows':
+      case 'order.posted':
+      case 'order.class':
         return this.#ordered.take(input)
       case 'sandbox.finished':
         return this.#objects.finished(input.turn, input.outcome, now)

@@ -110,6 +110,9 @@ export class Ordered {
         return order.written()
       case 'order.unwritten':
         return order.unwritten()
+      case 'order.posted':
+      case 'order.class':
+        return order.couriers.take(input)
       case 'order.beginnings':
         order.beginnings = input
         return

@@ -72,6 +72,16 @@ export const CALL_ERRORS = {
     means: '`selectReplicas` returned something other than neighbors that it was given; nothing changes',
     advice: 'Return an array of them, each as it was given or by its id.',
     retry: false
+  },
+  SENDER_REFUSED: {
+    means: 'for `onAnswer`: the receiver takes no messages, or not this one from this sender',
+    advice: 'Name the method and the sender’s class in `static senders`, or give the object an `onMessage`.',
+    retry: false
+  },
+  WEBHOOK_FAILED: {
+    means: 'for `onAnswer`: the last attempt at a webhook got no response, or one whose status is not 2xx',
+    advice: 'Look at `status` and `body`. Without a status, the destination may have acted nevertheless.',
+    retry: false
   }
 } as const
 

@@ -12,6 +12,7 @@ export type {
 export { callRefusal } from './calls.ts'
 export { OBJECTS_COUNTS } from './counts.ts'
 export type { CallEffect, ObjectsEffect } from './effects.ts'
+export { ONLY_ORDERED } from './events/mail.ts'
 export { NO_CALLS, NO_LOCAL, replicaRefusal } from './events/ordered.ts'
 export {
   type Decision,
@@ -27,4 +28,5 @@ export {
 } from './invocation.ts'
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
+export { sendsOf } from './sends.ts'
 export { tooLargeForHandlers } from './step.ts'

@@ -8,9 +8,11 @@ import {
   type Failure,
   isOrdered,
   type Key,
+  type Mail,
   type Millis,
   type NodeId,
   type RowUsage,
+  type Send,
   type Tick,
   type Timer,
   type Usage
@@ -24,11 +26,21 @@ export interface Invocation {
   readonly signature?: string
   /** SHA-256 of the source. */
   readonly hash: string
-  readonly event: 'load' | 'put' | 'update' | 'get' | 'delete' | 'merge' | 'timer' | 'select' | 'upgrade'
+  readonly event:
+    | 'load'
+    | 'put'
+    | 'update'
+    | 'get'
+    | 'delete'
+    | 'merge'
+    | 'timer'
+    | 'select'
+    | 'upgrade'
+    | Mail['event']
   readonly caller: Caller
   /** The argument of a get or a delete. */
   readonly payload?: EncodedValue
-  /** The new object's state, for `update`. The state under the former code, for `upgrade`. */
+  /** The new object's state, for `update`. The state under the former code, for `upgrade`. The argument of `message` and `answer`. */
   readonly incoming?: EncodedValue
   /** The concurrent versions, in the order of their dots, for `merge`. */
   readonly siblings?: readonly MergedVersion[]
@@ -97,6 +109,8 @@ export interface Succeeded {
   readonly timers?: readonly TimerAction[]
   /** Changes of the object's attachments. Absent if there are none. */
   readonly attached?: readonly AttachmentChange[] | undefined
+  /** Messages and webhooks, in order. Absent if there are none. */
+  readonly sends?: readonly Send[]
   readonly handlers: readonly string[]
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
@@ -129,8 +143,8 @@ export const LOCAL_WITHHELD = 'LOCAL_WITHHELD'
 
 /** Whether the handler has side effects besides its reply. */
 export function hasSideEffects(outcome: Succeeded): boolean {
-  const { stateChanged, localChanged, deleteSelf, timers, replies, attached } = outcome
-  return stateChanged || localChanged || deleteSelf || (timers ?? replies ?? attached) !== undefined
+  const { stateChanged, localChanged, deleteSelf, timers, replies, attached, sends } = outcome
+  return stateChanged || localChanged || deleteSelf || (timers ?? replies ?? attached ?? sends) !== undefined
 }
 
 /** Whether the coordinator runs the handler again (events/direct.ts), so that this run is not reported. */

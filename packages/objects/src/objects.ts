@@ -43,6 +43,7 @@ import type { ObjectsEffect } from './effects.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
 import { enforceRestriction, shouldDecline } from './events/direct.ts'
 import { DECLINED, needsNoHandler } from './events/get.ts'
+import { checkSends, sendingOf } from './events/mail.ts'
 import { withoutLocal } from './events/ordered.ts'
 import { checkSelection } from './events/select.ts'
 import { checkReplicaTick, countTick } from './events/tick.ts'
@@ -215,7 +216,13 @@ export class Objects {
     this.#chains.ended(id)
     this.spending.charge(spender, trigger, priceOf(invocation, outcome, turn.measured), now)
     turn.measured = 0
-    const judged = checkOutcome(invocation, outcome, this.#init.options)
+    const { options } = this.#init
+    const judged = checkSends(
+      turn,
+      invocation,
+      checkOutcome(invocation, outcome, options),
+      options.destinations
+    )
     if (outcome.ok && !judged.ok) this.#emit(rejected(id, invocation, judged.failure))
     // `turn.ctx` holds the same array.
     turn.outcomes.push(keptOf(turn.request, invocation, judged))
@@ -408,7 +415,8 @@ export class Objects {
     const { record, quorum: former, now: at } = turn.ctx as EventContext
     turn.afterwards = step
     const attached = attachedBy(turn.ctx as EventContext, step)
-    if (edits.length === 0 && local === undefined && attached.length === 0) {
+    const sending = sendingOf(turn.ctx as EventContext, step, turn.invocation)
+    if (edits.length === 0 && (local ?? sending) === undefined && attached.length === 0) {
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
       return
     }
@@ -422,6 +430,7 @@ export class Objects {
       ...(record.siblings.length > 0 && former.n > quorum.n ? { formerN: former.n } : {}),
       ...(turn.request.op === 'get' ? { byGet: true as const } : {}),
       ...(attached.length > 0 ? { attached } : {}),
+      ...(sending === undefined ? {} : { sending }),
       ...packedLocal(turn.ctx as EventContext, edits, local, ticks)
     }
     const isOld =

@@ -1,5 +1,5 @@
 // The options of the objects core, and their defaults.
-import { OBJECT_LIMITS, type ObjectLimits, TUNING_OPTIONS } from '@halley/model'
+import { type DestinationUsers, OBJECT_LIMITS, type ObjectLimits, TUNING_OPTIONS } from '@halley/model'
 import type { SpendingOptions } from './budgets/spending.ts'
 import type { ChainsOptions } from './chains.ts'
 import type { TimersOptions } from './events/timers.ts'
@@ -15,6 +15,7 @@ export interface ObjectsOptions extends ChainsOptions, SpendingOptions, TimersOp
   readonly isClosed?: boolean
   /** No stranger can run a node of the cluster, so each class is an operator's. */
   readonly trustsClasses?: boolean
+  readonly destinations?: DestinationUsers
 }
 
 export const OBJECTS_DEFAULTS: ObjectsOptions = {

@@ -28,6 +28,7 @@ import {
 import { bringsCode } from './budgets/price.ts'
 import type { Spender, Trigger } from './budgets/spending.ts'
 import { conditionsOf } from './events/conditions.ts'
+import { mailOf } from './events/mail.ts'
 import type { TimersOptions } from './events/timers.ts'
 import type { Invocation, Outcome } from './invocation.ts'
 import {
@@ -153,11 +154,14 @@ export function ownedBy(
 /** What the budgets need to know about an event that runs this code. */
 export function triggerOf(ctx: EventContext, source: string | undefined): Trigger {
   const { request, bounds } = ctx
+  const isTrusted = bounds.trustsClasses === true && parseStub(source) !== undefined
+  const isMail = mailOf(request) !== undefined
   return {
     isGet: request.op === 'get',
-    isTrusted: bounds.trustsClasses === true && parseStub(source) !== undefined,
+    isTrusted,
     isOwnerWrite: isOwnerWrite(ctx),
-    isBackground: isBackground(request)
+    // The messages of trusted classes have to keep up with the calls that cause them.
+    isBackground: isBackground(request) || (isMail && !isTrusted)
   }
 }
 

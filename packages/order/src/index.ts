@@ -1,6 +1,7 @@
 // @halley/order: ordered (linearizable) objects, replicated by Raft. Start reading at order.ts.
 export type { Change as OrderChange, Disk as OrderDisk } from './disk/journal.ts'
 export { MAX_GROUPS } from './disk/layout.ts'
+export { groupOf } from './groups/group-of.ts'
 export { seatsOn, withoutSeats } from './groups/seats.ts'
 export {
   type Listed,
@@ -16,7 +17,9 @@ export { stagingToken } from './objects/imports.ts'
 export { recordOnDisk, recordsOnDisks } from './objects/on-disk.ts'
 export type { OrderedEvent } from './objects/service.ts'
 export { ORDER_COUNTS, ORDER_DEFAULTS, type OrderOptions, type OrderTuning } from './options.ts'
-export { type Beginnings, groupOf, Order, type OrderEffect } from './order.ts'
+export { type Beginnings, Order, type OrderEffect } from './order.ts'
 export type { GroupMember, GroupView } from './origin/survey.ts'
+export type { MailInput } from './outbox/couriers.ts'
+export type { ClassResult, Webhook, WebhookResult } from './outbox/parts.ts'
 export { nodeOf } from './raft/members.ts'
 export { decodePacket, encodePackets } from './wire/notes.ts'

@@ -13,6 +13,7 @@ import type {
   Span,
   Totals
 } from '@halley/model'
+import type { Delivered, Delivery } from './outbox/format.ts'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
 
@@ -22,6 +23,8 @@ export type Query =
   /** A long poll. It is answered when the object's revision is not this one (0: no object), or after some seconds. */
   | { readonly kind: 'watch'; readonly key: Key; readonly revision: number }
   | ({ readonly kind: 'list' } & Listing)
+  /** From the leader of another group, not from a client. */
+  | ({ readonly kind: 'deliver' } & Delivery)
   | RowQuery
 
 /** An operator reads the rows of an object (objects/row-pages.ts), or imports some (objects/imports.ts). Both get a RowsPage. */
@@ -98,6 +101,7 @@ export type Result =
   | ({ readonly kind: 'presence' } & ObjectRevision)
   | ({ readonly kind: 'page' } & Page)
   | ({ readonly kind: 'rows' } & RowsPage)
+  | ({ readonly kind: 'delivered' } & Delivered)
 
 /** `current`: it answers and has the log. `behind`: it is catching up. `lost`: its node no longer has the seat. */
 export const MEMBER_STATES = ['current', 'behind', 'silent', 'lost'] as const

@@ -1,5 +1,5 @@
 // The settings of ordered objects, and what the core counts.
-import type { Counts, Quorum } from '@halley/model'
+import type { Counts, DestinationUsers, Quorum } from '@halley/model'
 import type { RaftTimes } from './raft/leader.ts'
 import type { LogLimits } from './raft/log.ts'
 
@@ -12,6 +12,8 @@ export interface OrderTuning extends RaftTimes, LogLimits {
   readonly ringReplaceAfterMs: number
   /** Milliseconds for which the receipt of an ordered request is kept at least. Older retries are refused. */
   readonly receiptMs: number
+  /** Milliseconds in which the destination of a webhook has to answer completely. */
+  readonly webhookTimeoutMs: number
 }
 
 export interface OrderOptions extends OrderTuning {
@@ -21,6 +23,7 @@ export interface OrderOptions extends OrderTuning {
   readonly requestTimeoutMs: number
   readonly ownerStorageBytes: number
   readonly storageBytes: number
+  readonly destinations?: DestinationUsers
 }
 
 export const ORDER_DEFAULTS: OrderTuning = {
@@ -32,6 +35,7 @@ export const ORDER_DEFAULTS: OrderTuning = {
   replaceAfterMs: 15_000,
   ringReplaceAfterMs: 120_000,
   receiptMs: 600_000,
+  webhookTimeoutMs: 15_000,
   logEntries: 100_000,
   logBytes: 64 * 1024 * 1024,
   pieceBytes: 256 * 1024
@@ -41,6 +45,13 @@ export const ORDER_COUNTS = {
   orderedChanges: 'changes of ordered objects that this node has committed as the leader of their group',
   orderedRepeats: 'retries of ordered requests that were answered from the receipt of an earlier attempt',
   orderedRefusals: 'ordered requests of this node’s clients that found no leader with a majority in time',
+  messagesDelivered:
+    'messages of objects in the groups that this node leads which their receivers have taken',
+  webhookAttempts: 'HTTP requests that this node has made for webhooks',
+  webhooksDelivered: 'webhooks that their destinations have accepted',
+  sendRetries: 'attempts at messages, webhooks and their onAnswer that failed, and will be repeated',
+  sendsFailed:
+    'messages and webhooks that have failed for good. `halley inspect KEY --ordered` shows those of an object',
   leaderships:
     'times that this node became the leader of a group. If it keeps rising, nodes or links are unsteady',
   memberChanges: 'changes of a group’s members that this node began as its leader',

@@ -5,6 +5,8 @@
 //                          origin/watches                │                 │
 //                          origin/survey           groups/steward ──► raft/ ──► disk/journal
 //
+// A service also delivers the messages and webhooks of its objects (outbox/).
+//
 // The groups are founded once, at the first ordered request, by the node that generated the cluster's id. Until then this core sends
 // nothing, stores nothing and has no deadline.
 //
@@ -32,6 +34,7 @@ import {
 } from '@halley/model'
 import type { Change, Disk } from './disk/journal.ts'
 import { FOUNDING_KEY, type Founding } from './disk/layout.ts'
+import { groupOf } from './groups/group-of.ts'
 import { Seats, seatsOn } from './groups/seats.ts'
 import type { Placement } from './groups/steward.ts'
 import type { Listing, Note, NoteOf, Page, Query, Result, RowQuery, RowsPage } from './notes.ts'
@@ -40,10 +43,13 @@ import { ORDER_COUNTS, type OrderOptions } from './options.ts'
 import { type Outcome, Router } from './origin/router.ts'
 import { type GroupView, Survey } from './origin/survey.ts'
 import { Watches } from './origin/watches.ts'
+import { type MailEffect, NodeCouriers } from './outbox/couriers.ts'
+import type { Backlog } from './outbox/pending.ts'
 import { nodeOf } from './raft/members.ts'
 import { decodePacket, encodePackets } from './wire/notes.ts'
 
 export type OrderEffect =
+  | MailEffect
   | { readonly type: 'message.send'; readonly to: NodeId; readonly message: Message }
   /** One atomic write, answered by `written` or `unwritten`. No other follows before that. */
   | { readonly type: 'order.write'; readonly changes: readonly Change[] }
@@ -90,6 +96,7 @@ const QUERIES_REMEMBERED = 4_096
 export class Order {
   readonly counts = new Counts(ORDER_COUNTS)
   readonly watches: Watches
+  readonly couriers: NodeCouriers
   readonly #init: OrderInit
   readonly #router: Router
   readonly #survey: Survey
@@ -118,6 +125,7 @@ export class Order {
       isAlone: () => this.#beginnings.isAlone,
       send: this.#send
     })
+    this.couriers = new NodeCouriers(this.#router, init.emit)
     this.#survey = new Survey({ router: this.#router, founding, now: init.now })
     this.watches = new Watches({
       ask: (key, query, done) => this.#ask(key, query, done),
@@ -139,6 +147,18 @@ export class Order {
 
   get leaderless(): number {
     return this.#seats?.leaderless ?? 0
+  }
+
+  /** The messages and webhooks that wait in the groups which this node leads. */
+  get backlog(): Backlog {
+    const all = Array.from(
+      { length: this.groups ?? 0 },
+      (_, group) => this.#seats?.groupOf(group)?.service?.backlog ?? []
+    ).flat()
+    return {
+      sends: all.reduce((sum, { sends }) => sum + sends, 0),
+      oldestMs: Math.max(0, ...all.map(({ oldestMs }) => oldestMs))
+    }
   }
 
   set beginnings(beginnings: Beginnings) {
@@ -391,6 +411,7 @@ export class Order {
     this.#seats = new Seats({
       ...this.#init,
       counts: this.counts,
+      couriers: this.couriers,
       prng: createPrng(`${secret} ${this.#drawn++}`),
       unique: () => this.#unique(),
       send: this.#send,
@@ -409,11 +430,6 @@ export class Order {
 
 /** Answers to heartbeats that may wait for one node: those of all groups, twice. */
 const WAITING_NOTES = 128
-
-/** The group of a marked key. */
-export function groupOf(key: Key, groups: number): number {
-  return Number.parseInt(sha256(key).slice(0, 8), 16) % groups
-}
 
 /** Whether the note says only that its sender knows nothing of a group. */
 function isBlank(note: Note): boolean {

@@ -31,6 +31,7 @@ import type { Copy } from './world/disk.ts'
 import type { Build } from './world/host.ts'
 import { exactly } from './world/latency.ts'
 import { OVERLAY_DEFAULTS } from './world/network/overlay.ts'
+import { NOTHING_OUTSIDE, type Outside } from './world/outside.ts'
 import { type Handle, handleAtOnce, type OnRejected } from './world/sandbox.ts'
 import type { TraceEvent } from './world/trace.ts'
 import { line } from './world/trace-text.ts'
@@ -72,6 +73,8 @@ export interface SimulationOptions {
   readonly rejecting?: OnRejected
   /** The version of the class that a key belongs to, as a node knows it. Default: there are no classes. */
   readonly classOf?: (node: NodeId, key: Key) => ClassVersion | undefined
+  /** Plays the destinations of webhooks, and the catalog of classes. Default: there are none. */
+  readonly outside?: Outside
 }
 
 /** One request of a client. */
@@ -164,7 +167,8 @@ export function createSimulation({
   story = true,
   handle = handleAtOnce,
   rejecting,
-  classOf
+  classOf,
+  outside = NOTHING_OUTSIDE
 }: SimulationOptions = {}): Simulation {
   const names = typeof nodes === 'number' ? Array.from({ length: nodes }, (_, at) => `n${at}`) : nodes
   const farthestMs = typeof latencyMs === 'number' ? latencyMs : farthest(names, latencyMs)
@@ -203,6 +207,7 @@ export function createSimulation({
   }
   const build: Build = (init) => new Node({ ...init, classOf: (key) => classOf?.(init.self, key) })
   const world = new World(seed, worldOptions, build, { handle, rejecting })
+  world.outside = outside
   if (!story) world.trace.listen(() => {})
   // Nodes behind NAT start last, so that they can dial all others.
   const isBehind = (name: NodeId): boolean => behindNat.includes(name)

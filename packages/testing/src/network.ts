@@ -10,6 +10,7 @@
 //
 // All randomness comes from one seed, also that of handlers. So a test gives the same result each time.
 import {
+  bareKey,
   type ClassVersion,
   checkDuration,
   DEFAULT_QUORUM,
@@ -28,6 +29,7 @@ import { evaluate, type LogLine, Logs, Operators } from 'halley'
 import { type TestNode, testNode } from './node.ts'
 import { replicasOf, type TestReplica } from './replicas.ts'
 import { Time } from './time.ts'
+import { receive, type TestDestination } from './webhooks.ts'
 
 export interface TestNetworkOptions {
   /** Number of nodes, which are named n0, n1 and so on. Default: 5. */
@@ -63,6 +65,8 @@ export interface TestNetworkOptions {
   readonly limits?: Partial<Limits & ObjectLimits>
   /** Public keys of operators. Code that they signed may address other objects: see `createOperatorKey` and `signCode`. Default: none. */
   readonly operatorKeys?: readonly string[]
+  /** The destinations of webhooks by name, which the test plays. Default: none. */
+  readonly webhooks?: Readonly<Record<string, TestDestination>>
 }
 
 /** A node, of which only the name matters. */
@@ -122,7 +126,7 @@ export interface TestNetwork extends AsyncDisposable {
 export async function createTestNetwork(options: TestNetworkOptions = {}): Promise<TestNetwork> {
   const { nodes: count = 5, seed = 'test', placement = 'xor', limits = {} } = options
   const { latencyMs = 1, coordinates = typeof latencyMs === 'function', behindNat = [], loss = 0 } = options
-  const { story = true, strict = false, time: begin } = options
+  const { story = true, strict = false, time: begin, webhooks = {} } = options
   if (strict && placement !== 'ring') throw new RangeError("strict needs placement: 'ring'")
   const operators = new Operators(options.operatorKeys ?? [], [])
   const quorum = parseQuorum(options, DEFAULT_QUORUM)
@@ -149,7 +153,10 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     if (!(found instanceof Promise)) return time.handle(id, found, yielded)
     void found.then((late) => ('failure' in late ? yielded(late) : time.handle(id, late, yielded)))
   }
-  const nodeOptions = { quorum, placement, strict, limits: ofObjects }
+  const destinations = Object.fromEntries(
+    Object.entries(webhooks).map(([name, { classes = ['*'] }]) => [name, classes])
+  )
+  const nodeOptions = { quorum, placement, strict, limits: ofObjects, destinations }
   const simulation = createSimulation({
     seed,
     nodes: names,
@@ -162,6 +169,12 @@ export async function createTestNetwork(options: TestNetworkOptions = {}): Promi
     handle,
     rejecting: (id, rejected) => logs.get(id)?.rejected(rejected),
     classOf: (id, key): ClassVersion | undefined => made.get(id)?.classes.catalog.classOf(key),
+    outside: {
+      post: (_, webhook, done) =>
+        time.interrupt(() => receive(webhooks[webhook.destination]!, webhook).then(done)),
+      findClass: (id, key, done) =>
+        time.interrupt(() => made.get(id)!.classes.receiverOf(bareKey(key)).then(done))
+    },
     // Messages are passed on without encoding them, which saves half of the time.
     bytes: false,
     story

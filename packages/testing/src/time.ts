@@ -31,6 +31,7 @@ export class Time {
   #simulation: Simulation | undefined
   #waiting: Waiting[] = []
   #invoked: Parameters[] = []
+  readonly #tasks: (() => void)[] = []
   #isAdvancing = false
 
   constructor(run: Run) {
@@ -40,6 +41,11 @@ export class Time {
   /** The simulation calls this to run a handler. */
   readonly handle: Handle = (...invoked) => {
     this.#invoked.push(invoked)
+  }
+
+  /** Stops time for asynchronous work of the simulation, until that waits for something else than a resolved promise. */
+  interrupt(task: () => void): void {
+    this.#tasks.push(task)
   }
 
   /** @param simulation made with `handle` */
@@ -77,14 +83,15 @@ export class Time {
   async #advanceTime(simulation: Simulation): Promise<void> {
     this.#isAdvancing = true
     for (;;) {
+      for (const task of this.#tasks.splice(0)) task()
       await settled()
       if (this.#waiting.every(({ isBackground }) => isBackground)) break
-      if (this.#release(simulation.now)) continue
+      if (this.#release(simulation.now) || this.#tasks.length > 0) continue
       await this.#runHandlers()
       const until = Math.min(simulation.now + STEP_MS, ...this.#waiting.map((waiting) => waiting.until))
       simulation.advance(
         until - simulation.now,
-        () => this.#invoked.length > 0 || this.#waiting.some(({ isOver }) => isOver())
+        () => this.#invoked.length + this.#tasks.length > 0 || this.#waiting.some(({ isOver }) => isOver())
       )
     }
     this.#isAdvancing = false

@@ -93,6 +93,7 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
   const Wrong = TypeError
   const Trace = Error
   const Later = Promise
+  const Stand = Proxy
   const draw = Math.random
   // A compiled class names its prototype under this key. The state then inherits from that, and not from the default export's methods.
   const PROTOTYPE = Symbol.for('halley.prototype')
@@ -248,6 +249,24 @@ export const BOOTSTRAP_SOURCE = `(remaining, announce, hash, verify, time, coord
       if (pure) impure('comet.clearTimer()')
       if (typeof name !== 'string') throw new Failure('comet.clearTimer() needs the name of the timer, which is text')
       act({ __proto__: null, type: 'clearTimer', name: apply(toWellFormed, apply(slice, name, [0, ${MAX_CHARACTERS}]), []) })
+    },
+    send (to, options) {
+      if (pure) impure('comet.send()')
+      if (typeof to !== 'string') throw new Failure("comet.send() needs the key of the receiver, such as 'account/bob'")
+      // Awaiting the receiver, or printing it, must send nothing.
+      const get = (_, method) => typeof method !== 'string' || method === 'then' || method === 'toJSON' || method in plain ? undefined : (...given) => {
+        const args = []
+        let length = given.length
+        while (length > 0 && given[length - 1] === undefined) length--
+        for (let index = 0; index < length; index++) define(args, index, given[index] === undefined ? null : given[index], true, true)
+        act({ __proto__: null, type: 'send', to, method, args, options })
+      }
+      return new Stand({ __proto__: null }, { __proto__: null, get })
+    },
+    webhook (to, options) {
+      if (pure) impure('comet.webhook()')
+      if (typeof to !== 'string') throw new Failure('comet.webhook() needs the name of a destination, which is text')
+      act({ __proto__: null, type: 'webhook', to, options })
     },
     hash (data) { return digested(hash, 'comet.hash()', [data]) },
     verify (publicKey, data, signature) { return digested(verify, 'comet.verify()', [publicKey, data, signature]) },

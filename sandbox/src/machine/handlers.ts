@@ -12,7 +12,9 @@ export const HANDLERS: Readonly<Record<Exclude<EventType, 'load'>, string>> = {
   merge: 'onMerge',
   delete: 'onDelete',
   select: 'selectReplicas',
-  upgrade: 'onUpgrade'
+  upgrade: 'onUpgrade',
+  message: 'onMessage',
+  answer: 'onAnswer'
 }
 
 /** How error messages name the code that runs for an event. */
@@ -33,7 +35,9 @@ export const WITHOUT_HANDLER: Readonly<Record<EventType, Decision>> = {
   merge: 'keep',
   delete: 'accept',
   select: 'keep',
-  upgrade: 'accept'
+  upgrade: 'accept',
+  message: 'keep',
+  answer: 'keep'
 }
 
 export interface HandlerResult {
@@ -61,11 +65,13 @@ export function interpretResult(
   const nothing = undefinedValue
   switch (type) {
     case 'get':
+    case 'message':
       return { decision: 'keep', state: self, reply: answer }
     case 'select':
       // A value passed to `comet.answer` is only a reply, never a decision.
       return { decision: 'keep', state: self, reply: is(undefinedValue) ? nullValue : answer }
     case 'timer':
+    case 'answer':
       return { decision: 'keep', state: self, reply: nothing }
     case 'delete':
       return { decision: is(falseValue) ? 'refuse' : 'accept', state: self, reply: nothing }

@@ -13,6 +13,8 @@ export type EventType =
   | 'delete'
   | 'select'
   | 'upgrade'
+  | 'message'
+  | 'answer'
 
 /** docs/errors.md is generated from this table. */
 export const SANDBOX_ERRORS = {

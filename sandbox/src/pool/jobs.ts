@@ -15,7 +15,9 @@ export const EVENT_TYPES: readonly EventType[] = [
   'merge',
   'delete',
   'select',
-  'upgrade'
+  'upgrade',
+  'message',
+  'answer'
 ]
 
 const REQUEST_TYPES: readonly RequestType[] = [...EVENT_TYPES, 'resume', 'drop']

@@ -8,6 +8,8 @@
 //
 // `methods` has an entry for each public method: [parameters, fewest arguments, most arguments, check]. `check` returns the index of the
 // first argument with a wrong type, if any. `clearable` names the fields that an upgrade leaves absent.
+//
+// The methods in `static senders` take messages from the classes that it lists for them. Clients cannot call these.
 
 export const ADAPTER = `
 const refuse = (code, message) => {
@@ -22,6 +24,28 @@ export function adapt(Class, name, methods, clearable) {
   const own = Class.prototype
   const { ordered = !own.onMerge } = Class
   if (typeof ordered !== 'boolean') throw new TypeError(name + '.ordered must be true or false')
+
+  const { senders = {} } = Class
+  if (!isRecord(senders)) throw new TypeError(name + ".senders must list classes for each method, such as { deposit: ['account'] }")
+  const received = { __proto__: null }
+  for (const [method, classes] of Object.entries(senders)) {
+    if (!methods[method]) throw new TypeError(name + '.senders names ' + method + ', which is not a public method')
+    if (!Array.isArray(classes) || classes.some((one) => typeof one !== 'string'))
+      throw new TypeError(name + '.senders.' + method + ' must be an array of the names of classes')
+    if (!ordered) throw new TypeError(name + ' has senders, but only ordered classes take messages')
+    received[method] = methods[method]
+    delete methods[method]
+  }
+
+  const run = (state, method, entry, args) => {
+    const wrong = args.length < entry[1] || args.length > entry[2] ? -1 : entry[3]?.(args)
+    if (wrong !== undefined)
+      refuse('ARGUMENTS_INVALID', method + '(' + entry[0].join(', ') + ') ' + (wrong < 0
+        ? 'was called with ' + args.length + (args.length === 1 ? ' argument' : ' arguments')
+        : 'was called with a wrong value for ' + entry[0][wrong]))
+    const result = own[method].apply(state, args)
+    return result instanceof Promise ? result.then((value) => shown(value, state)) : shown(result, state)
+  }
 
   const construct = (state, previous) => {
     const fields = new Class()
@@ -54,19 +78,20 @@ export function adapt(Class, name, methods, clearable) {
       const entry = typeof method === 'string' && methods[method]
       if (!entry)
         refuse('METHOD_UNKNOWN', name + ' has no public method ' + String(method).slice(0, 64) + '; it has ' + (Object.keys(methods).join(', ') || 'none'))
-      const args = call.slice(1)
-      const wrong = args.length < entry[1] || args.length > entry[2] ? -1 : entry[3]?.(args)
-      if (wrong !== undefined)
-        refuse('ARGUMENTS_INVALID', method + '(' + entry[0].join(', ') + ') ' + (wrong < 0
-          ? 'was called with ' + args.length + (args.length === 1 ? ' argument' : ' arguments')
-          : 'was called with a wrong value for ' + entry[0][wrong]))
-      const result = own[method].apply(this, args)
-      return result instanceof Promise ? result.then((value) => shown(value, this)) : shown(result, this)
+      return run(this, method, entry, call.slice(1))
+    },
+    onMessage(message, caller) {
+      const { method } = message
+      if (!received[method] && own.onMessage) return own.onMessage.call(this, message, caller)
+      if (!received[method] || !senders[method].some((one) => one === '*' || one === message.class))
+        refuse('SENDER_REFUSED', name + ' takes no message ' + method + ' from ' + (message.class ? 'the class ' + message.class : 'objects without a class') + '; see its static senders')
+      return run(this, method, received[method], message.args)
     },
     onUpdate: () => null
   }
+  if (Object.keys(received).length === 0 && !own.onMessage) delete object.onMessage
   if (!ordered) object.onMerge = (siblings) => siblings.reduce((a, b) => (b.writtenAt < a.writtenAt ? a : b)).state
-  for (const handler of ['onUpdate', 'onDelete', 'onTimer', 'onMerge', 'selectReplicas']) if (own[handler]) object[handler] = own[handler]
+  for (const handler of ['onUpdate', 'onDelete', 'onTimer', 'onMerge', 'onAnswer', 'selectReplicas']) if (own[handler]) object[handler] = own[handler]
   return object
 }
 `

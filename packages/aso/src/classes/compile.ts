@@ -25,6 +25,8 @@ const HANDLERS = [
   'onDelete',
   'onTimer',
   'onMerge',
+  'onMessage',
+  'onAnswer',
   'selectReplicas'
 ]
 

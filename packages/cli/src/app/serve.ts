@@ -9,6 +9,7 @@ import { showLogged } from '../commands/logs.ts'
 import { explain } from '../explain.ts'
 import { aligned, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
+import { readWebhooks } from '../webhooks.ts'
 import { keepDeployed, type Project } from './classes.ts'
 import { PageServer } from './page-server.ts'
 import { SignIn } from './sign-in.ts'
@@ -18,6 +19,8 @@ export interface AppOptions {
   readonly port?: number
   readonly nodePort?: number
   readonly data?: string
+  /** The file of the destinations. */
+  readonly webhooks?: string
   readonly user?: string
   readonly claims?: object
   readonly limits: ObjectLimits
@@ -45,6 +48,7 @@ export async function serveApp(
     const node = await createNode({
       ...{ n: 1, r: 1, w: 1, workers: 1, limits },
       ...(data === undefined ? {} : { data }),
+      ...(await readWebhooks(options.webhooks)),
       ...signIn.nodeOptions(`http://${HOST}:${port}`),
       onObjectLog: (key, line) => terminal.out(showLogged(line, printableLine(key)))
     })

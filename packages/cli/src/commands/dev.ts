@@ -22,6 +22,7 @@ import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
 import { savedCode } from '../trial/saved-code.ts'
 import { check, showWarning } from '../trial/warnings.ts'
+import { webhooksOption } from '../webhooks.ts'
 
 /** The step in which virtual time advances, in milliseconds. */
 const TICK_MS = 100
@@ -56,6 +57,7 @@ export function addDev(program: Command, terminal: Terminal): void {
       integerOption('--node-port <port>', 'HTTP port of the node', [0, 65_535], '7070, if it is free')
     )
     .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
+    .addOption(webhooksOption())
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .action(async (file = '.', more: string[], options: DevCommand) => {
       const project = await projectOf(command, file, more)
@@ -65,7 +67,7 @@ export function addDev(program: Command, terminal: Terminal): void {
       }
       refuseFlags(
         command,
-        ['port', 'nodePort', 'data'],
+        ['port', 'nodePort', 'data', 'webhooks'],
         `is for an application, and ${file} exports no class`
       )
       return develop(file, options, terminal)

@@ -2,7 +2,9 @@
 import {
   type BudgetUsage,
   OBJECT_ROWS_BYTES,
+  type OutboxSummary,
   type Quorum,
+  type SendSummary,
   type Timer,
   type VersionSummary
 } from '@halley/model'
@@ -10,7 +12,7 @@ import type { Command } from 'commander'
 import { keyArgument } from '../arguments.ts'
 import { askObject } from '../objects.ts'
 import { example, type ObjectOptions, withNode, withOrdered } from '../options.ts'
-import { aligned, columns, grouped, nearestLimit } from '../print.ts'
+import { aligned, columns, grouped, nearestLimit, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 /** The gateway's answer. */
@@ -23,6 +25,7 @@ export interface Inspected {
   }[]
   readonly quorum: Quorum
   readonly spent: BudgetUsage
+  readonly outbox?: OutboxSummary
   /** Only for an ordered object. */
   readonly revision?: number
   readonly coordinator: string
@@ -53,7 +56,7 @@ function sizeLimit(
 
 function show(
   key: string,
-  { versions, replicas, quorum, spent, coordinator, limits, revision }: Inspected
+  { versions, replicas, quorum, spent, coordinator, limits, revision, outbox }: Inspected
 ): string {
   const blocks = versions.map(
     ({ version, kind, codeHash, owner, handlers, stateBytes, rows, timers = [], writtenAt, expiresAt }) =>
@@ -77,6 +80,7 @@ function show(
       ? `${key}: ordered, revision ${revision}`
       : `${key}: ${versions.length} of at most ${limits.siblings} concurrent versions, N=${quorum.n} R=${quorum.r} W=${quorum.w}`,
     blocks.join('\n\n'),
+    ...(outbox === undefined ? [] : showOutbox(outbox)),
     revision === undefined ? 'replicas' : 'members of its group',
     columns(replicas.map((replica) => [replica.node, replica.role, showVersions(replica)])),
     aligned([
@@ -135,6 +139,23 @@ function showCalls({ operations, ownerOperations }: BudgetUsage): string {
 
 function showStorage({ objectBytes, ownerBytes, allowed }: BudgetUsage['storage']): string {
   return `${grouped(objectBytes)} bytes; all objects of its owner there ${grouped(ownerBytes)} of ${grouped(allowed)}`
+}
+
+function showOutbox({ size, waiting, failed }: OutboxSummary): string[] {
+  const more = size > waiting.length ? `, of which these are the first ${waiting.length}` : ''
+  return [
+    `outbox: ${grouped(size)} waiting${more}`,
+    aligned([
+      ...waiting.map((send) => ['waits', showSend(send)] as const),
+      ...failed.map((send) => ['failed', showSend(send)] as const)
+    ])
+  ]
+}
+
+function showSend({ id, kind, to, method, sentAt, attempts, isAnswered, error }: SendSummary): string {
+  const what = `${isAnswered ? 'onAnswer of the ' : ''}${kind} ${method} to ${to}`
+  const why = error === undefined ? '' : `; attempt ${grouped(attempts)}: ${error.code}: ${error.message}`
+  return printableLine(`${what}, ${id}, sent ${new Date(sentAt).toISOString()}${why}`)
 }
 
 function showTimer({ name, due, every, on }: Timer): string {

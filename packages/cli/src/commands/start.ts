@@ -22,6 +22,7 @@ import { LOG_FORMATS, type LogFormat } from '../log-line.ts'
 import { example, withJson } from '../options.ts'
 import { stopRequest } from '../stop-request.ts'
 import type { Terminal } from '../terminal.ts'
+import { readWebhooks, webhooksOption } from '../webhooks.ts'
 
 /** The flags of the process and of its HTTP interface. The node's own flags come from the option tables (../flags.ts). */
 interface StartCommand extends QuorumArguments, BittorrentArguments {
@@ -36,6 +37,7 @@ interface StartCommand extends QuorumArguments, BittorrentArguments {
   readonly tlsKey?: string
   readonly secretFile?: string[]
   readonly secretOptional?: boolean
+  readonly webhooks?: string
   readonly log?: LogFormat
   readonly drain?: number
   readonly json?: boolean
@@ -58,6 +60,7 @@ export function addStart(program: Command, terminal: Terminal): void {
         .env('HALLEY_SECRET_FILE')
     )
   withFlags(command, NODE_OPTIONS)
+    .addOption(webhooksOption())
     .addOption(
       new Option('--http <host:port>', 'address of the HTTP interface; port 0 takes a free one')
         .argParser(hostPortArgument)
@@ -146,6 +149,7 @@ async function start(options: StartCommand, terminal: Terminal): Promise<void> {
       data,
       mdns: false,
       ...readFlags(NODE_OPTIONS, options),
+      ...(await readWebhooks(options.webhooks)),
       limits: readLimits(options),
       tuning: readFlags(TUNING_OPTIONS, options),
       gateway: { ...http, ...gatewayOptions(options) },

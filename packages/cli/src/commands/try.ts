@@ -5,7 +5,7 @@ import { EVENTS, runEvent, sharesOf, type Trial, trialJson, warningsAbout } from
 import { classNameOf, LIMIT_OPTIONS, sandboxLimits, toJson, type Value } from '@halley/model'
 import type { Limits, PlainObject, Sandbox } from '@halley/sandbox'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { jsonArgument, type OptionValue } from '../arguments.ts'
+import { jsonArgument, keyArgument, type OptionValue } from '../arguments.ts'
 import { methodArguments, methodRows, showKind } from '../classes.ts'
 import { CliError } from '../errors.ts'
 import { explain } from '../explain.ts'
@@ -22,6 +22,7 @@ interface TryCommand extends Omit<Trial, 'payload' | 'incoming' | 'previous'> {
   readonly payload?: OptionValue
   readonly incoming?: OptionValue
   readonly previous?: OptionValue
+  readonly from?: string
   readonly watch?: boolean
   readonly json?: boolean
   /** The method and its arguments. */
@@ -52,7 +53,11 @@ export function addTry(program: Command, terminal: Terminal): void {
       'rows of an ordered object, such as {"card/1": "buy milk"} (default: none)',
       objectArgument
     )
-    .option('--payload <json>', 'argument for the handler, which reads it as caller.payload', jsonArgument)
+    .option(
+      '--payload <json>',
+      'argument for the handler: caller.payload, or the timer, message or answer',
+      jsonArgument
+    )
     .option('--incoming <json>', 'for update: the state that was put (default: the payload)', jsonArgument)
     .option(
       '--previous <json>',
@@ -64,12 +69,18 @@ export function addTry(program: Command, terminal: Terminal): void {
       'for merge: JSON array with the state of each version, the latest last; each replaces properties as --state does',
       siblingsArgument
     )
+    .option(
+      '--from <key>',
+      'with a method: run it as a message from this instance, such as account/ann',
+      keyArgument
+    )
     .option('--signed', 'let the object address other keys, as if an operator had signed its code')
     .option('--watch', 'run the handler again each time the file is saved, until interrupted')
     .action(async (file: string, method: string | undefined, typed: string[], options: TryCommand) => {
       if (options.event === 'merge' && options.siblings === undefined)
         command.error('error: nothing to merge: give --siblings, such as \'[{"n": 1}, {"n": 2}]\'')
       if (method !== undefined) refuseFlags(command, ['event', 'payload'], 'cannot be used with a method')
+      else refuseFlags(command, ['from'], 'needs a method')
       const isBare =
         (method ?? options.payload) === undefined && command.getOptionValueSource('event') === 'default'
       const call = method === undefined ? {} : { call: [method, ...methodArguments(command, typed)] as const }
@@ -131,6 +142,11 @@ async function tryFile(file: string, options: TryCommand, terminal: Terminal): P
   }
 }
 
+/** That of a call, or the argument of onMessage. */
+function payloadOf([method, ...args]: readonly [string, ...Value[]], from: string | undefined): Value {
+  return from === undefined ? [method, ...args] : { from, class: from.replace(/\/.*/su, ''), method, args }
+}
+
 /** @throws CliError with the sandbox's code, for an event that failed */
 async function report(
   sandbox: Sandbox,
@@ -139,9 +155,18 @@ async function report(
   options: TryCommand,
   defaults: Limits
 ): Promise<string> {
-  const { call, isBare, payload = call && { value: call }, incoming, previous, ...rest } = options
+  const {
+    call,
+    from,
+    isBare,
+    payload = call && { value: payloadOf(call, from) },
+    incoming,
+    previous,
+    ...rest
+  } = options
   let trial: Trial = {
     ...rest,
+    ...(from === undefined ? {} : { event: 'message' }),
     ...(payload === undefined ? {} : { payload: payload.value }),
     ...(incoming === undefined ? {} : { incoming: incoming.value }),
     ...(previous === undefined ? {} : { previous: previous.value })
@@ -170,7 +195,7 @@ async function report(
     ? JSON.stringify({ ...trialJson(outcome, calls, all), rows: rows && toJson(rows), shares, warnings })
     : show(
         file,
-        options.event,
+        trial.event,
         { outcome, calls, rows, shares, warnings, wallClockMs: all.wallClockMs },
         call?.[0]
       )

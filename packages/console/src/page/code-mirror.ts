@@ -119,6 +119,8 @@ const HANDLERS: readonly Completion[] = Object.entries({
   'onTimer(timer)': 'Runs when a timer is due',
   'onMerge(siblings)': 'Merges concurrent versions into one state',
   'onUpgrade(previous, caller)': 'Runs when the object gets new code',
+  'onMessage(message, caller)': 'Runs for a message from another ordered object',
+  'onAnswer(answer)': 'Runs when a message or a webhook of the object is answered',
   'selectReplicas(neighbors)': 'Chooses nodes for further copies'
 }).map(([head, info]) => ({
   label: head.replace(/\(.*/, ''),

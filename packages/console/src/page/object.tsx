@@ -13,6 +13,7 @@ import { Editor } from './editor.tsx'
 import { linkTo, linkToClass, useLoaded } from './hooks.ts'
 import { isOrdered } from './keys.ts'
 import { Methods } from './methods.tsx'
+import { Outbox } from './outbox.tsx'
 import { Card, Dialog, KeyName, Level, Meter, Name, NodeName, Problem } from './parts.tsx'
 import { PutDialog } from './put-dialog.tsx'
 import { Rows } from './rows.tsx'
@@ -162,6 +163,7 @@ function Details({ name, access, shown: { inspection, isActive } }: ShownPart) {
         />
       </Card>
       {isActive && <Timers timers={latest.timers ?? []} />}
+      {inspection.outbox !== undefined && <Outbox outbox={inspection.outbox} />}
       {isActive && <Budgets spent={inspection.spent} />}
       {isActive && <Log name={name} />}
     </>
@@ -225,6 +227,8 @@ const RUNS: Readonly<Record<string, string>> = {
   onGet: 'each time it is read',
   onDelete: 'before it is deleted',
   onTimer: 'when a timer is due',
+  onMessage: 'when another object sends it a message',
+  onAnswer: 'when what it has sent is answered',
   onMerge: 'where concurrent versions meet',
   selectReplicas: 'to choose nodes for more copies'
 }

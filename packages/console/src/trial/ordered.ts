@@ -6,13 +6,14 @@ import {
   encodedRow,
   encodeValue,
   type Failure,
+  ModelError,
   NO_ATTACHMENTS,
   ROW_BYTES,
   RowTransaction,
   rowName,
   spanOfRows
 } from '@halley/model'
-import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, replicaRefusal } from '@halley/objects'
+import { LOCAL_WITHHELD, NO_CALLS, NO_LOCAL, ONLY_ORDERED, replicaRefusal, sendsOf } from '@halley/objects'
 import type { Failed, Invocation, PlainObject, Sandbox } from '@halley/sandbox'
 import type { Ended } from './network.ts'
 
@@ -61,6 +62,19 @@ export async function runOrdered(
     decodedRow(encodedRow(row))
   )
   return { outcome, calls: [], rows: Object.fromEntries(after.map(({ key, value }) => [key, value])) }
+}
+
+/** Fails a trial whose messages or webhooks a node would refuse. Its destinations are unknown here. */
+export function checkSends(ended: Ended, isOrdered: boolean): Ended {
+  const { outcome } = ended
+  try {
+    return outcome.ok && sendsOf(outcome.actions).sends && !isOrdered
+      ? refused(ONLY_ORDERED, outcome.usage)
+      : ended
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return refused(error, outcome.usage)
+  }
 }
 
 function refused({ code, message }: Failure, usage: Failed['usage'] = NO_USAGE): Ended {

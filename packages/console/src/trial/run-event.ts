@@ -27,10 +27,21 @@ import type {
   SandboxEvent
 } from '@halley/sandbox'
 import { type AnsweredCall, type Ended, NODE, runToCompletion } from './network.ts'
-import { runOrdered, trialRefusal } from './ordered.ts'
+import { checkSends, runOrdered, trialRefusal } from './ordered.ts'
 import type { Warning } from './warnings.ts'
 
-export const EVENTS = ['get', 'put', 'update', 'timer', 'merge', 'delete', 'select', 'upgrade'] as const
+export const EVENTS = [
+  'get',
+  'put',
+  'update',
+  'timer',
+  'merge',
+  'delete',
+  'select',
+  'upgrade',
+  'message',
+  'answer'
+] as const
 
 export interface Trial {
   /** `load`: the module is loaded, and no handler runs. */
@@ -79,10 +90,10 @@ export async function runEvent(
     ...(local === undefined ? {} : { local })
   }
   const given = state === undefined ? {} : { state }
-  const invoke = (invocation: Pick<Invocation, 'event' | 'state'>) =>
+  const invoke = async (invocation: Pick<Invocation, 'event' | 'state'>) =>
     trial.ordered === true
-      ? runOrdered(sandbox, { ...common, ...invocation }, trial.rows)
-      : runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true)
+      ? checkSends(await runOrdered(sandbox, { ...common, ...invocation }, trial.rows), true)
+      : checkSends(await runToCompletion(sandbox, { ...common, ...invocation }, trial.signed === true), false)
   if (event === 'put') return invoke({ ...given, event: eventOf('put', trial, payload) })
   const loaded = await invoke({ ...given, event: eventOf('load', trial, undefined) })
   if (event === 'load' || !loaded.outcome.ok) return loaded
@@ -178,6 +189,11 @@ function siblingsOf(versions: readonly PlainObject[]): Value {
   }))
 }
 
+function senderOf(message: Value): { object?: string } {
+  const { from } = { ...(message as { from?: unknown }) }
+  return typeof from === 'string' ? { object: from } : {}
+}
+
 function eventOf(type: EventType, trial: Trial, payload: Value | undefined): SandboxEvent {
   const { incoming = payload === undefined ? {} : payload, user, claims } = trial
   const time = wallMs()
@@ -186,11 +202,11 @@ function eventOf(type: EventType, trial: Trial, payload: Value | undefined): San
     caller: {
       id: NODE,
       address: '127.0.0.1',
-      ...(payload === undefined ? {} : { payload }),
+      ...(type === 'message' ? senderOf(incoming) : payload === undefined ? {} : { payload }),
       ...(user === undefined ? {} : { user }),
       ...(claims === undefined ? {} : { claims })
     },
-    ...(type === 'update' ? { incoming } : {}),
+    ...(type === 'update' || type === 'message' || type === 'answer' ? { incoming } : {}),
     ...(type === 'select' ? { neighbors: payload ?? [{ id: NODE, address: '127.0.0.1' }] } : {}),
     ...(type === 'timer' ? { timer: payload ?? { name: 'tick', due: time, missed: 0, on: 'primary' } } : {}),
     time,

@@ -84,6 +84,8 @@ const HANDLERS = [
   'onMerge',
   'onDelete',
   'onUpgrade',
+  'onMessage',
+  'onAnswer',
   'selectReplicas'
 ]
 

@@ -217,6 +217,16 @@ function addStatus(external: MetricFactory, read: () => ReturnType<HalleyNode['s
       () => read().disk?.freeBytes ?? 0
     )
   }
+  external.gauge(
+    'halley_outbox_waiting',
+    'messages and webhooks that wait in the groups which this node leads',
+    () => read().outbox?.sends ?? 0
+  )
+  external.gauge(
+    'halley_outbox_oldest_seconds',
+    'how long the oldest of them has waited',
+    () => (read().outbox?.oldestMs ?? 0) / 1_000
+  )
   external.gauge('halley_uptime_seconds', 'time since the node started', () => read().uptimeMs / 1_000)
   external.gauges(
     'halley_load',

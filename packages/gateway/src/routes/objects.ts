@@ -213,6 +213,8 @@ const INSPECT: RouteDescription = {
     spent: 'how much of their budgets the object and its owner have used ([objects.md](objects.md#budgets))',
     limits:
       'of the node that was asked: the `instructions` and `memoryBytes` of an event, the largest `codeBytes` and number of `siblings`, and the largest `stateBytes` with code and without (`valueBytes`)',
+    outbox:
+      'if [messages or webhooks](outbox.md) of the object wait or have failed: `size`, the first 20 `waiting` and the last 20 `failed`. Of each: `id`, `kind`, `to`, `method`, `sentAt`, `attempts`, `isAnswered` and `error`',
     revision: REVISION,
     coordinator: WORK.coordinator
   },
@@ -326,7 +328,8 @@ async function inspect(store: ObjectStore, call: Call): Promise<Answer> {
   const key = readKey(call)
   readQuery(call)
   const inspection = await store.inspect(key)
-  if (inspection.versions.length === 0) throw new ObjectNotFound(key)
+  // The sends of a deleted object are still delivered.
+  if (inspection.versions.length === 0 && !inspection.outbox?.size) throw new ObjectNotFound(key)
   return withContext(inspection, inspectBody(inspection))
 }
 
@@ -367,6 +370,7 @@ function inspectBody({
   replicas,
   quorum,
   spent,
+  outbox,
   revision,
   coordinator,
   limits = OBJECT_LIMITS
@@ -381,6 +385,7 @@ function inspectBody({
     })),
     quorum,
     spent,
+    outbox,
     revision,
     coordinator,
     limits: {

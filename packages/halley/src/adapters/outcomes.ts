@@ -13,7 +13,14 @@ import {
   type Usage,
   VALUE_BYTES
 } from '@halley/model'
-import type { Invocation, LateReply, Outcome, Succeeded, TimerAction } from '@halley/objects'
+import {
+  type Invocation,
+  type LateReply,
+  type Outcome,
+  type Succeeded,
+  sendsOf,
+  type TimerAction
+} from '@halley/objects'
 import type { Action, Failed, Finished } from '@halley/sandbox'
 
 /** The outcome with encoded values, or a failure if one cannot be encoded. */
@@ -58,6 +65,7 @@ function encodeSuccess(outcome: Finished, usage: Usage, given: Invocation): Succ
     ...repliesOf(actions),
     deleteSelf: actions.some(({ type }) => type === 'deleteSelf'),
     ...timersOf(actions),
+    ...sendsOf(actions),
     handlers,
     usage
   }

@@ -2,6 +2,7 @@
 // with the payload `[method, ...arguments]`. The get also names the version of the class that the instance should have, according to the
 // catalog (catalog.ts). The object's coordinator creates or upgrades the instance if needed (objects/src/events/instance.ts).
 import {
+  CodedError,
   encodeValue,
   type InstanceTerms,
   instanceKey,
@@ -12,6 +13,7 @@ import {
   TokenBucket,
   type Value
 } from '@halley/model'
+import type { ClassResult } from '@halley/node'
 import { abortable } from '../abortable.ts'
 import type { Client } from '../client.ts'
 import { checked, HalleyError } from '../errors.ts'
@@ -121,6 +123,22 @@ export class Calls {
     const bucket = this.#creations.get(source) ?? new TokenBucket(CREATIONS, now)
     this.#creations.set(source, bucket)
     if (!bucket.take(now)) throw new HalleyError(code, message, { retryAfterMs: CREATIONS.everyMs })
+  }
+}
+
+/** A failure to read the catalog becomes CLASS_UNAVAILABLE, after which the message is delivered again. */
+export async function receiverOf(catalog: Catalog, key: string): Promise<ClassResult> {
+  const name = key.slice(0, key.indexOf('/'))
+  try {
+    const record = usable(name, await catalog.find(name), catalog.records)
+    if (record.ordered) return targetOf(record, key)
+    return {
+      code: 'OUTBOX_UNSUPPORTED',
+      message: `the class ${name} is always-writable, so it takes no messages`
+    }
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error
+    return { code: error.code === 'CLASS_UNKNOWN' ? error.code : 'CLASS_UNAVAILABLE', message: error.message }
   }
 }
 

@@ -16,7 +16,7 @@ import type {
   InstancesOptions,
   InstancesPage
 } from './api.ts'
-import { Calls, usable } from './calls.ts'
+import { Calls, receiverOf, usable } from './calls.ts'
 import { Catalog, type Records } from './catalog.ts'
 import type { ClassParts } from './parts.ts'
 import {
@@ -59,6 +59,11 @@ export class NodeClasses {
       call,
       watch
     }
+  }
+
+  /** The version that the instance with this key should have when it gets a message, or why there is none. */
+  receiverOf(key: string): ReturnType<typeof receiverOf> {
+    return receiverOf(this.catalog, key)
   }
 
   /** A node that knew classes before its restart catches up, and resumes their sweeps. */

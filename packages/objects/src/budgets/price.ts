@@ -15,7 +15,7 @@ export interface Price {
   readonly micros: number
   /** Microseconds for the node's share: as charged, or as measured if that is more. An answer from the cache costs only the lookup. */
   readonly taken: number
-  /** Bytes of replies, to this event and to earlier ones. */
+  /** Bytes of replies, to this event and to earlier ones, and of messages and webhooks. */
   readonly bytes: number
 }
 
@@ -106,7 +106,11 @@ function bytesIn({ state, local, payload, incoming, siblings = [] }: Invocation)
 function repliedBytes(outcome: Outcome): number {
   if (!outcome.ok) return 0
   const late = (outcome.replies ?? []).reduce((sum, { data }) => sum + data.length, 0)
-  return lengthOf(outcome.reply) + late
+  const sent = (outcome.sends ?? []).reduce(
+    (sum, { content, context }) => sum + content.length + lengthOf(context),
+    0
+  )
+  return lengthOf(outcome.reply) + late + sent
 }
 
 function changedBytes(outcome: Outcome): number {

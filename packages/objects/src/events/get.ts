@@ -30,10 +30,12 @@ import {
   type Step,
   siblingsFull
 } from '../step.ts'
+import { mailStep } from './mail.ts'
 import { wouldMerge } from './merge.ts'
 
 export function getStep(ctx: EventContext<GetRequest>): Step {
   const { request, live, outcomes } = ctx
+  if (request.mail !== undefined) return mailStep(ctx, request.mail)
   const failed = outcomes.find((outcome) => !outcome.ok)
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
 
@@ -100,8 +102,12 @@ export const DECLINED: FailedResponse = {
 }
 
 /** Whether a get of these versions is answered without any handler. */
-export function needsNoHandler({ instance }: GetRequest, live: readonly Sibling[]): boolean {
-  return instance === undefined && !live.some((sibling) => handles(sibling, 'onGet')) && !wouldMerge(live)
+export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Sibling[]): boolean {
+  return (
+    (instance ?? mail) === undefined &&
+    !live.some((sibling) => handles(sibling, 'onGet')) &&
+    !wouldMerge(live)
+  )
 }
 
 /**

@@ -69,7 +69,7 @@ export const NO_LOCAL = unsupported(
 )
 
 export const NO_CALLS = unsupported(
-  'cannot use comet.get, put, delete or lookup, because its event may still be discarded. Let the client make the call, or answer it later with comet.reply'
+  'cannot use comet.get, put, delete or lookup, because its event may still be discarded. Send a message with comet.send, or let the client make the call'
 )
 
 const OWN_QUORUM = unsupported(

@@ -6,6 +6,7 @@ import { type Founding, groupKeys, isLocalDamage, LOST, SUSPECT } from '../disk/
 import type { GroupStatus, NoteBody, Send } from '../notes.ts'
 import { type OrderedEvent, Service } from '../objects/service.ts'
 import type { OrderCounts, OrderOptions } from '../options.ts'
+import type { Couriers } from '../outbox/parts.ts'
 import type { Leader } from '../raft/leader.ts'
 import type { Log } from '../raft/log.ts'
 import { allVoters, isVoter, nodeOf, type Seat } from '../raft/members.ts'
@@ -23,6 +24,7 @@ export interface SharedParts {
   readonly wall: () => Millis
   readonly send: Send
   readonly run: (event: OrderedEvent) => void
+  readonly couriers: Couriers
   /** Called when this node learns who leads one of its groups. */
   readonly led: (group: number, era: number, term: number, leader: NodeId) => void
 }

@@ -1,4 +1,5 @@
 // The keys and value formats of a group's replicated state. Raft knows only keys and values; the leader gives them this meaning.
+// The messages and webhooks of objects have further keys (outbox/format.ts).
 //
 //   c                     the group's clocks (store.ts)
 //   h id                  how many objects have a code (codes.ts)

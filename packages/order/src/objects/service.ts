@@ -25,12 +25,17 @@ import {
   type NodeId,
   type ObjectRecord,
   type ReadObject,
+  type Sending,
   type Sibling
 } from '@halley/model'
 import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { Query, Result, RowQuery, RowsPage } from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
+import { Inbox } from '../outbox/inbox.ts'
+import { Outbox } from '../outbox/outbox.ts'
+import type { MailEvent, MailParts } from '../outbox/parts.ts'
+import type { Backlog } from '../outbox/pending.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
 import { stage, stagedFor } from './imports.ts'
 import { type IdentifiedRequest, identify, Receipts } from './receipts.ts'
@@ -54,7 +59,9 @@ export interface OrderedEvent {
   end(response: ClientResponse | undefined): void
 }
 
-export interface ServiceInit extends Omit<StoreInit, 'changing' | 'changed'> {
+export interface ServiceInit
+  extends Omit<StoreInit, 'changing' | 'changed'>,
+    Pick<MailParts, 'group' | 'couriers'> {
   readonly self: NodeId
   readonly counts: OrderCounts
   /** Has the objects core run an event. */
@@ -78,7 +85,11 @@ interface Run {
   readonly actions: (() => void)[]
   /** Later attempts at the same request. */
   readonly waiting: (() => void)[]
+  /** For the event of a message or an answer. */
+  readonly mail?: MailEvent
   draft?: Draft
+  /** The event's messages and webhooks. */
+  sent?: { readonly key: Key; readonly born: string; readonly sending: Sending }
   /** The life whose attachments the event has read, and the damage that it met there. */
   readLife?: string | undefined
   damage?: Damaged
@@ -100,6 +111,8 @@ export class Service {
   readonly #receipts: Receipts
   readonly #rowPages: RowPages
   readonly #wakes: Wakes
+  readonly #outbox: Outbox
+  readonly #inbox: Inbox
   readonly #askers = new Set<Requester>()
   readonly #byName = new Map<string, Run>()
   readonly #polls = new Map<Key, { readonly until: Millis; readonly askers: Requester[] }>()
@@ -118,6 +131,17 @@ export class Service {
       const run = { requester: undefined, identified: undefined, actions: [], waiting: [] }
       this.#begin(run, { op: 'tick', key, on: 'primary' }, { id: init.self })
     })
+    const parts: MailParts = {
+      ...init,
+      store: this.#store,
+      isOver: () => this.#isOver,
+      begin: (mail) => {
+        const run = { requester: undefined, identified: undefined, actions: [], waiting: [mail.ended], mail }
+        this.#begin(run, mail.request, mail.caller)
+      }
+    }
+    this.#outbox = new Outbox(parts)
+    this.#inbox = new Inbox(parts)
   }
 
   get isServing(): boolean {
@@ -127,12 +151,20 @@ export class Service {
 
   /** When `tick` is due. */
   get deadline(): Millis {
-    return this.#hasRoom ? this.#init.now() + Math.max(0, this.#wakes.dueIn) : Number.POSITIVE_INFINITY
+    if (!this.#hasRoom) return Number.POSITIVE_INFINITY
+    return Math.min(this.#init.now() + Math.max(0, this.#wakes.dueIn), this.#outbox.deadline)
   }
 
-  /** Watches need heartbeats to end in time. A timer needs them so that a dead leader is replaced before it is due. */
+  get backlog(): Backlog {
+    return this.#outbox.pending.backlog
+  }
+
+  /** Watches need heartbeats to end in time. A timer or a send needs them so that a dead leader is replaced before it is due. */
   get mayRest(): boolean {
-    return this.#askers.size === 0 && this.#wakes.dueIn > 2 * this.#init.options.restMs
+    return (
+      this.#askers.size + this.#outbox.pending.entries.size === 0 &&
+      this.#wakes.dueIn > 2 * this.#init.options.restMs
+    )
   }
 
   /** The value under a key of the state. */
@@ -147,12 +179,15 @@ export class Service {
     if (query.kind === 'watch') this.#poll(requester, query.key, query.revision)
     else if (!this.#hasRoom) this.#answer(requester, failed(BUSY))
     else if (query.kind === 'request') this.#admit(requester, query.request, query.caller)
+    else if (query.kind === 'deliver')
+      this.#inbox.receive(query, (delivered) => this.#confirm(requester, { kind: 'delivered', ...delivered }))
     else if (query.kind === 'list') this.#confirm(requester, { kind: 'page', ...this.#store.list(query) })
     else this.#serveRows(requester, query)
   }
 
   tick(): void {
     if (this.#hasRoom) this.#wakes.run()
+    if (this.#hasRoom) this.#outbox.tick()
   }
 
   beat(): void {
@@ -222,9 +257,9 @@ export class Service {
       request,
       caller,
       read: () => this.#read(run, request),
-      commit: (commit) => this.#commit(run, request, commit),
+      commit: (commit) => this.#commitWithSends(run, request, commit),
       afterwards: (action) => run.actions.push(action),
-      end: (response) => this.#end(run, request, response)
+      end: (response) => this.#end(run, request, this.#withOutbox(request, response))
     })
   }
 
@@ -285,6 +320,22 @@ export class Service {
     return readLife === undefined || this.#store.isAlive(key, readLife) ? undefined : ELSEWHERE
   }
 
+  #commitWithSends(run: Run, request: EventRequest, commit: Commit): ReturnType<OrderedEvent['commit']> {
+    const { key, base, sending } = commit
+    if (sending === undefined) return this.#commit(run, request, commit)
+    const failure = this.#outbox.pending.roomFailure(key, sending, run.mail !== undefined)
+    const written = failure ?? this.#commit(run, request, commit)
+    const born = (run.draft?.after ?? base.siblings[0])?.born ?? ''
+    if (!('code' in written)) run.sent = { key, born, sending }
+    return written
+  }
+
+  #withOutbox({ key }: EventRequest, response: ClientResponse | undefined): ClientResponse | undefined {
+    if (!response?.ok || response.op !== 'inspect') return response
+    const outbox = this.#outbox.pending.summaryOf(key)
+    return outbox === undefined ? response : { ...response, outbox }
+  }
+
   #commit(
     run: Run,
     request: EventRequest,
@@ -326,8 +377,13 @@ export class Service {
     for (const admit of waiting) admit()
   }
 
-  #conclude({ requester, identified, draft, actions }: Run, response: ClientResponse | undefined): void {
-    const { leader, counts } = this.#init
+  #conclude(
+    { requester, identified, draft, actions, mail, sent }: Run,
+    response: ClientResponse | undefined
+  ): void {
+    const { leader, counts, log } = this.#init
+    const added = sent && this.#outbox.add(sent.key, sent.born, sent.sending, log.last.index + 1)
+    if (added !== undefined) actions.push(added.committed)
     const hasEffect = draft !== undefined || actions.length > 0
     const receipt: Change[] =
       identified && response ? this.#receipts.issue(identified, response, hasEffect) : []
@@ -337,9 +393,11 @@ export class Service {
       if (requester && response)
         this.#answer(requester, { kind: 'response', response, isRecorded: receipt.length > 0 })
     }
-    if (draft === undefined && receipt.length === 0) return leader.afterConfirmation(release)
+    const mailed = (response && mail?.conclude(response, sent !== undefined)) ?? []
+    const changes = [...receipt, ...(added?.changes ?? []), ...mailed]
+    if (draft === undefined && changes.length === 0) return leader.afterConfirmation(release)
     if (requester !== undefined) requester.isLogged = true
-    this.#store.append(receipt, draft)
+    this.#store.append(changes, draft)
     leader.afterCommit(release)
   }
 

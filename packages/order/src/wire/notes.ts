@@ -2,6 +2,7 @@
 // in which ../notes.ts lists them.
 import {
   bareKey,
+  type ClientResponse,
   KEY_BYTES,
   ModelError,
   type NodeId,
@@ -31,6 +32,14 @@ import {
   type Query,
   type Result
 } from '../notes.ts'
+import {
+  readDelivered,
+  readDelivery,
+  readOutbox,
+  writeDelivered,
+  writeDelivery,
+  writeOutbox
+} from '../outbox/wire.ts'
 import {
   readBoolean,
   readCounter,
@@ -206,7 +215,7 @@ function readGroupStatus(from: Reader): GroupStatus {
   }
 }
 
-const QUERIES = ['request', 'watch', 'list', 'rows', 'stage'] as const
+const QUERIES = ['request', 'watch', 'list', 'rows', 'stage', 'deliver'] as const
 
 /** Keys are written without the mark of ordered ones. */
 function writeQuery(to: Writer, query: Query): void {
@@ -226,6 +235,8 @@ function writeQuery(to: Writer, query: Query): void {
     case 'rows':
     case 'stage':
       return writeRowQuery(to, query)
+    case 'deliver':
+      return writeDelivery(to, query)
   }
 }
 
@@ -236,6 +247,8 @@ function readQuery(from: Reader): Query {
       const { request } = readRequest(from)
       return { kind, request: { ...request, key: orderedKey(request.key) }, caller: readCaller(from).caller }
     }
+    case 'deliver':
+      return { kind, ...readDelivery(from) }
     case 'watch':
       return { kind, key: orderedKey(readKey(from)), revision: readCounter(from, 'the revision') }
     case 'rows':
@@ -254,7 +267,7 @@ function readQuery(from: Reader): Query {
   }
 }
 
-const RESULTS = ['elsewhere', 'response', 'presence', 'page', 'rows'] as const
+const RESULTS = ['elsewhere', 'response', 'presence', 'page', 'rows', 'delivered'] as const
 
 function writeResult(to: Writer, result: Result): void {
   to.byte(RESULTS.indexOf(result.kind))
@@ -262,8 +275,10 @@ function writeResult(to: Writer, result: Result): void {
     case 'elsewhere':
       return to.byte(Number(result.mayHaveRun))
     case 'response':
-      writeResponse(to, result.response)
+      writeResponseWithOutbox(to, result.response)
       return to.byte(Number(result.isRecorded))
+    case 'delivered':
+      return writeDelivered(to, result)
     case 'presence':
       to.varint(result.revision)
       return to.byte(Number(result.exists))
@@ -282,7 +297,9 @@ function readResult(from: Reader): Result {
     case 'elsewhere':
       return { kind, mayHaveRun: readBoolean(from, 'the outcome') }
     case 'response':
-      return { kind, response: readResponse(from), isRecorded: readBoolean(from, 'recorded') }
+      return { kind, response: readResponseWithOutbox(from), isRecorded: readBoolean(from, 'recorded') }
+    case 'delivered':
+      return { kind, ...readDelivered(from) }
     case 'presence':
       return { kind, revision: readCounter(from, 'the revision'), exists: readBoolean(from, 'exists') }
     case 'rows':
@@ -297,6 +314,19 @@ function readResult(from: Reader): Result {
       }
     }
   }
+}
+
+/** Only the inspection of an ordered object has an outbox. */
+function writeResponseWithOutbox(to: Writer, response: ClientResponse): void {
+  writeResponse(to, response)
+  if (response.ok && response.op === 'inspect') writeOptional(to, response.outbox, writeOutbox)
+}
+
+function readResponseWithOutbox(from: Reader): ClientResponse {
+  const response = readResponse(from)
+  if (!response.ok || response.op !== 'inspect') return response
+  const outbox = readOptional(from, readOutbox)
+  return outbox === undefined ? response : { ...response, outbox }
 }
 
 const [RECORD, ROWS] = [1, 2]

@@ -57,6 +57,12 @@ export class Aftermath {
     return []
   }
 
+  /** Whether the faults cannot have cost a committed entry, or a value at all members. */
+  get hasLostNothing(): boolean {
+    const isDamaged = this.#plan.faults.some((step) => step.do === 'damage')
+    return this.#faults.recoveries.length === 0 && !(isDamaged && this.#mayLoseValues)
+  }
+
   /** Returns what is still wrong when the time is over. A recovery starts the time again. */
   #within(ms: Millis, wrong: () => string | undefined): string | undefined {
     const { agenda } = this.#world

@@ -6,6 +6,7 @@ import { withOddKeys } from '../plan/draw/extremes.ts'
 import { drawWorld } from '../plan/draw/world.ts'
 import type { ClientPlan, ClientStep, KeyPlan, Plan } from '../plan/plan.ts'
 import { SIMULATED_DEFAULTS, type WorldOptions } from '../world/world.ts'
+import { DESTINATION } from './account.ts'
 import { drawFaults, drawSingleFault } from './draw-faults.ts'
 
 export function drawOrderedPlan(seed: string, fair: boolean): Plan {
@@ -30,7 +31,7 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
     founders,
     behindNat: [],
     clocks: nodes.map(() => ({ offsetMs: prng.below(1_000) - 500, drift: (prng.next() - 0.5) * 0.002 })),
-    world,
+    world: hasBank(seed) ? { ...world, node: { ...world.node, ...BANK } } : world,
     keys,
     clients: drawClients(prng.fork('clients'), nodes, keys, spanMs),
     watchers: prng.chance(0.3) ? [{ node: prng.pick(nodes), key: prng.pick(keys).key }] : [],
@@ -38,6 +39,13 @@ export function drawOrderedPlan(seed: string, fair: boolean): Plan {
   })
   return withMarks(plan, prng.chance(0.15) ? plan.keys.slice(1, 2) : [])
 }
+
+/** Every fifth world also has a bank (bank.ts). */
+function hasBank(seed: string): boolean {
+  return /[05]$/.test(seed)
+}
+
+const BANK = { destinations: { [DESTINATION]: ['*'] }, webhookTimeoutMs: 1_000 }
 
 function drawOrderedWorld(prng: Prng, nodes: number, n: number, calm: boolean): WorldOptions {
   const world = drawWorld(prng, { nodes, calm, forgetAfterMs: 20_000 })

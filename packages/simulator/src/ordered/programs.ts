@@ -2,6 +2,7 @@
 // list, so every answer reveals the order of all earlier changes.
 import { encodeValue, type Row, type RowTransaction, type Value } from '@halley/model'
 import type { Handlers, Properties } from '../world/programs.ts'
+import { ACCOUNT } from './account.ts'
 
 /** A timer event appends this prefix, followed by the time at which it was due. */
 const TICK = '@'
@@ -31,6 +32,7 @@ const LIST: Handlers = {
 }
 
 export const ORDERED_PROGRAMS: Readonly<Record<string, Handlers>> = {
+  account: ACCOUNT,
   list: LIST,
   'row-list': Object.fromEntries(Object.entries(LIST).map(([name, handler]) => [name, withRows(handler)])),
   'ticking-list': {

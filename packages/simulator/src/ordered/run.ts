@@ -11,6 +11,7 @@ import type { TraceEvent } from '../world/trace.ts'
 import type { World } from '../world/world.ts'
 import { Aftermath } from './aftermath.ts'
 import { Aims } from './aims.ts'
+import { Bank } from './bank.ts'
 import { type Call, itemsOf, OrderedClient, readCall } from './clients.ts'
 import { Eavesdropper } from './eavesdropper.ts'
 import { checkHistory, decisionsOf, revisionOf } from './history.ts'
@@ -52,19 +53,23 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
   trace.add('', { type: 'phase', name: 'safety' })
   const clients = plan.clients.map((client) => new OrderedClient(client, plan, world, history))
   for (const client of clients) client.begin()
+  const bank = plan.world.node.destinations && new Bank(plan, world)
+  bank?.begin()
   for (const [at, watcher] of plan.watchers.entries()) new Watching(watcher, `w${at}`, world).begin()
   const areDone = (): boolean => clients.every(({ isDone }) => isDone)
   agenda.run(FOUNDING_MS + Math.max(0, ...plan.faults.map(({ atMs }) => atMs + 1)))
   agenda.run(FOUNDING_MS + FAULTS_MS, areDone)
   agenda.run(Number.POSITIVE_INFINITY, () => faults.isAwake)
   for (const client of clients) client.stop()
+  bank?.close()
 
   trace.add('', { type: 'phase', name: 'healed' })
   faults.end()
   // A link stays blocked by a message that was delayed earlier, and a leader needs a moment to notice that a member has lost its disk.
   agenda.run(Math.max(world.links.drainedAt, agenda.now + (faults.harms.length > 0 ? NOTICING_MS : 0)))
   agenda.run(Number.POSITIVE_INFINITY, areDone)
-  const unwell = new Aftermath(plan, world, faults, history).run(() => {
+  const aftermath = new Aftermath(plan, world, faults, history)
+  const unwell = aftermath.run(() => {
     const at = plan.watchers.findIndex(({ node, key }, number) => {
       const last = history.findLast(({ id, step }) => id.startsWith('z') && step.key === key)?.response
       const isFollowed = isOrdered(key) && last?.ok && world.hosts.get(node)?.isUp
@@ -72,6 +77,8 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     })
     return at < 0 ? undefined : `w${at} has not seen the last write`
   })
+
+  const unbalanced = unwell.length === 0 && aftermath.hasLostNothing ? (bank?.check() ?? []) : []
 
   const recoveriesOf = (key: string): Recovery[] =>
     faults.recoveries.filter(
@@ -84,12 +91,14 @@ export function runOrdered(plan: Plan, world: World): { violations: Violation[];
     ...eavesdropper.violations,
     ...checkFencing(plan, history, recoveriesOf),
     ...checkAvailable(plan, history),
-    ...unwell
+    ...unwell,
+    ...unbalanced
   ]
   const has = (is: (call: Call) => boolean | undefined, way: OrderedWay): OrderedWay[] =>
     history.some((call) => isOrdered(call.step.key) && is(call)) ? [way] : []
   const ways: OrderedWay[] = [
     ...eavesdropper.ways,
+    ...(bank?.ways ?? []),
     ...has((call) => decisionsOf(call).length > 1, 'receipt'),
     ...has(
       ({ step, response }) => step.waitMs !== undefined && itemsOf(response) !== undefined,

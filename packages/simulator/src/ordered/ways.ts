@@ -10,6 +10,8 @@ export const ORDERED_WAYS = [
   'receipt',
   'later reply',
   'tick',
+  'message',
+  'repeated webhook',
   'recovery'
 ] as const
 

@@ -8,6 +8,7 @@ import {
   type NodeId,
   REPLICAS,
   type RowTransaction,
+  type Send,
   type Tick,
   type Value
 } from '@halley/model'
@@ -37,6 +38,8 @@ interface Event {
   readonly incoming: Properties
   /** The states of a merge's versions. */
   readonly siblings: readonly Properties[]
+  /** Differs from run to run. */
+  readonly seed: () => string
   /** The timer, in a timer event. */
   readonly timer: Tick | undefined
   /** The nodes from which `selectReplicas` chooses. */
@@ -53,6 +56,7 @@ interface Result {
   readonly reply?: Value
   readonly deleteSelf?: boolean
   readonly timers?: Timers
+  readonly sends?: readonly Send[]
   readonly fails?: string
   /** A call to the network. The handler waits for the answer, so the rest of the result is ignored. */
   readonly asks?: Omit<HandlerCall, 'id'>

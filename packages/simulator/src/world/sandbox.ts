@@ -114,11 +114,13 @@ const HANDLERS = {
   timer: 'onTimer',
   select: 'selectReplicas',
   upgrade: 'onUpgrade',
+  message: 'onMessage',
+  answer: 'onAnswer',
   load: ''
 } as const
 
 /** Events after which the object stays as it was, unless the handler says otherwise. */
-const KEEPING: ReadonlySet<string> = new Set(['get', 'timer', 'select'])
+const KEEPING: ReadonlySet<string> = new Set(['get', 'timer', 'select', 'message', 'answer'])
 
 /** The stand-in. It yields at once. */
 export const handleAtOnce: Handle = (_, asked, yielded) =>
@@ -149,6 +151,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
       rows,
       incoming: propertiesOf(invocation.incoming),
       siblings: (invocation.siblings ?? []).map((version) => propertiesOf(version.state)),
+      seed: invocation.seed,
       timer: invocation.timer,
       neighbors: invocation.neighbors ?? []
     }) ?? {}
@@ -166,6 +169,7 @@ function runProgram(invocation: Invocation, results: readonly CallResult[]): Out
     ...(result.replies === undefined ? {} : { replies: result.replies }),
     ...(result.timers === undefined ? {} : { timers: result.timers }),
     attached: rows?.changes,
+    ...(result.sends === undefined ? {} : { sends: result.sends }),
     handlers: Object.keys(handlers),
     usage: { instructions: 20, steps: 5, memory: 1_000 }
   }

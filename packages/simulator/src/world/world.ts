@@ -42,6 +42,7 @@ import { Neighbours } from './network/neighbours.ts'
 import { Overlay, type OverlayOptions } from './network/overlay.ts'
 import { Presence, type PresenceOptions } from './network/presence.ts'
 import { oldHedgeOf } from './old-hedge.ts'
+import { NOTHING_OUTSIDE } from './outside.ts'
 import { type Handle, handleAtOnce, type OnRejected, Sandbox } from './sandbox.ts'
 import { MALFORMED, Trace } from './trace.ts'
 
@@ -108,6 +109,7 @@ export class World {
   readonly overlay: Overlay
   readonly presence: Presence
   readonly hosts = new Map<NodeId, Host>()
+  outside = NOTHING_OUTSIDE
   readonly #options: WorldOptions
   readonly #prng: Prng
   readonly #build: Build
@@ -305,6 +307,16 @@ export class World {
           { key: 'the groups', hints: [], unhints: [], order: effect.changes },
           (durable) => host.answer(life, { type: durable ? 'order.written' : 'order.unwritten' })
         )
+      case 'order.post':
+        return this.outside.post(host.id, effect.webhook, (result) =>
+          this.agenda.after(0, () => host.answer(life, { type: 'order.posted', id: effect.id, result }))
+        )
+      case 'order.findClass':
+        return this.outside.findClass(host.id, effect.key, (result) =>
+          this.agenda.after(0, () => host.answer(life, { type: 'order.class', id: effect.id, result }))
+        )
+      case 'order.undelivered':
+        return this.#sandbox.rejected(host, { ...effect, type: 'sandbox.rejected', turn: 0, event: 'answer' })
       case 'operator.surveyed':
       case 'operator.listed':
       case 'operator.rows':

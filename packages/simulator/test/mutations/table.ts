@@ -730,14 +730,53 @@ const ORDERED: readonly Mutation[] = [
   {
     what: 'leaves the receipt out of an entry',
     file: 'order/src/objects/service.ts',
-    find: 'this.#store.append(receipt, draft)',
-    replace: 'this.#store.append([], draft)'
+    find: 'const changes = [...receipt, ',
+    replace: 'const changes = ['
   },
   {
     what: 'commits an entry of an earlier term by counting its copies',
     file: 'order/src/raft/leader.ts',
     find: 'index > this.#commit && index >= this.#first',
     replace: 'index > this.#commit'
+  }
+]
+
+const OUTBOX: readonly Mutation[] = [
+  {
+    what: 'sends before the event is committed',
+    file: 'order/src/objects/service.ts',
+    find: 'actions.push(added.committed)',
+    replace: 'added.committed()'
+  },
+  {
+    what: 'forgets the outbox when it becomes the leader',
+    file: 'order/src/outbox/outbox.ts',
+    find: 'of inherited) this.#enqueue(entry)',
+    replace: 'of inherited) this.pending.remove(entry)'
+  },
+  {
+    what: 'runs a repeated message again',
+    file: 'order/src/outbox/inbox.ts',
+    find: 'recorded === undefined && !isOld',
+    replace: '!isOld'
+  },
+  {
+    what: 'keeps only the last answer of a batch of messages',
+    file: 'order/src/outbox/inbox.ts',
+    find: '[...kept, [letter.serial, answer]]',
+    replace: '[[letter.serial, answer]]'
+  },
+  {
+    what: 'sweeps the answers to messages before their senders have them',
+    file: 'order/src/outbox/inbox.ts',
+    find: '([serial]) => serial < floor',
+    replace: '() => true'
+  },
+  {
+    what: 'gives a webhook a new id for each attempt',
+    file: 'order/src/outbox/outbox.ts',
+    find: 'id: this.pending.idOf(entry), from',
+    replace: 'id: this.pending.idOf(entry) + attempts, from'
   }
 ]
 
@@ -754,5 +793,6 @@ export const MUTATIONS: readonly Mutation[] = [
   ...BUDGETS,
   ...CALLS,
   ...LEASES,
-  ...ORDERED
+  ...ORDERED,
+  ...OUTBOX
 ]

@@ -1,0 +1,153 @@
+// Makes the HTTP request of one attempt at a webhook. Whether and when there is another is decided in packages/order/src/outbox.
+//
+// Objects and operators read the result. So it never names the destination's address, and a credential that the response repeats is masked.
+import { isUtf8 } from 'node:buffer'
+import { createHmac } from 'node:crypto'
+import { lookup } from 'node:dns/promises'
+import http, { type IncomingMessage } from 'node:http'
+import https from 'node:https'
+import { wallMs } from '@halley/clock'
+import { checkAnswer, encodeValue, ModelError, SEND_BYTES, urlOf } from '@halley/model'
+import type { Webhook, WebhookResult } from '@halley/node'
+import { OWN_VERSION } from '../versions.ts'
+import { checkedLookup, PrivateAddress, type Resolve } from './addresses.ts'
+import type { Destination, Destinations } from './destinations.ts'
+
+/** An idle connection is closed before most servers close it, so that few requests meet a connection that is closing. */
+const IDLE_MS = 2_000
+
+/** Shorter values, such as a version in a header, are no credentials, and masking them would garble responses. */
+const CREDENTIAL_CHARACTERS = 12
+
+export class Poster {
+  readonly #targets: ReadonlyMap<string, Destination & { readonly agent: http.Agent }>
+
+  constructor(destinations: Destinations, resolve: Resolve = (host) => lookup(host, { all: true })) {
+    this.#targets = new Map(
+      [...destinations].map(([name, destination]) => {
+        const { Agent } = destination.url.protocol === 'https:' ? https : http
+        const options = {
+          keepAlive: true,
+          timeout: IDLE_MS,
+          lookup: checkedLookup(resolve, destination.allowsPrivate)
+        }
+        return [name, { ...destination, agent: new Agent(options) }]
+      })
+    )
+  }
+
+  /** Never rejects. */
+  async post(webhook: Webhook): Promise<WebhookResult> {
+    const { destination, method, path, body, timeoutMs } = webhook
+    const target = this.#targets.get(destination)
+    if (target === undefined) return { problem: `there is no destination ${destination}` }
+    const url = urlOf(target.url, path)
+    if (typeof url === 'string') return { problem: url, isFinal: true }
+    const signal = AbortSignal.timeout(timeoutMs)
+    try {
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        const { request } = url.protocol === 'https:' ? https : http
+        const options = { method, headers: headersOf(webhook, target), agent: target.agent, signal }
+        request(url, options, resolve)
+          .on('error', reject)
+          // A response that switches protocols ends the request without an error.
+          .on('close', () => reject(new Error('closed')))
+          .end(body)
+      })
+      return resultOf(response, await bodyOf(response), target)
+    } catch (error) {
+      return {
+        problem: signal.aborted
+          ? `the destination gave no complete answer within ${timeoutMs} ms`
+          : problemOf(error)
+      }
+    }
+  }
+
+  close(): void {
+    for (const { agent } of this.#targets.values()) agent.destroy()
+  }
+}
+
+function headersOf(
+  { id, body, contentType }: Webhook,
+  { headers, keys }: Destination
+): Record<string, string> {
+  const timestamp = String(Math.floor(wallMs() / 1_000))
+  const signatures = keys.map((key) => {
+    const hmac = createHmac('sha256', key).update(`${id}.${timestamp}.`)
+    return `v1,${hmac.update(body ?? '').digest('base64')}`
+  })
+  return {
+    'user-agent': `halley/${OWN_VERSION.version}`,
+    ...headers,
+    'accept-encoding': 'identity',
+    ...(body === undefined
+      ? {}
+      : { 'content-type': String(contentType), 'content-length': String(body.length) }),
+    'idempotency-key': id,
+    'webhook-id': id,
+    'webhook-timestamp': timestamp,
+    ...(signatures.length === 0 ? {} : { 'webhook-signature': signatures.join(' ') })
+  }
+}
+
+/** Undefined if it is too large. The connection is then closed. */
+async function bodyOf(response: IncomingMessage): Promise<Buffer | undefined> {
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response) {
+    bytes += chunk.length
+    if (bytes > SEND_BYTES) return undefined
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
+}
+
+function resultOf(
+  { statusCode: status = 0, headers }: IncomingMessage,
+  bytes: Buffer | undefined,
+  target: Destination
+): WebhookResult {
+  const head = { status, retryAfterMs: retryAfterOf(headers['retry-after']) }
+  if (bytes === undefined) return { ...head, isTooLarge: true }
+  if (bytes.length === 0) return head
+  return { ...head, body: encodedBody(masked(bytes, target), headers['content-type'] ?? '') }
+}
+
+/** Seconds, or a date. */
+function retryAfterOf(header = ''): number | undefined {
+  const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - wallMs()
+  return Number.isNaN(ms) ? undefined : Math.max(0, ms)
+}
+
+function masked(bytes: Buffer, { url, headers }: Destination): Buffer {
+  // An error page may quote the path of a URL that is itself the credential.
+  const parts = [...Object.values(headers).flatMap((value) => value.split(' ')), ...url.searchParams.values()]
+  const credentials = [...parts, ...url.pathname.split('/').filter((segment) => /\d/.test(segment))]
+  let text = bytes.toString('latin1')
+  for (const credential of credentials.filter(({ length }) => length >= CREDENTIAL_CHARACTERS))
+    for (const form of [credential, encodeURIComponent(credential), credential.replaceAll('/', '\\/')])
+      text = text.replaceAll(form, '***')
+  return Buffer.from(text, 'latin1')
+}
+
+/** JSON if it says so and can be stored. Otherwise text, or bytes if it is not UTF-8. */
+function encodedBody(bytes: Buffer, contentType: string): Uint8Array {
+  if (!isUtf8(bytes)) return encodeValue(new Uint8Array(bytes))
+  const text = new TextDecoder().decode(bytes)
+  try {
+    const value: unknown = /^application\/([\w.-]+\+)?json\b/i.test(contentType) ? JSON.parse(text) : text
+    checkAnswer(value)
+    return encodeValue(value)
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof ModelError)) throw error
+    return encodeValue(text)
+  }
+}
+
+function problemOf(error: unknown): string {
+  if (error instanceof PrivateAddress)
+    return 'the name of the destination resolves only to private addresses; if that is intended, the operator gives it "private": true'
+  return `the connection to the destination failed (${(error as NodeJS.ErrnoException).code ?? 'closed'})`
+}

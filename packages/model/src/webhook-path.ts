@@ -1,0 +1,38 @@
+// Joins the path that a handler chose to the URL of its destination. The result has to stay below that URL, also at a server that decodes or
+// normalises paths in its own way. So whatever any server might read as a step upwards is refused, not repaired.
+import { PATH_CHARACTERS } from './mail.ts'
+
+/** Why the path is not allowed, if so. */
+export function pathFault(path: string): string | undefined {
+  if (path.length > PATH_CHARACTERS) return `the path of a webhook has at most ${PATH_CHARACTERS} characters`
+  if (/[\p{Cc}#]/u.test(path))
+    return 'the path of a webhook has no control characters and no #; use encodeURIComponent'
+  if (/^(\/\/|[a-z][\w+.-]*:\/)/i.test(path))
+    return 'the path of a webhook is relative to the URL of its destination, and cannot name a host'
+  let text = path.replace(/\?.*/su, '')
+  // A chain of proxies may decode it several times.
+  for (let before = ''; text !== before; text = percentDecoded(text)) {
+    before = text
+    const segments = text.normalize('NFKC').split(/[/\\]/)
+    if (segments.some((segment) => /^\.\.[.\s]*([;?#\0]|$)/.test(segment)) || text.includes('\\'))
+      return 'the path of a webhook has no ".." and no backslash, not even percent-encoded'
+  }
+  return undefined
+}
+
+function percentDecoded(text: string): string {
+  return text.replace(/(%[0-9a-f]{2})+/gi, (run) => Buffer.from(run.replaceAll('%', ''), 'hex').toString())
+}
+
+/** The URL of a request, or why there is none. The destination's own query comes first. */
+export function urlOf(destination: URL, path: string): URL | string {
+  const fault = pathFault(path)
+  if (fault !== undefined) return fault
+  const [, below = '', query = ''] = /^\/?([^?]*)\??(.*)$/su.exec(path) ?? []
+  const url = new URL(destination)
+  if (below !== '') url.pathname = `${destination.pathname.replace(/\/$/, '')}/${below}`
+  if ([...new URLSearchParams(query).keys()].some((name) => destination.searchParams.has(name)))
+    return "the path sets a parameter that the destination's URL has already"
+  url.search = [destination.search.slice(1), query].filter((part) => part !== '').join('&')
+  return url
+}

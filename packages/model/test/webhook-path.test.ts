@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { posix } from 'node:path'
+import { unescape as percentDecoded } from 'node:querystring'
+import { test } from 'node:test'
+import fc from 'fast-check'
+import { pathFault, urlOf } from '../src/index.ts'
+
+const DESTINATION = new URL('https://shop.test/v1/hooks?key=k')
+
+test('ordinary paths are allowed', () => {
+  for (const path of [
+    '',
+    'a',
+    '/a/b/',
+    'a..b/...c',
+    'a%2Fb',
+    'users:batch',
+    '?to=../x&u=https://a.test/',
+    '100%'
+  ])
+    assert.equal(pathFault(path), undefined, path)
+})
+
+test('an allowed path stays below its destination, however often a server decodes it', () => {
+  const pieces = [
+    '.',
+    '..',
+    '/',
+    '\\',
+    '%2e',
+    '%2E',
+    '%2f',
+    '%5c',
+    '%25',
+    '2e',
+    '%',
+    '?',
+    '#',
+    ';',
+    ' ',
+    '\t',
+    '%00',
+    '．',
+    '@',
+    ':',
+    'a'
+  ]
+  const paths = fc.array(fc.constantFrom(...pieces), { maxLength: 8 }).map((parts) => parts.join(''))
+  const property = fc.property(paths, (path) => {
+    const url = urlOf(DESTINATION, path)
+    if (typeof url === 'string') return
+    assert.deepEqual([url.origin, url.hash, url.searchParams.getAll('key')], [DESTINATION.origin, '', ['k']])
+    for (let [seen, left] = [url.pathname, 4]; left > 0; seen = percentDecoded(seen), left--) {
+      const lenient = seen
+        .normalize('NFKC')
+        .replaceAll('\\', '/')
+        .replace(/;[^/]*/g, '')
+      for (const form of [seen, lenient]) assert.match(posix.normalize(form), /^\/v1\/hooks(\/|$)/)
+    }
+  })
+  fc.assert(property, { seed: 1, numRuns: 5_000 })
+})

@@ -1,0 +1,146 @@
+// Messages and webhooks, as far as an event is concerned (model/src/mail.ts): what a handler may send, and the events that run onMessage
+// and onAnswer. These are gets with `mail`, so a message creates or upgrades an instance as a call does.
+import {
+  bareKey,
+  checkAnswer,
+  classOfSender,
+  type DestinationUsers,
+  decodeValue,
+  type EncodedValue,
+  EVENT_SENDS,
+  type Failure,
+  type GetRequest,
+  isOrdered,
+  type Mail,
+  ModelError,
+  mayUse,
+  parseStub,
+  SEND_ALLOWANCE,
+  SEND_BYTES,
+  type Send,
+  type Sending
+} from '@halley/model'
+import type { Invocation, Outcome } from '../invocation.ts'
+import {
+  type EventContext,
+  handles,
+  invoke,
+  isDryRun,
+  isForWatcher,
+  ownEdit,
+  type Step,
+  type TurnRequest
+} from '../step.ts'
+
+export function mailOf(request: TurnRequest): Mail | undefined {
+  return request.op === 'get' ? request.mail : undefined
+}
+
+export function mailStep(ctx: EventContext<GetRequest>, { event, argument, born }: Mail): Step {
+  const { live, outcomes, quorum, request } = ctx
+  const [[version], [outcome]] = [live, outcomes]
+  if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
+  // The instances of a removed class are about to be deleted.
+  if (event === 'message' && request.instance === undefined && parseStub(version?.code?.source) !== undefined)
+    return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
+  const isReady =
+    version?.code !== undefined && handles(version, event === 'message' ? 'onMessage' : 'onAnswer')
+  if (event === 'answer' && (!isReady || version.born !== born))
+    return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
+  if (!isReady) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
+  if (outcome === undefined)
+    return invoke(ctx, version.code, event, { state: version.state, incoming: argument })
+  const value = event === 'message' ? outcome.reply : undefined
+  const failure = value && answerFailure(value)
+  if (failure !== undefined) return { do: 'fail', failure }
+  const edit = ownEdit(ctx, version, outcome)
+  const replies = value === undefined ? [] : [{ value, dot: version.dot }]
+  return { do: 'commit', edits: edit ? [edit] : [], quorum, answer: ({ context }) => ({ context, replies }) }
+}
+
+/** An answer that cannot be delivered fails its message. Otherwise the sender would get an error for a message that took effect. */
+function answerFailure(value: EncodedValue): Failure | undefined {
+  try {
+    checkAnswer(decodeValue(value, 'the answer to a message', SEND_BYTES))
+    return undefined
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return { code: error.code, message: error.message }
+  }
+}
+
+function noReceiver(key: string, exists: boolean): Failure {
+  return exists
+    ? {
+        code: 'SENDER_REFUSED',
+        message: `${key} takes no messages: it has no static senders, and no onMessage`
+      }
+    : { code: 'NOT_FOUND', message: `there is no ordered object ${key}; the key of an instance is CLASS/ID` }
+}
+
+/** The outcome, or a failure if its handler may not send what it has sent. */
+export function checkSends(
+  { request, outcomes }: Pick<EventContext, 'request' | 'outcomes'>,
+  { key, source }: Invocation,
+  outcome: Outcome,
+  destinations: DestinationUsers | undefined
+): Outcome {
+  if (!outcome.ok || outcome.sends === undefined) return outcome
+  const sender = classOfSender(bareKey(key), parseStub(source) !== undefined)
+  const forbidden = outcome.sends.find(
+    ({ kind, to }) => kind === 'webhook' && !mayUse(destinations, to, sender)
+  )
+  const failure = !isOrdered(key)
+    ? ONLY_ORDERED
+    : forbidden === undefined
+      ? allowanceFailure(sendsOf([...outcomes, outcome]).length, allowanceOf(request))
+      : noDestination(forbidden.to, sender)
+  return failure === undefined ? outcome : { ok: false, failure, usage: outcome.usage }
+}
+
+export const ONLY_ORDERED: Failure = {
+  code: 'OUTBOX_UNSUPPORTED',
+  message:
+    'only ordered objects can use comet.send and comet.webhook, because both sides of a partition may run the events of an always-writable one. Put the object with --ordered, or remove onMerge from its class'
+}
+
+function noDestination(name: string, sender: string | undefined): Failure {
+  const who = sender === undefined ? 'objects without a class' : `the class ${sender}`
+  const message = `this node has no destination ${name} for ${who}; the operator names destinations with --webhooks`
+  return { code: 'DESTINATION_UNKNOWN', message }
+}
+
+function allowanceFailure(used: number, left: number): Failure | undefined {
+  const allowed = Math.min(left, EVENT_SENDS)
+  if (used <= allowed) return undefined
+  const message = `the event would send ${used} messages and webhooks, and may send ${allowed}: one request or tick may cause ${SEND_ALLOWANCE}, and each event divides what is left among its sends. Look for a loop, or continue in a timer`
+  return { code: 'SENDS_EXCEEDED', message, details: { used, allowed } }
+}
+
+/** The sends that commit with the step, if there are any. */
+export function sendingOf(
+  ctx: EventContext,
+  { edits, rejected }: Step & { do: 'commit' },
+  last: Invocation | undefined
+): Sending | undefined {
+  const { request, outcomes, live } = ctx
+  if (rejected !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
+  // Without an edit, an instance that onPut has prepared is dropped.
+  const sends = sendsOf(edits.length === 0 && live.length === 0 ? [] : outcomes)
+  if (sends.length === 0) return undefined
+  const code = edits.at(-1)?.content?.code ?? live.at(-1)?.code
+  return {
+    sends,
+    isInstance: parseStub(last?.source) !== undefined,
+    wantsAnswers: code?.handlers.includes('onAnswer') === true,
+    allowance: Math.floor(allowanceOf(request) / sends.length) - 1
+  }
+}
+
+function allowanceOf(request: TurnRequest): number {
+  return mailOf(request)?.allowance ?? SEND_ALLOWANCE
+}
+
+function sendsOf(outcomes: readonly Outcome[]): Send[] {
+  return outcomes.flatMap((outcome) => (outcome.ok ? (outcome.sends ?? []) : []))
+}

@@ -1,0 +1,140 @@
+// Checks and encodes what handlers give to comet.send and comet.webhook.
+import {
+  encodeValue,
+  isClassName,
+  isPlainObject,
+  METHOD_CHARACTERS,
+  ModelError,
+  parseKey,
+  pathFault,
+  RESERVED_PREFIX,
+  SEND_BYTES,
+  type Send,
+  toJson,
+  type Value,
+  WEBHOOK_ATTEMPTS,
+  type WebhookContent
+} from '@halley/model'
+
+/** The actions `send` and `webhook` of the sandbox's contract. */
+interface Asked {
+  readonly to: string
+  readonly method: string
+  readonly args: readonly Value[]
+  readonly options?: Value
+}
+
+/** TRACE is missing on purpose: its response would show the credentials. */
+const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE']
+
+const CONTENT_TYPE = /^[\w.+-]+\/[\w.+-]+(;[ -~]*)?$/
+const CONTENT_TYPE_CHARACTERS = 200
+
+/**
+ * The messages and webhooks of a handler, if it has any.
+ * @throws ModelError SEND_INVALID, VALUE_INVALID, VALUE_TOO_LARGE
+ */
+export function sendsOf(actions: readonly { readonly type: string }[]): { sends?: readonly Send[] } {
+  const sends = actions.flatMap((action) =>
+    action.type === 'send'
+      ? messageOf(action as unknown as Asked)
+      : action.type === 'webhook'
+        ? webhookOf(action as unknown as Asked)
+        : []
+  )
+  return sends.length === 0 ? {} : { sends }
+}
+
+function messageOf({ to, method, args, options }: Asked): Send {
+  const { context } = optionsOf('comet.send', options, ['context'])
+  try {
+    parseKey(to)
+  } catch (error) {
+    throw invalid(`comet.send needs the key of the receiver: ${(error as Error).message}`)
+  }
+  if (to.startsWith(RESERVED_PREFIX))
+    throw invalid(`keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
+  if (method.length > METHOD_CHARACTERS)
+    throw invalid(`the name of a method has at most ${METHOD_CHARACTERS} characters`)
+  const content = encodeValue(args, `the list of arguments of the message ${method}`, SEND_BYTES)
+  return { kind: 'message', to, method, content, context: contextOf(context) }
+}
+
+function webhookOf({ to, options }: Asked): Send {
+  if (!isClassName(to as unknown))
+    throw invalid(
+      'comet.webhook needs the name of a destination, not a URL; the operator names them with --webhooks'
+    )
+  const names = ['method', 'path', 'body', 'contentType', 'context', 'attempts']
+  const {
+    method: given = 'POST',
+    path = '',
+    body,
+    contentType,
+    context,
+    attempts
+  } = optionsOf('comet.webhook', options, names)
+  const method = typeof given === 'string' ? given.toUpperCase() : ''
+  if (!METHODS.includes(method)) throw invalid(`the method of a webhook is one of ${METHODS.join(', ')}`)
+  if (typeof path !== 'string') throw invalid('the path of a webhook is text')
+  const fault = pathFault(path)
+  if (fault !== undefined) throw invalid(fault)
+  if (method === 'GET' && body !== undefined) throw invalid('a webhook with the method GET has no body')
+  if (
+    attempts !== undefined &&
+    !(Number.isInteger(attempts) && Number(attempts) >= 1 && Number(attempts) <= WEBHOOK_ATTEMPTS)
+  )
+    throw invalid(`the attempts of a webhook are a whole number from 1 to ${WEBHOOK_ATTEMPTS}`)
+  const content = encodeValue({ path, ...bodyOf(body, contentType) } satisfies WebhookContent)
+  return {
+    kind: 'webhook',
+    to,
+    method,
+    content,
+    context: contextOf(context),
+    attempts: attempts as number | undefined
+  }
+}
+
+function bodyOf(value: Value | undefined, type: Value | undefined): Omit<WebhookContent, 'path'> {
+  if (value === undefined) return {}
+  const [body, usual] =
+    value instanceof Uint8Array
+      ? [value, 'application/octet-stream']
+      : typeof value === 'string'
+        ? [new TextEncoder().encode(value), 'text/plain; charset=utf-8']
+        : [new TextEncoder().encode(JSON.stringify(toJson(value))), 'application/json']
+  if (body.length > SEND_BYTES)
+    throw new ModelError(
+      'VALUE_TOO_LARGE',
+      `the body of a webhook takes ${body.length} bytes; at most ${SEND_BYTES} are allowed`
+    )
+  const contentType = type ?? usual
+  if (
+    typeof contentType === 'string' &&
+    contentType.length <= CONTENT_TYPE_CHARACTERS &&
+    CONTENT_TYPE.test(contentType)
+  )
+    return { body, contentType }
+  throw invalid('the contentType of a webhook is a media type, such as application/xml')
+}
+
+function contextOf(context: Value | undefined): Uint8Array | undefined {
+  return context === undefined ? undefined : encodeValue(context, 'the context', SEND_BYTES)
+}
+
+function optionsOf(
+  call: string,
+  options: Value = {},
+  names: readonly string[]
+): Partial<Record<string, Value>> {
+  const allowed = `its options are an object with ${names.join(', ')}`
+  if (!isPlainObject(options)) throw invalid(`${call} got a wrong second argument; ${allowed}`)
+  const unknown = Object.keys(options).find((name) => !names.includes(name))
+  if (unknown !== undefined) throw invalid(`${call} has no option ${unknown.slice(0, 64)}; ${allowed}`)
+  return options as Record<string, Value>
+}
+
+function invalid(message: string): ModelError {
+  return new ModelError('SEND_INVALID', message)
+}

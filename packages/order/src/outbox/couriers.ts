@@ -1,0 +1,77 @@
+// Connects the outboxes and inboxes of this node's groups with the world: other groups through the router, and everything else through
+// effects, whose answers come back as inputs.
+import { type Failure, type Key, TransitMap } from '@halley/model'
+import { groupOf } from '../groups/group-of.ts'
+import type { Router } from '../origin/router.ts'
+import type { Delivered, Delivery } from './format.ts'
+import type { ClassResult, Couriers, Webhook, WebhookResult } from './parts.ts'
+
+export type MailEffect =
+  /** One attempt at a webhook. Answered by `order.posted`, at the latest when its time is up. */
+  | { readonly type: 'order.post'; readonly id: number; readonly webhook: Webhook }
+  /** Which version should the instance with this key have? Answered by `order.class`. */
+  | { readonly type: 'order.findClass'; readonly id: number; readonly key: Key }
+  /** A send of the object has failed for good. For its log. */
+  | { readonly type: 'order.undelivered'; readonly key: Key; readonly failure: Failure }
+
+export type MailInput =
+  | { readonly type: 'order.posted'; readonly id: number; readonly result: WebhookResult }
+  | { readonly type: 'order.class'; readonly id: number; readonly result: ClassResult }
+
+export class NodeCouriers implements Couriers {
+  readonly #router: Router
+  readonly #emit: (effect: MailEffect) => void
+  readonly #posts = new TransitMap<number, (result: WebhookResult) => void>()
+  readonly #lookups = new TransitMap<number, (result: ClassResult) => void>()
+  #nextId = 1
+
+  constructor(router: Router, emit: (effect: MailEffect) => void) {
+    this.#router = router
+    this.#emit = emit
+  }
+
+  deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void {
+    this.#router.ask(
+      { kind: 'deliver', ...delivery },
+      (groups) => groupOf(delivery.key, groups),
+      (outcome) => {
+        if ('code' in outcome || outcome.kind === 'delivered') done(outcome)
+        else
+          done(
+            outcome.kind === 'response' && !outcome.response.ok ? outcome.response.failure : { answers: [] }
+          )
+      }
+    )
+  }
+
+  post(webhook: Webhook, done: (result: WebhookResult) => void): () => void {
+    const id = this.#nextId++
+    this.#posts.set(id, done)
+    this.#emit({ type: 'order.post', id, webhook })
+    return () => this.#posts.delete(id)
+  }
+
+  findClass(key: Key, done: (result: ClassResult) => void): void {
+    const id = this.#nextId++
+    this.#lookups.set(id, done)
+    this.#emit({ type: 'order.findClass', id, key })
+  }
+
+  report(key: Key, failure: Failure): void {
+    this.#emit({ type: 'order.undelivered', key, failure })
+  }
+
+  take(input: MailInput): void {
+    if (input.type === 'order.posted') answer(this.#posts, input)
+    else answer(this.#lookups, input)
+  }
+}
+
+function answer<T>(
+  waiting: TransitMap<number, (result: T) => void>,
+  { id, result }: { id: number; result: T }
+): void {
+  const done = waiting.get(id)
+  waiting.delete(id)
+  done?.(result)
+}

@@ -1,0 +1,225 @@
+// The records of a group's outbox and inbox, and their bytes. They are part of the group's replicated state (objects/format.ts).
+//
+//   q serial          a send that waits: its envelope
+//   b serial          its content and context;  `b serial a`: its answer, until onAnswer has run
+//   f serial          the envelope of a send that has failed for good
+//   m group key       the answers to the latest messages from that group to this object
+//   j group           the floor of that group: it has recorded the answers to all its messages below this serial number
+import {
+  type EncodedValue,
+  type Key,
+  METHOD_CHARACTERS,
+  type Millis,
+  type Reader,
+  readKey,
+  SEND_ALLOWANCE,
+  SEND_BYTES,
+  SEND_KINDS,
+  type Send,
+  type SendError,
+  type Writer
+} from '@halley/model'
+import { format } from '../disk/layout.ts'
+import { readBoolean, readOptional, writeList, writeOptional } from '../wire/raft.ts'
+
+export const MAIL_KEYS = { envelope: 'q', content: 'b', failed: 'f', inbox: 'm', floor: 'j' } as const
+
+/** Numbers the sends of a group: the index of their log entry and their position in it, in hex. Serial numbers compare as text. */
+export type Serial = string
+
+const SERIAL_DIGITS = 14
+
+export function serialOf(index: number, position: number): Serial {
+  return index.toString(16).padStart(SERIAL_DIGITS - 2, '0') + position.toString(16).padStart(2, '0')
+}
+
+/** What the leader keeps in memory of a send. */
+export interface Envelope extends Pick<Send, 'kind' | 'to' | 'method'> {
+  /** The sender's key as clients see it, and its incarnation. A later object with that key gets no answer. */
+  readonly from: string
+  readonly born: string
+  readonly isInstance: boolean
+  readonly wantsAnswer: boolean
+  readonly allowance: number
+  readonly sentAt: Millis
+  /** Of its content and context. */
+  readonly bytes: number
+  readonly maxAttempts: number
+  readonly attempts: number
+  readonly isAnswered: boolean
+  readonly error: SendError | undefined
+}
+
+/** A message on its way to the receiver's group. */
+export interface Letter extends Pick<Envelope, 'from' | 'isInstance' | 'method' | 'allowance'> {
+  readonly serial: Serial
+  readonly args: EncodedValue
+}
+
+export interface Answer {
+  /** Of HTTP. */
+  readonly status?: number | undefined
+  /** What the method returned, or the body of the response. */
+  readonly value?: EncodedValue | undefined
+  readonly error?: SendError | undefined
+  /** The receiver has sent something itself, and so has used the allowance of the message. */
+  readonly hasSent?: boolean
+}
+
+/** The oldest messages that wait in one group for one object. */
+export interface Delivery {
+  readonly key: Key
+  /** The group of the senders, and its floor. */
+  readonly group: number
+  readonly floor: Serial
+  readonly letters: readonly Letter[]
+}
+
+export interface Delivered {
+  /** To the first letters, or to all. */
+  readonly answers: readonly Answer[]
+  /** Why the next letter has to wait. */
+  readonly obstacle?: SendError | undefined
+}
+
+/** Sends that a summary shows of each list. */
+export const SHOWN = 20
+
+/** Messages of one delivery. */
+export const LETTERS = 32
+
+/** An encoded content has a path and a content type besides its body. */
+const CONTENT_BYTES = 2 * SEND_BYTES
+
+const CODE_CHARACTERS = 64
+const ERROR_CHARACTERS = 500
+
+/** The error, short enough to be stored. */
+export function sendError(code: string, message: string): SendError {
+  return { code: code.slice(0, CODE_CHARACTERS), message: message.slice(0, ERROR_CHARACTERS).toWellFormed() }
+}
+
+export function writeError(to: Writer, { code, message }: SendError): void {
+  to.text(code)
+  to.text(message)
+}
+
+export function readError(from: Reader): SendError {
+  return { code: from.text('the code', CODE_CHARACTERS), message: from.text('the error', ERROR_CHARACTERS) }
+}
+
+export function writeSerial(to: Writer, serial: Serial): void {
+  to.hex(serial, SERIAL_DIGITS)
+}
+
+export function readSerial(from: Reader): Serial {
+  return from.hex(SERIAL_DIGITS / 2)
+}
+
+export function writeAddress(to: Writer, send: Pick<Send, 'kind' | 'to' | 'method'>): void {
+  to.byte(SEND_KINDS.indexOf(send.kind))
+  to.text(send.to)
+  to.text(send.method)
+}
+
+export function readAddress(from: Reader): Pick<Send, 'kind' | 'to' | 'method'> {
+  return { kind: from.oneOf('the kind', SEND_KINDS), to: readKey(from), method: readMethod(from) }
+}
+
+function readMethod(from: Reader): string {
+  return from.text('the method', METHOD_CHARACTERS)
+}
+
+function writeBytes(to: Writer, bytes: Uint8Array): void {
+  to.bytes(bytes)
+}
+
+function readBytes(from: Reader): Uint8Array {
+  return from.bytes('the content', CONTENT_BYTES)
+}
+
+export function writeLetter(to: Writer, { serial, from, isInstance, method, allowance, args }: Letter): void {
+  writeSerial(to, serial)
+  to.text(from)
+  to.byte(Number(isInstance))
+  to.text(method)
+  to.varint(allowance)
+  to.bytes(args)
+}
+
+export function readLetter(from: Reader): Letter {
+  return {
+    serial: readSerial(from),
+    from: readKey(from),
+    isInstance: readBoolean(from, 'instance'),
+    method: readMethod(from),
+    allowance: from.varint('the allowance', 0, SEND_ALLOWANCE),
+    args: readBytes(from)
+  }
+}
+
+export function writeAnswer(to: Writer, { status, value, error, hasSent = false }: Answer): void {
+  writeOptional(to, status, (_, number) => to.varint(number))
+  writeOptional(to, value, writeBytes)
+  writeOptional(to, error, writeError)
+  to.byte(Number(hasSent))
+}
+
+export function readAnswer(from: Reader): Answer {
+  return {
+    status: readOptional(from, () => from.varint('the status')),
+    value: readOptional(from, readBytes),
+    error: readOptional(from, readError),
+    hasSent: readBoolean(from, 'sent')
+  }
+}
+
+export const ENVELOPE = format<Envelope>(
+  (to, envelope) => {
+    const { allowance, sentAt, bytes, maxAttempts, attempts } = envelope
+    writeAddress(to, envelope)
+    to.text(envelope.from)
+    to.text(envelope.born)
+    for (const flag of [envelope.isInstance, envelope.wantsAnswer, envelope.isAnswered]) to.byte(Number(flag))
+    for (const number of [allowance, sentAt, bytes, maxAttempts, attempts]) to.varint(number)
+    writeOptional(to, envelope.error, writeError)
+  },
+  (from) => ({
+    ...readAddress(from),
+    from: readKey(from),
+    born: from.text('the incarnation', 16),
+    isInstance: readBoolean(from, 'instance'),
+    wantsAnswer: readBoolean(from, 'wants an answer'),
+    isAnswered: readBoolean(from, 'answered'),
+    allowance: from.varint('the allowance', 0, SEND_ALLOWANCE),
+    sentAt: from.varint('sentAt'),
+    bytes: from.varint('the bytes', 0, 2 * CONTENT_BYTES),
+    maxAttempts: from.varint('the most attempts'),
+    attempts: from.varint('the attempts', 0, 2 ** 40),
+    error: readOptional(from, readError)
+  })
+)
+
+export const CONTENT = format<Pick<Send, 'content' | 'context'>>(
+  (to, { content, context }) => {
+    to.bytes(content)
+    writeOptional(to, context, writeBytes)
+  },
+  (from) => ({ content: readBytes(from), context: readOptional(from, readBytes) })
+)
+
+export const ANSWER = format(writeAnswer, readAnswer)
+
+export const FLOOR = format(writeSerial, readSerial)
+
+/** In the order of their serial numbers. */
+export type Received = readonly (readonly [Serial, Answer])[]
+
+export const RECEIVED = format<Received>(
+  (to, received) =>
+    writeList(to, received, (_, [serial, answer]) => {
+      writeSerial(to, serial)
+      writeAnswer(to, answer)
+    }),
+  (from) => from.list('answers', LETTERS, () => [readSerial(from), readAnswer(from)] as const)
+)

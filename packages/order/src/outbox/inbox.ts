@@ -1,0 +1,230 @@
+// Runs the messages that other groups deliver to the objects of this one, each exactly once and in order.
+//
+// The entry with a message's changes also records its answer, under the receiver and the senders' group. That group delivers its messages
+// for one receiver in order, and begins each batch with the oldest one whose answer it lacks (outbox.ts). So:
+//
+// - A message with a recorded answer gets that answer again, however late it is repeated.
+// - The answers from before a batch are no longer needed, and are dropped.
+// - A message that is older than the recorded ones has run before. Only a deposed leader still sends it.
+//
+// No record expires by time. A record is swept when it lies below the senders' floor, which is stored instead.
+import {
+  bareKey,
+  classOfSender,
+  decodeValue,
+  encodeValue,
+  type Failure,
+  type InstanceTerms,
+  isClassName,
+  ModelError,
+  OUTCOME_UNKNOWN,
+  PLAIN_VALUE_BYTES,
+  SEND_BYTES,
+  textKey,
+  under
+} from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { Damaged, unlessDamaged } from '../disk/layout.ts'
+import {
+  type Answer,
+  type Delivered,
+  type Delivery,
+  FLOOR,
+  type Letter,
+  MAIL_KEYS,
+  RECEIVED,
+  type Received,
+  type Serial,
+  sendError
+} from './format.ts'
+import { type ClassResult, errorOf, isPassing, type MailParts } from './parts.ts'
+
+/** A delivery in progress. */
+interface Batch extends Delivery {
+  /** The key of its record. */
+  readonly name: string
+  readonly answers: Answer[]
+  readonly done: (obstacle?: Failure) => void
+  /** What is known of the receiver's class. */
+  found?: ClassResult
+}
+
+/** After this many deliveries from a group, four times as many of its records are checked. A delivery adds at most one. */
+const SWEEP_EVERY = 8
+
+export class Inbox {
+  readonly #parts: MailParts
+  /** For each record with a delivery in progress, the repetition that waits for it. */
+  readonly #running = new Map<string, (() => void)[]>()
+  readonly #sweeps = new Map<number, { deliveries: number; after: string | undefined }>()
+
+  constructor(parts: MailParts) {
+    this.#parts = parts
+  }
+
+  /** @param reply must be held back until the log as it is then is committed */
+  receive(delivery: Delivery, reply: (delivered: Delivered) => void): void {
+    const name = recordsOf(delivery.group) + textKey(bareKey(delivery.key))
+    const waiting = this.#running.get(name)
+    if (waiting !== undefined) {
+      if (waiting.length >= WAITING) reply({ answers: [], obstacle: REPEATED })
+      else waiting.push(() => this.receive(delivery, reply))
+      return
+    }
+    const repetitions: (() => void)[] = []
+    this.#running.set(name, repetitions)
+    const answers: Answer[] = []
+    const done = (obstacle?: Failure): void => {
+      this.#running.delete(name)
+      this.#sweep(delivery)
+      reply({ answers, obstacle: obstacle && errorOf(obstacle) })
+      for (const repeat of repetitions) repeat()
+    }
+    this.#continue({ ...delivery, name, answers, done })
+  }
+
+  #continue(batch: Batch): void {
+    const { letters, answers, done } = batch
+    let known: { readonly received: Received; readonly floor: Serial }
+    try {
+      known = { received: this.#received(batch.name), floor: this.#floor(batch.group) }
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error
+      if (error.isLocal && this.#parts.damaged()) return done(RETIRING)
+      // No member has the record, so any of these messages may have run.
+      known = { received: letters.map(({ serial }) => [serial, FORGOTTEN]), floor: batch.floor }
+      this.#parts.store.append([
+        [batch.name, RECEIVED.encode(known.received)],
+        [floorKey(batch.group), FLOOR.encode(known.floor)]
+      ])
+    }
+    const { received, floor } = known
+    for (const letter of letters.slice(answers.length)) {
+      if (answers.reduce((sum, { value }) => sum + (value?.length ?? 0), 0) >= SEND_BYTES) break
+      const { serial } = letter
+      const recorded = received.find(([other]) => other === serial)?.[1]
+      const isOld = serial < floor || received.some(([other]) => other > serial)
+      if (recorded === undefined && !isOld) return this.#run(batch, letter, received)
+      answers.push(recorded ?? FORGOTTEN)
+    }
+    done()
+  }
+
+  #run(batch: Batch, letter: Letter, received: Received): void {
+    const { couriers, begin, store, self, isOver } = this.#parts
+    const { key, name, letters, answers, found } = batch
+    const [className, id] = bareKey(key).split('/', 2)
+    if (found === undefined && id !== undefined && isClassName(className))
+      return couriers.findClass(key, (result) => {
+        if (isOver()) return
+        batch.found = result
+        this.#continue(batch)
+      })
+    const record = (answer: Answer): Change[] => {
+      answers.push(answer)
+      const kept = received.filter(([serial]) => letters.some((one) => one.serial === serial))
+      return [[name, RECEIVED.encode([...kept, [letter.serial, answer]])]]
+    }
+    const [instance, noClass] = split(found)
+    if (noClass !== undefined && isPassing(noClass)) return batch.done(noClass)
+    const argument = noClass?.code === 'OUTBOX_UNSUPPORTED' ? noClass : argumentOf(letter)
+    if ('code' in argument) {
+      store.append(record({ error: errorOf(argument) }))
+      return this.#continue(batch)
+    }
+    const before = answers.length
+    let obstacle: Failure = RETIRING
+    begin({
+      request: {
+        op: 'get',
+        key,
+        mail: { event: 'message', argument, allowance: letter.allowance },
+        ...instance
+      },
+      caller: { id: self, object: letter.from },
+      conclude: (response, hasSent) => {
+        if (response.ok)
+          return record({ value: response.op === 'get' ? response.replies[0]?.value : undefined, hasSent })
+        obstacle = response.failure
+        if (isPassing(obstacle)) return []
+        return record({ error: errorOf(obstacle.code === 'NOT_FOUND' ? (noClass ?? obstacle) : obstacle) })
+      },
+      ended: () => (answers.length > before ? this.#continue(batch) : batch.done(obstacle))
+    })
+  }
+
+  /** Removes some records of the group whose answers it has. */
+  #sweep({ group, floor }: Delivery): void {
+    const { store } = this.#parts
+    const sweep = this.#sweeps.get(group) ?? { deliveries: 0, after: undefined }
+    this.#sweeps.set(group, sweep)
+    if (++sweep.deliveries % SWEEP_EVERY !== 0) return
+    const span = under(recordsOf(group))
+    const pairs = store.view.scan({ ...span, after: sweep.after ?? span.after })
+    const changes: Change[] = []
+    let left = 4 * SWEEP_EVERY
+    sweep.after = undefined
+    for (const [name, bytes] of pairs) {
+      if (unlessDamaged(() => RECEIVED.decode(bytes))?.every(([serial]) => serial < floor))
+        changes.push([name, null])
+      if (--left > 0) continue
+      sweep.after = name
+      break
+    }
+    if (changes.length === 0) return
+    if (floor > (unlessDamaged(() => this.#floor(group)) ?? ''))
+      changes.push([floorKey(group), FLOOR.encode(floor)])
+    store.append(changes)
+  }
+
+  /** @throws Damaged */
+  #received(name: string): Received {
+    const bytes = this.#parts.store.view.read(name)
+    return bytes === undefined ? [] : RECEIVED.decode(bytes)
+  }
+
+  /** @throws Damaged */
+  #floor(group: number): Serial {
+    const bytes = this.#parts.store.view.read(floorKey(group))
+    return bytes === undefined ? '' : FLOOR.decode(bytes)
+  }
+}
+
+/** Repetitions that may wait for a delivery. */
+const WAITING = 4
+
+const REPEATED = sendError('BUSY', 'an earlier attempt is still running')
+
+const RETIRING: Failure = { code: 'NO_MAJORITY', message: "the receiver's group is changing its leader" }
+
+/** Only after a forced recovery, or damage at all members, does a leader that can commit ask for such an answer. */
+const FORGOTTEN: Answer = {
+  error: sendError(
+    OUTCOME_UNKNOWN.code,
+    'the message may have been delivered, but its answer was lost with the data of a group'
+  )
+}
+
+function recordsOf(group: number): string {
+  return MAIL_KEYS.inbox + String.fromCharCode(group)
+}
+
+function floorKey(group: number): string {
+  return MAIL_KEYS.floor + String.fromCharCode(group)
+}
+
+function split(found: ClassResult | undefined): [instance: { instance?: InstanceTerms }, noClass?: Failure] {
+  if (found === undefined) return [{}]
+  return 'code' in found ? [{}, found] : [{ instance: { ...found, mode: 'call' } }]
+}
+
+/** The argument of onMessage. */
+function argumentOf({ from, isInstance, method, args }: Letter): Uint8Array | Failure {
+  try {
+    const message = { from, class: classOfSender(from, isInstance), method, args: decodeValue(args) }
+    return encodeValue(message, 'the message', PLAIN_VALUE_BYTES)
+  } catch (error) {
+    if (!(error instanceof ModelError)) throw error
+    return { code: error.code, message: error.message }
+  }
+}

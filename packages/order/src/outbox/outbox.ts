@@ -1,0 +1,338 @@
+// Delivers the messages and webhooks of a group's objects, for one term of its leader (docs/outbox.md). Each step of a send is an entry of
+// the log, and the next step begins only when that is committed. So nothing of a discarded run leaves the node, and any later leader can
+// continue.
+//
+//   the sender's event ──► waits ──► delivered: inbox.ts, or HTTP ──► answered ──► the sender's onAnswer ──► removed
+//                            ▲             │ fails                      ▲                │ fails
+//                            └── backoff ──┘                            └──── backoff ───┘
+//
+// The messages of this group for one receiver form a lane. They are delivered in the order of the log, a batch at a time, and a batch always
+// begins with the oldest message that has no committed answer. inbox.ts depends on that.
+import {
+  classOfSender,
+  Deadlines,
+  decodeValue,
+  encodeValue,
+  type Failure,
+  type Key,
+  type Millis,
+  ModelError,
+  mayUse,
+  orderedKey,
+  PLAIN_VALUE_BYTES,
+  SEND_BYTES,
+  type SendError,
+  type Sending,
+  type WebhookContent
+} from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { Damaged } from '../disk/layout.ts'
+import { groupOf } from '../groups/group-of.ts'
+import { type Answer, type Delivered, type Envelope, LETTERS, type Letter, sendError } from './format.ts'
+import { Lanes, type Serve } from './lanes.ts'
+import { errorOf, isPassing, type MailParts, type WebhookResult } from './parts.ts'
+import { type Entry, Pending, removal } from './pending.ts'
+import { BACKOFF, backoffMs, judge } from './retries.ts'
+
+type Done = Parameters<Serve<Entry>>[1]
+
+/** Of one group: deliveries in flight to each other group, webhooks in flight to each destination, and runs of onAnswer. */
+const SLOTS = 16
+
+export class Outbox {
+  readonly pending: Pending
+  readonly #parts: MailParts
+  /** One for each receiving group and each destination, so that one that is down holds up no other. One more is for the answers. */
+  readonly #pools = new Map<string, Lanes<Entry>>()
+  readonly #timers = new Deadlines<() => void>()
+  /** Committed messages without a committed answer, the oldest first. */
+  readonly #unanswered = new Set<Entry>()
+  /** Another member takes over, because this one's copy is damaged. */
+  #isRetiring = false
+
+  constructor(parts: MailParts) {
+    this.#parts = parts
+    this.pending = new Pending(parts)
+    const inherited = [...this.pending.entries]
+    // The log may end with entries of earlier terms that are not committed yet.
+    this.#afterCommit(() => {
+      for (const { serial, damage } of this.pending.damaged) {
+        if (!this.#isLost(damage)) return
+        parts.counts.add('sendsFailed')
+        parts.store.append(removal(serial))
+      }
+      for (const entry of inherited) this.#enqueue(entry)
+    })
+  }
+
+  /** When `tick` is due. */
+  get deadline(): Millis {
+    if (this.#isRetiring) return Number.POSITIVE_INFINITY
+    for (const pool of this.#pools.values()) if (pool.isDue) return this.#parts.now()
+    return this.#timers.next()?.at ?? Number.POSITIVE_INFINITY
+  }
+
+  tick(): void {
+    for (const task of this.#timers.due(this.#parts.now())) task()
+    for (const pool of this.#pools.values()) if (!this.#isRetiring) pool.run()
+  }
+
+  /** Stores the sends of an event. `committed` has to be called when its entry, which gets this index, is committed. */
+  add(key: Key, born: string, sending: Sending, index: number): { changes: Change[]; committed(): void } {
+    const { entries, changes } = this.pending.add(key, born, sending, index)
+    const committed = (): void => {
+      for (const entry of entries) this.#enqueue(entry)
+      this.#parts.touched()
+    }
+    return { changes, committed }
+  }
+
+  #enqueue(entry: Entry): void {
+    const { kind, to, from, isAnswered } = entry.envelope
+    if (isAnswered) this.#pool('answers', this.#runAnswer).add(from, entry)
+    // Each webhook has a lane of its own, so one that keeps failing holds up no other.
+    else if (kind === 'webhook') this.#pool(`to ${to}`, this.#post).add(entry.serial, entry)
+    else {
+      this.#unanswered.add(entry)
+      this.#pool(`group ${groupOf(orderedKey(to), this.#parts.groups)}`, this.#deliver).add(to, entry)
+    }
+  }
+
+  #pool(name: string, serve: Serve<Entry>): Lanes<Entry> {
+    const pool = this.#pools.get(name) ?? new Lanes(SLOTS, this.#later, serve)
+    this.#pools.set(name, pool)
+    return pool
+  }
+
+  // ── messages ──
+
+  readonly #deliver: Serve<Entry> = (lane, done) => {
+    const { couriers, group } = this.#parts
+    const [entries, letters]: [Entry[], Letter[]] = [[], []]
+    let bytes = 0
+    for (const entry of lane) {
+      const args = this.#read(() => this.pending.contentOf(entry))?.content
+      if (args === undefined && letters.length === 0) return this.#settle(lane, [[entry, LOST]], done)
+      if (args === undefined) break
+      const { from, isInstance, method } = entry.envelope
+      entries.push(entry)
+      letters.push({ serial: entry.serial, from, isInstance, method, allowance: lent(entry.envelope), args })
+      bytes += args.length
+      if (letters.length === LETTERS || bytes >= SEND_BYTES) break
+    }
+    const key = orderedKey(first(lane).envelope.to)
+    couriers.deliver(
+      { key, group, floor: first(this.#unanswered).serial, letters },
+      this.#whileLeading((result: Delivered | Failure) => {
+        const { answers, obstacle } = 'code' in result ? { answers: [], obstacle: errorOf(result) } : result
+        const settled = answers
+          .slice(0, entries.length)
+          .map((answer, at) => [entries[at] as Entry, answer] as const)
+        if (settled.length > 0) this.#settle(lane, settled, done)
+        else done(this.#failed(first(lane), obstacle ?? NO_ANSWER, 'short'))
+      })
+    )
+  }
+
+  // ── webhooks ──
+
+  readonly #post: Serve<Entry> = (lane, done) => {
+    const { couriers, options, counts } = this.#parts
+    const entry = first(lane)
+    const { from, isInstance, to: destination, method, attempts, maxAttempts } = entry.envelope
+    const request = this.#read(() => decoded(this.pending.contentOf(entry).content) as WebhookContent)
+    if (request === undefined) return this.#settle(lane, [[entry, LOST]], done)
+    const ended = (result: WebhookResult): void => {
+      const { answer, retryInMs } = judge(result)
+      if (retryInMs === undefined || attempts + 1 >= maxAttempts)
+        return this.#settle(lane, [[entry, answer]], done)
+      const pauseMs = Math.max(retryInMs, this.#failed(entry, answer.error as SendError, 'long'))
+      // The slot stays taken for a moment. A destination that is down then gets few attempts, however many webhooks wait for it.
+      this.#later(BACKOFF.long.firstMs, () => done(pauseMs - BACKOFF.long.firstMs))
+    }
+    // The leader that accepted the webhook may have had other destinations.
+    if (!mayUse(options.destinations, destination, classOfSender(from, isInstance)))
+      return ended({
+        problem: `the node that leads the object's group has no destination ${destination} for it`
+      })
+    counts.add('webhookAttempts')
+    const timeoutMs = options.webhookTimeoutMs
+    const abandon = couriers.post(
+      { ...request, id: this.pending.idOf(entry), from, destination, method, timeoutMs },
+      this.#whileLeading((result) => {
+        cancel()
+        ended(result)
+      })
+    )
+    const cancel = this.#later(timeoutMs, () => {
+      abandon()
+      ended({ problem: `the destination gave no complete answer within ${timeoutMs} ms` })
+    })
+  }
+
+  // ── answers ──
+
+  /** Records the answers to the first sends of a lane. The lane continues when they are committed. */
+  #settle(lane: Set<Entry>, settled: readonly (readonly [Entry, Answer])[], done: Done): void {
+    if (this.#isRetiring) return
+    const { store, counts } = this.#parts
+    const changes = settled.flatMap(([entry, answer]) => {
+      const { wantsAnswer, allowance } = entry.envelope
+      const failure = answer.error === undefined ? [] : this.#giveUp(entry, answer.error)
+      const left = answer.hasSent ? allowance - lent(entry.envelope) : allowance
+      return [
+        ...failure,
+        ...(wantsAnswer ? this.pending.answer(entry, answer, left) : this.pending.remove(entry))
+      ]
+    })
+    store.append(changes)
+    this.#afterCommit(() => {
+      for (const [entry, { error }] of settled) {
+        const { kind, wantsAnswer } = entry.envelope
+        if (error === undefined) counts.add(kind === 'message' ? 'messagesDelivered' : 'webhooksDelivered')
+        lane.delete(entry)
+        this.#unanswered.delete(entry)
+        if (wantsAnswer) this.#enqueue(entry)
+      }
+      done(0)
+    })
+  }
+
+  readonly #runAnswer: Serve<Entry> = (lane, done) => {
+    const { self, store, begin } = this.#parts
+    const entry = first(lane)
+    const { from, born, allowance, attempts } = entry.envelope
+    const key = orderedKey(from)
+    const remove = (error?: SendError): Change[] => {
+      lane.delete(entry)
+      return [...(error === undefined ? [] : this.#giveUp(entry, error)), ...this.pending.remove(entry)]
+    }
+    const found = this.#read(() => ({ sender: store.load(key), argument: this.#argumentOf(entry) }))
+    if (this.#isRetiring) return
+    if (found?.sender?.born !== born) {
+      store.append(remove(found === undefined ? LOST.error : undefined))
+      return done(0)
+    }
+    let failure: Failure | undefined
+    let isOver = false
+    begin({
+      request: { op: 'get', key, mail: { event: 'answer', argument: found.argument, allowance, born } },
+      caller: { id: self },
+      conclude: (response) => {
+        failure = response.ok ? undefined : response.failure
+        // A retry would have the same allowance.
+        const isLast = failure?.code === 'SENDS_EXCEEDED' || attempts + 1 >= ANSWER_ATTEMPTS
+        isOver = failure === undefined || (isLast && !isPassing(failure))
+        return isOver ? remove(failure && answerError(failure)) : []
+      },
+      ended: () => {
+        if (isOver) return done(0)
+        if (failure === undefined || isPassing(failure)) return done(ANSWER_PAUSE_MS)
+        // A deploy may fix the handler. The sender's later answers do not wait for that.
+        lane.delete(entry)
+        this.#later(this.#failed(entry, answerError(failure), 'long'), () => this.#enqueue(entry))
+        done(0)
+      }
+    })
+  }
+
+  /** The argument of onAnswer. @throws Damaged */
+  #argumentOf(entry: Entry): Uint8Array {
+    const { kind, to, method } = entry.envelope
+    const { content, context } = this.pending.contentOf(entry)
+    const { status, value, error } = this.pending.answerOf(entry)
+    const [sent, own, got] = [content, context, value].map(decoded)
+    const parts =
+      kind === 'message'
+        ? { args: sent, value: got }
+        : { path: (sent as WebhookContent).path, status, body: got }
+    const answer = { kind, id: this.pending.idOf(entry), to, method, ...parts, context: own, error }
+    return encodeValue(answer, 'the answer', PLAIN_VALUE_BYTES)
+  }
+
+  // ── failures ──
+
+  /** Records a failed attempt, and returns the pause before the next one. */
+  #failed(entry: Entry, error: SendError, backoff: keyof typeof BACKOFF): Millis {
+    const attempts = entry.envelope.attempts + 1
+    this.#parts.counts.add('sendRetries')
+    this.#parts.store.append(this.pending.update(entry, { attempts, error }))
+    return backoffMs(backoff, attempts, entry.serial)
+  }
+
+  #giveUp(entry: Entry, error: SendError): Change[] {
+    const { couriers, counts } = this.#parts
+    const { kind, from, to, method } = entry.envelope
+    counts.add('sendsFailed')
+    couriers.report(orderedKey(from), {
+      ...error,
+      message: `the ${kind} ${method} to ${to} failed: ${error.message}`
+    })
+    return this.pending.fail(entry, error)
+  }
+
+  /** Undefined if the records are damaged. */
+  #read<T>(read: () => T): T | undefined {
+    try {
+      return read()
+    } catch (error) {
+      if (error instanceof Damaged) this.#isLost(error)
+      // A faulty leader may have replicated content that is no value.
+      else if (!(error instanceof ModelError)) throw error
+      return undefined
+    }
+  }
+
+  /** Whether no member has the record. Otherwise one that has it takes over. */
+  #isLost({ isLocal }: Damaged): boolean {
+    this.#isRetiring ||= isLocal && this.#parts.damaged()
+    return !this.#isRetiring
+  }
+
+  // ── time ──
+
+  readonly #later = (ms: Millis, task: () => void): (() => void) =>
+    this.#timers.set(this.#parts.now() + ms, 'outbox', task)
+
+  #afterCommit(task: () => void): void {
+    this.#parts.leader.afterCommit(this.#whileLeading(task))
+  }
+
+  #whileLeading<Args extends unknown[]>(task: (...args: Args) => void): (...args: Args) => void {
+    return (...args) => {
+      if (this.#parts.isOver()) return
+      task(...args)
+      this.#parts.touched()
+    }
+  }
+}
+
+/** Runs of an onAnswer that fails. They take three days. */
+const ANSWER_ATTEMPTS = 440
+
+/** An answer waits this long for the sender's budget, or for a busy node. */
+const ANSWER_PAUSE_MS = 250
+
+const LOST = {
+  error: sendError('STORAGE_FAILED', 'it is damaged on the disk, and no other member of its group has a copy')
+}
+
+const NO_ANSWER = sendError('TIMEOUT', "the receiver's leader gave no answer")
+
+/** The part of a message's allowance that its receiver gets. The sender's onAnswer gets the rest, or all if the receiver sends nothing. */
+function lent({ allowance, wantsAnswer }: Envelope): number {
+  return wantsAnswer ? Math.floor(allowance / 2) : allowance
+}
+
+/** Unlike `errorOf`, this keeps the name of the handler in the message. */
+function answerError({ code, message }: Failure): SendError {
+  return sendError(code, message)
+}
+
+function decoded(value: Uint8Array | undefined): unknown {
+  return value && decodeValue(value, 'a part of the answer', PLAIN_VALUE_BYTES)
+}
+
+function first(entries: ReadonlySet<Entry>): Entry {
+  return entries.values().next().value as Entry
+}

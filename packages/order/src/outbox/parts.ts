@@ -1,0 +1,106 @@
+// What the outbox and the inbox of a group need from the rest of the node.
+import {
+  type Caller,
+  type ClassVersion,
+  type ClientResponse,
+  type DestinationUsers,
+  type EncodedValue,
+  type Failure,
+  type GetRequest,
+  type Key,
+  type Millis,
+  NOT_THE_HANDLERS_FAULT,
+  type NodeId,
+  type SendError,
+  type WebhookContent
+} from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import type { Store } from '../objects/store.ts'
+import type { OrderCounts } from '../options.ts'
+import type { Leader } from '../raft/leader.ts'
+import { type Delivered, type Delivery, sendError } from './format.ts'
+
+/** One attempt at a webhook. */
+export interface Webhook extends WebhookContent {
+  /** The same for all attempts. */
+  readonly id: string
+  /** The key of the sender. */
+  readonly from: string
+  readonly destination: string
+  readonly method: string
+  readonly timeoutMs: Millis
+}
+
+export type WebhookResult =
+  | {
+      readonly status: number
+      /** Absent if it is empty or too large. */
+      readonly body?: EncodedValue | undefined
+      readonly isTooLarge?: boolean
+      readonly retryAfterMs?: Millis | undefined
+    }
+  /** Why there is no complete response. `isFinal`: another attempt would have the same problem. */
+  | { readonly problem: string; readonly isFinal?: boolean }
+
+/** The version that an instance should have, or why there is none: CLASS_UNKNOWN, OUTBOX_UNSUPPORTED, or a failure that will pass. */
+export type ClassResult = ClassVersion | Failure
+
+/** The ways out of a group. Each calls `done` at most once, and never before it has returned. */
+export interface Couriers {
+  /** Takes messages to the leader of their receiver's group. */
+  deliver(delivery: Delivery, done: (delivered: Delivered | Failure) => void): void
+  /** Makes an HTTP request. Returns a function after which `done` is not called. */
+  post(webhook: Webhook, done: (result: WebhookResult) => void): () => void
+  findClass(key: Key, done: (result: ClassResult) => void): void
+  /** For the log of the sender. */
+  report(key: Key, failure: Failure): void
+}
+
+/** An event without a client. */
+export interface MailEvent {
+  readonly request: GetRequest
+  readonly caller: Caller
+  /** More changes for the event's log entry. It is not called if the event is discarded. */
+  conclude(response: ClientResponse, hasSent: boolean): readonly Change[]
+  /** The event is over, and its entry is in the log. */
+  ended(): void
+}
+
+export interface MailParts {
+  readonly self: NodeId
+  readonly group: number
+  readonly groups: number
+  /** The id of the founding. */
+  readonly actor: string
+  readonly options: { readonly destinations?: DestinationUsers; readonly webhookTimeoutMs: Millis }
+  readonly store: Store
+  readonly leader: Leader
+  readonly counts: OrderCounts
+  readonly couriers: Couriers
+  readonly now: () => Millis
+  readonly begin: (event: MailEvent) => void
+  /** Whether the leader's term is over. */
+  readonly isOver: () => boolean
+  /** The state is damaged. Returns whether another member will take over. */
+  readonly damaged: () => boolean
+  readonly touched: () => void
+}
+
+const PASSING: ReadonlySet<string> = new Set([
+  ...NOT_THE_HANDLERS_FAULT,
+  'BUDGET_EXCEEDED',
+  'NO_MAJORITY',
+  'STORAGE_FAILED',
+  'WALL_CLOCK_EXCEEDED'
+])
+
+/** Whether the event failed for a reason that has nothing to do with its message or answer. */
+export function isPassing({ code }: Failure): boolean {
+  return PASSING.has(code)
+}
+
+/** An error that a handler threw keeps its own code and message. */
+export function errorOf({ code, message, details = {} }: Failure): SendError {
+  if (code !== 'HANDLER_THREW') return sendError(code, message)
+  return sendError(String(details.thrown ?? 'METHOD_THREW'), String(details.thrownMessage ?? message))
+}

@@ -1,0 +1,234 @@
+// The sends of a group that wait, and the latest that have failed. The leader keeps their envelopes in memory. Methods that return changes
+// expect them to be in the next entry of the log.
+import {
+  bareKey,
+  type Failure,
+  type Key,
+  type OutboxSummary,
+  type SendError,
+  type Sending,
+  type SendSummary,
+  sha256,
+  under,
+  WEBHOOK_ATTEMPTS
+} from '@halley/model'
+import type { Change } from '../disk/journal.ts'
+import { Damaged } from '../disk/layout.ts'
+import {
+  ANSWER,
+  type Answer,
+  CONTENT,
+  ENVELOPE,
+  type Envelope,
+  MAIL_KEYS,
+  type Serial,
+  SHOWN,
+  serialOf
+} from './format.ts'
+import type { MailParts } from './parts.ts'
+
+export interface Entry {
+  readonly serial: Serial
+  envelope: Envelope
+}
+
+export interface Backlog {
+  readonly sends: number
+  readonly oldestMs: number
+}
+
+interface Box {
+  readonly entries: Set<Entry>
+  bytes: number
+}
+
+/** What may wait. The envelopes of a full group take about 10 MB of memory. */
+const LIMITS = {
+  object: { sends: 2_000, bytes: 8 * 1024 * 1024 },
+  group: { sends: 20_000, bytes: 64 * 1024 * 1024 }
+}
+
+/** Messages and answers may fill an outbox this much further. Clients are refused first, so that work in progress can finish. */
+const HEADROOM = 2
+
+/** Failed sends that a group remembers. */
+const FAILURES_KEPT = 200
+
+export class Pending {
+  /** Envelopes that could not be read. */
+  readonly damaged: { readonly serial: Serial; readonly damage: Damaged }[] = []
+  readonly #parts: MailParts
+  readonly #all: Box = { entries: new Set(), bytes: 0 }
+  readonly #bySender = new Map<string, Box>()
+  readonly #failed: Entry[]
+
+  constructor(parts: MailParts) {
+    this.#parts = parts
+    for (const entry of this.#load(MAIL_KEYS.envelope)) this.#enter(entry)
+    this.#failed = this.#load(MAIL_KEYS.failed)
+  }
+
+  /** The oldest first. */
+  get entries(): ReadonlySet<Entry> {
+    return this.#all.entries
+  }
+
+  get backlog(): Backlog {
+    const [oldest] = this.entries
+    const oldestMs = oldest === undefined ? 0 : this.#parts.store.time - oldest.envelope.sentAt
+    return { sends: this.entries.size, oldestMs }
+  }
+
+  /** Unique to the cluster, and the same under every leader. */
+  idOf({ serial }: Entry): string {
+    const { actor, group } = this.#parts
+    return `msg_${sha256(`${actor} ${group} ${serial}`).slice(0, 32)}`
+  }
+
+  /** Why there is no room for the sends, if so. */
+  roomFailure(key: Key, { sends }: Sending, isMail: boolean): Failure | undefined {
+    const bytes = sends.reduce((sum, send) => sum + bytesOf(send), 0)
+    for (const [box, limit, whose] of [
+      [this.#bySender.get(bareKey(key)), LIMITS.object, 'this object'],
+      [this.#all, LIMITS.group, 'the objects of this group']
+    ] as const)
+      for (const [used, most, unit] of [
+        [(box?.entries.size ?? 0) + sends.length, limit.sends, 'messages and webhooks'],
+        [(box?.bytes ?? 0) + bytes, limit.bytes, 'bytes']
+      ] as const) {
+        const allowed = isMail ? HEADROOM * most : most
+        if (used <= allowed) continue
+        const message = `${whose} would have ${used} ${unit} waiting to be sent; ${allowed} are allowed. Nothing was changed`
+        return { code: 'OUTBOX_FULL', message, details: { used, allowed } }
+      }
+    return undefined
+  }
+
+  /** @param index of the next entry of the log */
+  add(key: Key, born: string, sending: Sending, index: number): { entries: Entry[]; changes: Change[] } {
+    const { sends, isInstance, wantsAnswers: wantsAnswer, allowance } = sending
+    const shared = {
+      from: bareKey(key),
+      born,
+      isInstance,
+      wantsAnswer,
+      allowance,
+      sentAt: this.#parts.store.time
+    }
+    const changes: Change[] = []
+    const entries = sends.map((send, position) => {
+      const { kind, to, method, attempts: maxAttempts = WEBHOOK_ATTEMPTS } = send
+      const envelope = { ...shared, kind, to, method, bytes: bytesOf(send), maxAttempts, ...UNTRIED }
+      const entry = { serial: serialOf(index, position), envelope }
+      this.#enter(entry)
+      changes.push(...this.update(entry, {}), [MAIL_KEYS.content + entry.serial, CONTENT.encode(send)])
+      return entry
+    })
+    return { entries, changes }
+  }
+
+  update(entry: Entry, news: Partial<Envelope>): Change[] {
+    entry.envelope = { ...entry.envelope, ...news }
+    return [[MAIL_KEYS.envelope + entry.serial, ENVELOPE.encode(entry.envelope)]]
+  }
+
+  /** Keeps the answer for the sender's onAnswer. */
+  answer(entry: Entry, answer: Answer, allowance: number): Change[] {
+    return [
+      ...this.update(entry, { ...UNTRIED, isAnswered: true, allowance }),
+      [answerKey(entry.serial), ANSWER.encode(answer)]
+    ]
+  }
+
+  remove(entry: Entry): Change[] {
+    const { from, bytes } = entry.envelope
+    const own = this.#bySender.get(from) as Box
+    for (const box of [own, this.#all]) {
+      box.entries.delete(entry)
+      box.bytes -= bytes
+    }
+    if (own.entries.size === 0) this.#bySender.delete(from)
+    return removal(entry.serial)
+  }
+
+  /** Remembers that the send, or its onAnswer, has failed for good. */
+  fail({ serial, envelope }: Entry, error: SendError): Change[] {
+    const earlier = this.#failed.findIndex((failed) => failed.serial === serial)
+    if (earlier >= 0) this.#failed.splice(earlier, 1)
+    const failed = { serial, envelope: { ...envelope, attempts: envelope.attempts + 1, error } }
+    this.#failed.push(failed)
+    const forgotten = this.#failed.splice(0, this.#failed.length - FAILURES_KEPT)
+    return [
+      [MAIL_KEYS.failed + serial, ENVELOPE.encode(failed.envelope)],
+      ...forgotten.map((entry): Change => [MAIL_KEYS.failed + entry.serial, null])
+    ]
+  }
+
+  /** @throws Damaged */
+  contentOf({ serial }: Entry): ReturnType<typeof CONTENT.decode> {
+    return CONTENT.decode(this.#parts.store.view.read(MAIL_KEYS.content + serial))
+  }
+
+  /** @throws Damaged */
+  answerOf({ serial }: Entry): Answer {
+    return ANSWER.decode(this.#parts.store.view.read(answerKey(serial)))
+  }
+
+  /** Undefined if there is nothing to show. */
+  summaryOf(key: Key): OutboxSummary | undefined {
+    const from = bareKey(key)
+    const waiting = this.#bySender.get(from)?.entries ?? new Set()
+    const failed = this.#failed.filter(({ envelope }) => envelope.from === from).slice(-SHOWN)
+    if (waiting.size + failed.length === 0) return undefined
+    const summary = (entry: Entry): SendSummary => {
+      const { kind, to, method, sentAt, attempts, isAnswered, error } = entry.envelope
+      return { id: this.idOf(entry), kind, to, method, sentAt, attempts, isAnswered, ...(error && { error }) }
+    }
+    return {
+      size: waiting.size,
+      waiting: [...waiting].slice(0, SHOWN).map(summary),
+      failed: failed.map(summary)
+    }
+  }
+
+  #enter(entry: Entry): void {
+    const { from, bytes } = entry.envelope
+    const own = this.#bySender.get(from) ?? { entries: new Set(), bytes: 0 }
+    this.#bySender.set(from, own)
+    for (const box of [own, this.#all]) {
+      box.entries.add(entry)
+      box.bytes += bytes
+    }
+  }
+
+  #load(prefix: string): Entry[] {
+    const entries: Entry[] = []
+    for (const [key, bytes] of this.#parts.store.view.scan(under(prefix))) {
+      const serial = key.slice(prefix.length)
+      try {
+        entries.push({ serial, envelope: ENVELOPE.decode(bytes) })
+      } catch (damage) {
+        if (!(damage instanceof Damaged)) throw damage
+        if (prefix === MAIL_KEYS.envelope) this.damaged.push({ serial, damage })
+      }
+    }
+    return entries
+  }
+}
+
+const UNTRIED = { attempts: 0, isAnswered: false, error: undefined }
+
+export function removal(serial: Serial): Change[] {
+  return [MAIL_KEYS.envelope + serial, MAIL_KEYS.content + serial, answerKey(serial)].map((key) => [
+    key,
+    null
+  ])
+}
+
+function answerKey(serial: Serial): string {
+  return `${MAIL_KEYS.content}${serial}a`
+}
+
+function bytesOf({ content, context }: Sending['sends'][number]): number {
+  return content.length + (context?.length ?? 0)
+}

@@ -1,0 +1,182 @@
+// Checks messages and webhooks. In a world with a destination, accounts (account.ts) transfer money to each other while the faults strike,
+// and report each transfer to an unreliable receiver. When the faults have healed and the outboxes are empty:
+//
+// - each account has received exactly what the others have sent it, in their order, and the sum of all balances is unchanged;
+// - the receiver has seen the webhook of each committed transfer, always under one id, and none of a discarded run;
+// - each send has had one answer, which is its own.
+import {
+  type ClientRequest,
+  type ClientResponse,
+  createPrng,
+  decodeValue,
+  encodeValue,
+  type Millis,
+  orderedKey,
+  PLAIN_VALUE_BYTES,
+  type Prng
+} from '@halley/model'
+import type { Violation } from '../check/story.ts'
+import type { Plan } from '../plan/plan.ts'
+import type { Outside } from '../world/outside.ts'
+import { sourceOf } from '../world/programs.ts'
+import type { World } from '../world/world.ts'
+import { type Account, OPENING_BALANCE, REFUSED_AMOUNT } from './account.ts'
+import type { OrderedWay } from './ways.ts'
+
+/** A key with a slash makes the receiver's leader look for a class first. */
+const ACCOUNTS = ['ann', 'ben', 'bank/cy', 'bank/dee']
+
+const ABSENT: readonly unknown[] = ['NOT_FOUND', 'CLASS_UNKNOWN']
+
+const REQUESTS = 50
+
+/** After the faults, the outboxes have this long to drain. That covers the backoff of a webhook which has failed all the time. */
+const DRAIN_MS = 120_000
+
+export class Bank {
+  readonly ways = new Set<OrderedWay>()
+  readonly #plan: Plan
+  readonly #world: World
+  readonly #prng: Prng
+  /** The ids under which the receiver has seen each item. */
+  readonly #seen = new Map<string, Set<string>>()
+  #isOpen = true
+
+  constructor(plan: Plan, world: World) {
+    this.#plan = plan
+    this.#world = world
+    this.#prng = createPrng(`${plan.seed}/bank`)
+    world.outside = { ...world.outside, post: this.#receive }
+  }
+
+  begin(): void {
+    this.#transfer(REQUESTS)
+  }
+
+  /** No further transfer begins, and the receiver becomes reliable. */
+  close(): void {
+    this.#isOpen = false
+  }
+
+  check(): Violation[] {
+    const { agenda } = this.#world
+    const until = agenda.now + DRAIN_MS
+    for (;;) {
+      // Webhooks and answers cause no further sends, so an outbox that is empty stays empty.
+      const waiting = ACCOUNTS.map((name) => this.#waitingAt(name)).find((what) => what !== undefined)
+      const accounts = waiting === undefined ? this.#readAll() : undefined
+      if (accounts !== undefined) return this.#violations(accounts)
+      if (agenda.now > until)
+        return [{ check: 'drained', message: waiting ?? 'the accounts cannot be read', at: agenda.now }]
+      agenda.run(agenda.now + 2_000)
+    }
+  }
+
+  /** The first put of an account only creates it. */
+  #transfer(left: number): void {
+    const prng = this.#prng
+    if (left === 0 || !this.#isOpen) return
+    const from = prng.pick(ACCOUNTS)
+    const transfers = Array.from({ length: prng.pick([1, 1, 2, 5]) }, (_, at) => ({
+      to: prng.pick(ACCOUNTS),
+      amount: 1 + prng.below(20),
+      item: `${from}.${left}.${at}`
+    }))
+    const request = {
+      op: 'put',
+      key: orderedKey(from),
+      code: sourceOf('account'),
+      value: encodeValue({ transfers })
+    } as const
+    this.#world.ask(prng.pick(this.#plan.nodes), 'teller', request, { answered: () => {}, broken: () => {} })
+    this.#world.agenda.after(prng.below(prng.pick([10, 800])), () => this.#transfer(left - 1))
+  }
+
+  readonly #receive: Outside['post'] = (_, { id, path: item }, done) => {
+    const ids = this.#seen.get(item)
+    if (ids !== undefined) this.ways.add('repeated webhook')
+    this.#seen.set(item, (ids ?? new Set<string>()).add(id))
+    const mood = this.#isOpen ? this.#prng.pick(['fine', 'fine', 'fine', 'fails', 'hangs']) : 'fine'
+    const result = mood === 'fails' ? { status: 503 } : { status: 200, body: encodeValue(item) }
+    if (mood !== 'hangs') this.#world.agenda.after(this.#prng.below(300), () => done(result))
+  }
+
+  #waitingAt(name: string): string | undefined {
+    const response = this.#ask({ op: 'inspect', key: orderedKey(name) })
+    if (response?.ok !== true || response.op !== 'inspect') return `${name} cannot be inspected`
+    const [first] = response.outbox?.waiting ?? []
+    return first && `${name} still has ${JSON.stringify(first)}`
+  }
+
+  #readAll(): Map<string, Account> | undefined {
+    const accounts = new Map<string, Account>()
+    for (const name of ACCOUNTS) {
+      const response = this.#ask({ op: 'get', key: orderedKey(name) })
+      if (response?.ok !== true || response.op !== 'get') return undefined
+      for (const { value } of response.replies)
+        accounts.set(name, decodeValue(value, name, PLAIN_VALUE_BYTES) as Account)
+    }
+    return accounts
+  }
+
+  #ask(request: ClientRequest, withinMs: Millis = 10_000): ClientResponse | undefined {
+    const { agenda, hosts } = this.#world
+    let response: ClientResponse | undefined
+    const answered = (found: ClientResponse): void => {
+      response = found
+    }
+    const { id } = this.#prng.pick([...hosts.values()].filter(({ isUp }) => isUp))
+    this.#world.ask(id, 'auditor', request, { answered, broken: () => {} })
+    agenda.run(agenda.now + withinMs, () => response !== undefined)
+    return response
+  }
+
+  #violations(accounts: ReadonlyMap<string, Account>): Violation[] {
+    const violations: Violation[] = []
+    const expect = (check: string, what: string, found: unknown, expected: unknown): void => {
+      const [is, should] = [found, expected].map((value) => JSON.stringify(value))
+      if (is !== should) violations.push({ check, message: `${what}: ${is} instead of ${should}` })
+    }
+    const all = [...accounts.values()]
+    expect(
+      'sum',
+      'the sum of all accounts',
+      all.reduce((sum, { balance }) => sum + balance, 0),
+      accounts.size * OPENING_BALANCE
+    )
+    const committed = all.flatMap(({ sent }) => sent.map(({ item }) => item))
+    expect('webhooks', 'the webhooks that were seen', [...this.#seen.keys()].sort(), committed.sort())
+    const ids = [...this.#seen.values()].flatMap((some) => [...some])
+    expect(
+      'webhooks',
+      'the ids, and the different ones',
+      [ids.length, new Set(ids).size],
+      [this.#seen.size, this.#seen.size]
+    )
+    for (const [name, { sent, answers }] of accounts) {
+      // The receiver may not have existed yet.
+      const missed = new Map(
+        answers.flatMap(([, item, result]) => (ABSENT.includes(result) ? [[item, result]] : []))
+      )
+      const expected = sent.flatMap(({ item, amount }) => [
+        ['message', item, missed.get(item) ?? (amount === REFUSED_AMOUNT ? 'REFUSED' : item)],
+        ['webhook', item, item]
+      ])
+      expect('answers', `the answers to ${name}`, answers.toSorted(), expected.sort())
+      for (const [other, { received }] of accounts) {
+        const deposits = sent.filter(
+          ({ to, amount, item }) => to === other && amount !== REFUSED_AMOUNT && !missed.has(item)
+        )
+        if (deposits.length > 0) this.ways.add('message')
+        const found = received.filter((item) => item.startsWith(`${name}.`))
+        expect(
+          'messages',
+          `what ${other} has from ${name}`,
+          found,
+          deposits.map(({ item }) => item)
+        )
+      }
+    }
+    return violations
+  }
+}
