@@ -10,7 +10,7 @@ after(() => sandbox.close())
 const REFUSED: readonly (readonly [string, Trial, RegExp])[] = [
   ['onGet() { return local.n ?? 0 }', { event: 'get' }, /Keep the data in `this`/],
   ['onGet() { return 1 }', { event: 'get', local: {} }, /Keep the data in `this`/],
-  ['async onGet() { return await comet.lookup() }', { event: 'get' }, /Let the client make the call/],
+  ['async onGet() { return await comet.lookup() }', { event: 'get' }, /Send a message with comet\.send/],
   ['selectReplicas(nodes) { return nodes }', { event: 'load' }, /Remove selectReplicas/],
   [
     "onPut() { comet.setTimer('t', { every: '1m', on: 'replica' }); return this }",
