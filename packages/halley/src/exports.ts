@@ -94,16 +94,17 @@ const LOOKUPS = 8
  */
 export async function discoverAllNodes(network: Pick<Network, 'peers' | 'closest'>): Promise<void> {
   let known = network.peers().length
-  for (let [probe, inVain] = [0, 0]; known >= NEAREST && inVain < known; ) {
+  for (let [probe, fruitless] = [0, 0]; known >= NEAREST && fruitless < known; ) {
     await Promise.all(Array.from({ length: LOOKUPS }, () => network.closest(`export ${probe++}`, NEAREST)))
     const found = network.peers().length
-    inVain = found > known ? 0 : inVain + LOOKUPS
+    fruitless = found > known ? 0 : fruitless + LOOKUPS
     known = Math.max(known, found)
   }
 }
 
 /** The cursor: what a page has to know about the earlier pages. */
 interface Cursor {
+  /** Nodes index their objects by N, the number of copies. These are the values of N for which objects remain. */
   readonly ns: readonly number[]
   readonly after: Key
   /** Nodes that did not answer before: they are not waited for again. */
@@ -114,8 +115,11 @@ interface Cursor {
 
 const EVERY_N = Array.from({ length: REPLICAS }, (_, at) => at + 1)
 
-/** @throws ModelError REQUEST_INVALID; HalleyError NO_REPLICA */
-export function collectionOf(next: string | undefined, peers: readonly NodeId[]): Collection {
+/**
+ * Which nodes to ask for the page at the cursor `next`, and for which objects.
+ * @throws ModelError REQUEST_INVALID; HalleyError NO_REPLICA
+ */
+export function pageQuery(next: string | undefined, peers: readonly NodeId[]): Collection {
   if (next === undefined) return { nodes: peers, ns: EVERY_N }
   const { ns, after, silent, answered = 0 } = readCursor(next)
   const nodes = peers.filter((peer) => !silent.includes(peer))
@@ -141,8 +145,12 @@ function readCursor(text: string): Cursor {
   throw new ModelError('REQUEST_INVALID', 'the next page is asked for with the "next" of the page before')
 }
 
-/** @param asked how many other nodes were asked */
-export function pageOf(page: Collected, before: string | undefined, now: Millis, asked = 0): ExportPage {
+/**
+ * Converts the records that the nodes sent into a page of the export.
+ * @param before the cursor with which this page was requested
+ * @param asked how many other nodes were asked
+ */
+export function exportPage(page: Collected, before: string | undefined, now: Millis, asked = 0): ExportPage {
   const { objects, unread, ns, more } = page
   const silent = [...(before === undefined ? [] : readCursor(before).silent), ...page.silent]
   const next =
@@ -181,7 +189,7 @@ const ACTOR: Actor = '0000000000000001'
 
 /**
  * The versions as a record, without those that have expired.
- * @param staged the token of the object's staged rows
+ * @param staged the token under which the object's rows were uploaded beforehand (rows.ts). It is passed in place of the incarnation id.
  * @throws ModelError if a part of them is wrong
  */
 export function recordOf(

@@ -33,7 +33,7 @@ import { objectOf } from './classes/classes.ts'
 import type { Client } from './client.ts'
 import type { Counters } from './counters.ts'
 import { HalleyError, publicError } from './errors.ts'
-import { collectionOf, discoverAllNodes, type ExportedVersion, type ExportPage, pageOf } from './exports.ts'
+import { discoverAllNodes, type ExportedVersion, type ExportPage, exportPage, pageQuery } from './exports.ts'
 import type { Health } from './health/health.ts'
 import type { Timing } from './health/timings.ts'
 import { type KeysOptions, type KeysPage, listKeys } from './keys.ts'
@@ -58,8 +58,10 @@ export interface Parts {
   readonly client: Client
   readonly ordered: OrderedObjects
   readonly classes: Classes
+  /** The names of this cluster that users put into signed requests (the claim `aud`). */
   readonly audience: Audience
   readonly network: Network
+  /** The cores, which make all decisions and do no I/O. */
   readonly node: Node
   readonly storage: Storage
   readonly counters: Counters
@@ -173,12 +175,14 @@ export class RunningNode implements HalleyNode {
 
   status(): Status {
     const { network, storage, node, counters, quorum, limits, health } = this.#parts
+    // Anti-entropy: the comparisons in flight, and the copies of which this node is no longer a home, and which it has yet to hand over.
     const { inFlight, leftovers } = node.copies.comparisons
     const coordinates = this.coordinates()
     const disk = health.disk.space
     const cluster = network.cluster?.()
     const audience = this.#parts.audience.names
     const reach = network.reach?.()
+    // The core says how far the other nodes are ahead of this one; the status says how far this node is ahead of them.
     const clockAheadMs = -node.clockAhead(steadyNow(), wallMs())
     return {
       id: this.id,
@@ -189,6 +193,7 @@ export class RunningNode implements HalleyNode {
       ...(reach === undefined ? {} : { reach }),
       quorum,
       limits,
+      // The versions of Halley that this node and its peers run.
       programs: programsView(node, network),
       peers: network.peers().filter(({ connected }) => connected).length,
       ...(coordinates === undefined ? {} : { coordinates }),
@@ -255,8 +260,8 @@ export class RunningNode implements HalleyNode {
       if (next === undefined) await discoverAllNodes(network)
       // A ring also has members that this node has not met since its start.
       const members = this.ring()?.members.filter(({ status, self }) => status === 'joined' && !self) ?? []
-      const wanted = collectionOf(next, [...new Set([...network.peers(), ...members].map(({ id }) => id))])
-      return pageOf(await requests.collect(wanted, feed), next, wallMs(), wanted.nodes.length)
+      const query = pageQuery(next, [...new Set([...network.peers(), ...members].map(({ id }) => id))])
+      return exportPage(await requests.collect(query, feed), next, wallMs(), query.nodes.length)
     } catch (error) {
       throw publicError(error)
     }
@@ -266,15 +271,18 @@ export class RunningNode implements HalleyNode {
     const { requests, feed } = this.#parts
     const { replicas } = await this.inspect(key)
     const holders = replicas.filter(({ versions = [] }) => versions.length > 0).map(({ node }) => node)
+    // An empty page: no objects, no unreadable keys, and no nodes that failed to answer.
     if (holders.length === 0) return { objects: [], unread: [], silent: [] }
     try {
+      // `ns` selects objects by their number of copies, which is needless with `only`.
       const page = await requests.collect({ nodes: holders, ns: [], only: parseKey(key) }, feed)
-      return pageOf(page, undefined, wallMs())
+      return exportPage(page, undefined, wallMs())
     } catch (error) {
       throw publicError(error)
     }
   }
 
+  /** A consistent snapshot of this node's database, in chunks. */
   copy(): Generator<Uint8Array, void> {
     return this.#parts.storage.copy()
   }
@@ -299,6 +307,7 @@ export class RunningNode implements HalleyNode {
     return this.#parts.client.restore(key, versions, options)
   }
 
+  /** Resolves when this node has left the ring (`leave`) and has handed over all its copies. */
   get departed(): Promise<void> {
     return this.#parts.requests.gone
   }

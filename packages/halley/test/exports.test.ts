@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { positionOf } from '@halley/model'
-import { collectionOf, discoverAllNodes, pageOf } from '../src/exports.ts'
+import { discoverAllNodes, exportPage, pageQuery } from '../src/exports.ts'
 import { createNode, type ExportedObject, type HalleyNode } from '../src/index.ts'
 
 async function startNode(t: TestContext): Promise<HalleyNode> {
@@ -100,7 +100,7 @@ test('in a large network, an export first meets the nodes that its node does not
 })
 
 test('an export does not continue with fewer nodes than it was reading', () => {
-  const { next } = pageOf({ objects: [], unread: [], silent: ['D'], ns: [3], more: 'k' }, undefined, 0, 3)
-  assert.deepEqual(collectionOf(next, ['B', 'C', 'D']).nodes, ['B', 'C'])
-  assert.throws(() => collectionOf(next, ['B', 'D']), { code: 'NO_REPLICA' })
+  const { next } = exportPage({ objects: [], unread: [], silent: ['D'], ns: [3], more: 'k' }, undefined, 0, 3)
+  assert.deepEqual(pageQuery(next, ['B', 'C', 'D']).nodes, ['B', 'C'])
+  assert.throws(() => pageQuery(next, ['B', 'D']), { code: 'NO_REPLICA' })
 })

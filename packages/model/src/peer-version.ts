@@ -33,10 +33,10 @@ export const FORMS = {
   copied: 8,
   /** Values of objects without code that are larger than VALUE_BYTES, in records, requests and answers. */
   largeValues: 9,
-  /** A request can carry its origin's versions of the object (`knows`). */
-  handover: 10,
+  /** The way `with-copy`: a request can carry its origin's versions of the object (`knows`). */
+  withCopy: 10,
   /** Checked gets: the flag `seconded` of a get, and the answer `alone`. */
-  seconded: 11,
+  checked: 11,
   /** With a request: its `attempt`, or `seconded` together with a proof. A `set` that keeps the lifetime. */
   attempt: 12,
   /** Objects with more code than CODE_BYTES, or with code and more state than VALUE_BYTES, in records and requests. */

@@ -1,7 +1,7 @@
 // What other packages may use of `@halley/network`. Files of this package import each other directly.
 
 export type { StoredCluster } from './cluster/greeting.ts'
-export { isName, NAME_CHARACTERS, NO_ID } from './cluster/greeting.ts'
+export { CLUSTER_NAME_CHARACTERS, FIRST_RELEASE_CLUSTER_ID, isClusterName } from './cluster/greeting.ts'
 export { MAX_SECRETS } from './cluster/secret.ts'
 export { createIdentity, type Identity, loadOrCreateIdentity } from './identity.ts'
 export { createMemoryNetwork, type MemoryHub } from './memory.ts'
@@ -15,4 +15,5 @@ export type {
   PeerView,
   ReachView
 } from './port.ts'
+// Divides a limited number of slots fairly among holders, which are peers and IP addresses.
 export { type Holder, Shares } from './shares.ts'

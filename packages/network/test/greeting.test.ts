@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from 'fast-check'
-import { compareGreetings, type Greeting, NO_ID, readGreeting } from '../src/cluster/greeting.ts'
+import {
+  compareGreetings,
+  FIRST_RELEASE_CLUSTER_ID,
+  type Greeting,
+  readGreeting
+} from '../src/cluster/greeting.ts'
 import { isProven, keyOf, prove, readProofs, type Transcript } from '../src/cluster/secret.ts'
 
 function greeting(more: Partial<Greeting> = {}): Greeting {
@@ -31,7 +36,7 @@ const CASES: readonly (readonly [
   ],
   ['the cluster has another id by now', { id: 'a' }, { id: 'b', former: ['a'] }, 'one, taking over'],
   ['this node knows of the change already', { id: 'b', former: ['a'] }, { id: 'a' }, 'one'],
-  ['both of the first release', { id: NO_ID }, { id: NO_ID }, 'one'],
+  ['both of the first release', { id: FIRST_RELEASE_CLUSTER_ID }, { id: FIRST_RELEASE_CLUSTER_ID }, 'one'],
   ['a name that the others do not have yet', { id: 'a', name: 'x' }, { id: 'a' }, 'one'],
   ['a name typed wrong', { id: 'a', name: 'x' }, { id: 'a', name: 'y' }, 'name'],
   ['a new node with another name', { name: 'x', ...NEW }, { id: 'a', name: 'y' }, 'name'],
@@ -54,7 +59,7 @@ describe('two nodes that meet', () => {
     })
 
   it('come to the same result, and at most one takes over the id of the other', () => {
-    const id = fc.constantFrom('a', 'b', 'c', NO_ID)
+    const id = fc.constantFrom('a', 'b', 'c', FIRST_RELEASE_CLUSTER_ID)
     const name = fc.option(fc.constantFrom('x', 'y'), { nil: undefined })
     const any = fc
       .record({

@@ -214,7 +214,7 @@ describe('a retry whose first attempt the coordinator cannot know of', () => {
   })
 
   it('is not sent to a node of an earlier version', () => {
-    const lacks = (_: string, form: number) => form > FORMS.seconded
+    const lacks = (_: string, form: number) => form > FORMS.checked
     const forms = { lacks, reads: (peer: string, form: number) => !lacks(peer, form) }
     const asking = (elapsedMs: number) => ({
       type: 'request' as const,

@@ -1,5 +1,7 @@
 // The input and the outcome of a handler, with encoded values. The sandbox's contract (sandbox/src/contract.ts) has the same types with
 // decoded values; packages/halley translates between the two.
+//
+// An object has two kinds of data. Its state (`this` in a handler) is replicated. Its `local` is private to one replica, and is never sent.
 import {
   type AttachmentChange,
   type Attachments,
@@ -18,7 +20,9 @@ import {
   type Usage
 } from '@halley/model'
 
-/** One run of a handler. `load` runs none: it checks the code, and yields the state that the object begins with. */
+/**
+ * One run of a handler. The event `get` runs onGet, and so on. `load` runs no handler: it checks the code, and yields the initial state.
+ */
 export interface Invocation {
   readonly key: Key
   readonly source: string
@@ -50,12 +54,16 @@ export interface Invocation {
   readonly timer?: Tick
   /** The object's state; for `merge`, that of the latest version. If absent, the state is the data that the code itself declares. */
   readonly state?: EncodedValue
+  /** This replica's private data. Absent if it has none. */
   readonly local?: EncodedValue
-  /** The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because only the coordinator's `local` is valid. */
+  /**
+   * The handler fails with LOCAL_WITHHELD as soon as it uses `local`, because this node is not the coordinator, or the object is ordered
+   * and so has no `local`.
+   */
   readonly withholdLocal?: true
   /** The handler runs on this node's copy alone. If it fails, it runs again after a quorum read. */
   readonly onCopyAlone?: true
-  /** For an ordered object, with the changes of the event's earlier handlers. */
+  /** What an ordered object stores beside its state, such as rows. Includes the changes of the event's earlier handlers. */
   readonly attachments?: Attachments
   /** The handler's clock, in milliseconds since the epoch. */
   readonly time: Millis
@@ -84,11 +92,18 @@ export type TimerAction =
     }
   | { readonly type: 'clear'; readonly name: string }
 
-/** accept: the request is executed. keep: the object stays, changed or not. refuse: nothing changes. */
+/**
+ * What a handler's return value means for the request.
+ *
+ * - `refuse`: the request fails, and nothing changes. onPut, onUpdate or onUpgrade returned null, or onDelete returned false.
+ * - `accept`: the request takes effect. For onUpdate: it returned the incoming object, which replaces this one.
+ * - `keep`: this object stays, with the handler's changes. Any other result of onUpdate; always for onGet, onTimer and selectReplicas.
+ */
 export type Decision = 'accept' | 'keep' | 'refuse'
 
-/** An answer to the client of an earlier event, or of this one. */
+/** comet.reply: an answer to a waiting client, of an earlier event or of this one. */
 export interface LateReply {
+  /** The reply token of the waiting client, which a handler has received as `caller.capability`. */
   readonly capability: string
   readonly data: EncodedValue
 }
@@ -100,6 +115,7 @@ export interface Succeeded {
   readonly stateChanged: boolean
   readonly local: EncodedValue
   readonly localChanged: boolean
+  /** The answer to this event's caller. */
   readonly reply?: EncodedValue
   /** The object asked to be deleted. */
   readonly deleteSelf: boolean
@@ -111,13 +127,14 @@ export interface Succeeded {
   readonly attached?: readonly AttachmentChange[] | undefined
   /** Messages and webhooks, in order. Absent if there are none. */
   readonly sends?: readonly Send[]
+  /** The names of the handlers that the code defines. */
   readonly handlers: readonly string[]
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
   /** The outcome comes from the cache of gets; nothing was run. */
-  readonly remembered?: true
+  readonly fromCache?: true
   readonly usage: Usage
-  /** Native steps that reading a large input took. */
+  /** The cost of decoding a large input, in steps: the sandbox's unit for work in native code. */
   readonly loading?: number
   /** Absent if the handler used no rows. */
   readonly rows?: RowUsage
@@ -147,7 +164,12 @@ export function hasSideEffects(outcome: Succeeded): boolean {
   return stateChanged || localChanged || deleteSelf || (timers ?? replies ?? attached ?? sends) !== undefined
 }
 
-/** Whether the coordinator runs the handler again (events/direct.ts), so that this run is not reported. */
+/**
+ * Whether this was an optimistic run that the coordinator has to repeat (events/direct.ts). Such a run is not reported.
+ *
+ * An ordered object has no optimistic runs; its `local` is always withheld. A watcher's side effects are discarded at any node, so they are
+ * no reason to repeat the run.
+ */
 export function willBeRerun(
   { key, caller, withholdLocal, onCopyAlone }: Invocation,
   outcome: Outcome

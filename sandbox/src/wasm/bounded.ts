@@ -19,7 +19,7 @@ export function calleesFirst(code: Code): FunctionCode[] {
   const visit = (body: FunctionCode | undefined): void => {
     if (body === undefined || seen.has(body.index)) return
     seen.add(body.index)
-    for (let at = body.first; at < body.last; at++) {
+    for (let at = body.first; at < body.afterLast; at++) {
       if (code.opcode[at] === OP.call) visit(code.functions[code.operand[at]! - code.imported])
     }
     order.push(body)
@@ -40,10 +40,11 @@ export function boundedSize(
   body: FunctionCode,
   sizes: ReadonlyMap<number, number>
 ): number | undefined {
-  let size = body.last - body.first
-  for (let at = body.first; at < body.last && size <= BOUNDED_INSTRUCTIONS; at++) {
+  let size = body.afterLast - body.first
+  for (let at = body.first; at < body.afterLast && size <= BOUNDED_INSTRUCTIONS; at++) {
     const opcode = code.opcode[at]
     if (opcode === OP.loop || opcode === OP.callIndirect) return undefined
+    // The prefix 0xfc is shared by cheap conversions and by memory.copy and memory.fill, which take time in proportion to a length.
     if (opcode === OP.bulk && isBulk(code.operand[at]!)) return undefined
     if (opcode !== OP.call) continue
     const callee = sizes.get(code.operand[at]!)

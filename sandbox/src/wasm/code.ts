@@ -25,7 +25,7 @@ export interface FunctionCode {
   readonly end: number
   /** The index of its first instruction, and one past its last. */
   readonly first: number
-  readonly last: number
+  readonly afterLast: number
 }
 
 /** @throws RewriteError MALFORMED for an instruction that we do not know */
@@ -50,7 +50,7 @@ export function* decode(module: BinaryModule): Sliced<Code> {
       operand[count] = instruction.operand
       count++
     }
-    functions.push({ ...body, first, last: count })
+    functions.push({ ...body, first, afterLast: count })
     yield
   }
   return { bytes, start, opcode, operand, imported: module.importedFunctions.length, functions }
@@ -58,7 +58,7 @@ export function* decode(module: BinaryModule): Sliced<Code> {
 
 /** Where an instruction of a function ends, in the binary. */
 export function endOf(code: Code, body: FunctionCode, at: number): number {
-  return at + 1 < body.last ? code.start[at + 1]! : body.end
+  return at + 1 < body.afterLast ? code.start[at + 1]! : body.end
 }
 
 /** The labels of a br_table, its default last. */

@@ -115,7 +115,7 @@ function walk(
   }
 
   open('block')
-  for (let at = body.first; at < body.last; at++) {
+  for (let at = body.first; at < body.afterLast; at++) {
     const operand = code.operand[at]!
     switch (code.opcode[at]) {
       case OP.block:

@@ -26,8 +26,8 @@ export interface DispatchSite {
  */
 export function dispatchSite(code: Code, opcodes: number): DispatchSite {
   const sites: DispatchSite[] = []
-  for (const { index, first, last } of code.functions) {
-    for (let at = first; at < last; at++) {
+  for (const { index, first, afterLast } of code.functions) {
+    for (let at = first; at < afterLast; at++) {
       if (code.opcode[at] !== OP.brTable || code.operand[at] !== opcodes) continue
       const programCounter = fetchBefore(code, first, at)
       sites.push({ function: index, instruction: at, at: code.start[at]!, programCounter })

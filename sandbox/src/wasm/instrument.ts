@@ -70,7 +70,7 @@ export function instrument(instrumentation: Instrumentation, body: FunctionCode)
   const instructionAt = (at: number) => bytes.subarray(code.start[at]!, endOf(code, body, at))
 
   let marked = 0
-  for (let at = body.first; at < body.last; at++) {
+  for (let at = body.first; at < body.afterLast; at++) {
     const operand = code.operand[at]!
     for (; marks.before[marked]?.at === at; marked++) {
       probes.marks++

@@ -83,7 +83,7 @@ export function markSites(code: Code, body: FunctionCode): MarkSites {
     }
   }
 
-  for (let at = body.first; at < body.last; at++) {
+  for (let at = body.first; at < body.afterLast; at++) {
     const opcode = code.opcode[at]!
     const operand = code.operand[at]!
     const takes = opcode === OP.bulk ? (isBulk(operand) ? 3 : 1) : OPERANDS.takes[opcode]!

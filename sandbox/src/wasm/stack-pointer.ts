@@ -11,7 +11,7 @@ import { OP } from './instructions.ts'
 export function deepeningWrites(code: Code, body: FunctionCode): number[] {
   const frame = frameOf(code, body)
   const writes: number[] = []
-  for (let at = body.first; at < body.last; at++) {
+  for (let at = body.first; at < body.afterLast; at++) {
     if (code.opcode[at] !== OP.globalSet) continue
     const restores = frame !== undefined && isRestore(code, at, frame) && at - RESTORE.length >= body.first
     if (!restores) writes.push(at)
@@ -33,13 +33,13 @@ const RESTORE: readonly number[] = [OP.localGet, OP.i32Const, OP.i32Add]
 /** The frame that is set up before the function's first branch or block, and therefore on every path. */
 export function frameOf(code: Code, body: FunctionCode): Frame | undefined {
   let entered = body.first
-  while (entered < body.last && !matches(code, entered, ENTER)) {
+  while (entered < body.afterLast && !matches(code, entered, ENTER)) {
     if (CONTROL.has(code.opcode[entered]!)) return undefined
     entered++
   }
-  if (entered + ENTER.length > body.last) return undefined
+  if (entered + ENTER.length > body.afterLast) return undefined
   const [size, local] = [code.operand[entered + 1]!, code.operand[entered + 3]!]
-  for (let at = body.first; at < body.last; at++) {
+  for (let at = body.first; at < body.afterLast; at++) {
     const writes = code.opcode[at] === OP.localSet || code.opcode[at] === OP.localTee
     if (writes && code.operand[at] === local && at !== entered + 3) return undefined
   }

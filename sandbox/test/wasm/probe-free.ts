@@ -40,7 +40,7 @@ interface Graph {
 const ANYTHING = -1
 
 function graphOf(code: Code, body: FunctionCode, meters: readonly number[]): Graph {
-  const exit = body.last - body.first
+  const exit = body.afterLast - body.first
   const { ends, elses } = matching(code, body)
   const next: number[][] = []
   const probes = new Set<number>()
@@ -75,7 +75,7 @@ function matching(code: Code, body: FunctionCode) {
   const ends = new Map<number, number>()
   const elses = new Map<number, number>()
   const open: number[] = []
-  for (let at = body.first; at < body.last; at++) {
+  for (let at = body.first; at < body.afterLast; at++) {
     const opcode = code.opcode[at]!
     if (opcode === OP.block || opcode === OP.loop || opcode === OP.if) open.push(at - body.first)
     if (opcode === OP.else) elses.set(open.at(-1)!, at - body.first)

@@ -12,7 +12,7 @@ function deepening(text: string): boolean[] {
   const code = runUnsliced(decode(readModule(assemble([{ code: text, parameters: 1, locals: 2 }]))))
   const body = code.functions[FIRST - 1]!
   const found = deepeningWrites(code, body)
-  const writes = Array.from({ length: body.last - body.first }, (_, at) => body.first + at).filter(
+  const writes = Array.from({ length: body.afterLast - body.first }, (_, at) => body.first + at).filter(
     (at) => code.opcode[at] === 0x24
   )
   return writes.map((at) => found.includes(at))

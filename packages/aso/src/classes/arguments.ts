@@ -2,12 +2,15 @@
 //
 // There is no type checker, so a type is followed only through the author's files (types.ts). Whatever cannot be read there, such as a
 // generic or conditional type, accepts every value: a check must never refuse what the compiler accepts.
+//
+// In the generated code, `a` is the array of arguments, and `v` a value under test. `isRecord` is defined by adapter.ts.
 import type { ClassMethod, Node, TSEnumDeclaration, TSTypeElement, TSTypeReference } from '@babel/types'
 import { keyOf, type Module } from '../bundle/module.ts'
 import { isTypeScript } from '../files.ts'
 import type { Declared } from './fields.ts'
 import { genericsOf, type Scope, type Scoped, type TypeNames } from './types.ts'
 
+/** The test that every value passes. */
 const ANY = 'true'
 
 const PRIMITIVES: Partial<Record<Node['type'], string>> = {
@@ -26,14 +29,19 @@ const PRIMITIVES: Partial<Record<Node['type'], string>> = {
 export class ArgumentChecks {
   /** The declarations that the entries call: one function for each named type. */
   readonly functions: string[] = []
-  readonly #named = new Map<Node, string>()
+  readonly #functionNames = new Map<Node, string>()
   readonly #names: TypeNames
 
   constructor(names: TypeNames) {
     this.#names = names
   }
 
-  /** The method's entry in the adapter's table (adapter.ts), as source. */
+  /**
+   * The method's entry in the adapter's table (adapter.ts), as source: [parameters as written, fewest arguments, most arguments, check].
+   * `check` returns the index of the first argument with a wrong type. For `book(seat: number)`:
+   *
+   *   [["seat: number"], 1, 1, (a) => { if (!(typeof a[0] === 'number')) return 0; }]
+   */
   entryOf(method: ClassMethod, { module, node }: Declared): string {
     const scope = { module, generics: [...genericsOf(node), ...genericsOf(method)] }
     const parameters = method.params
@@ -137,7 +145,7 @@ export class ArgumentChecks {
   #reference(type: TSTypeReference, value: string, scope: Scope): string {
     const { typeName, typeParameters } = type
     const declarations = this.#names.declarationsOf(typeName, scope)
-    if (declarations.length > 0) return this.#declared(declarations, value)
+    if (declarations.length > 0) return this.#namedType(declarations, value)
     const name = scope.module.textOf(typeName)
     if (scope.module.imported(name) !== undefined) return ANY
     const [first, second] = typeParameters?.params ?? []
@@ -169,13 +177,16 @@ export class ArgumentChecks {
   /** Partial, Pick and Omit of an object type whose members are all known. */
   #mapped(name: string, of: Node | undefined, keys: Node | undefined, scope: Scope): string {
     const members = this.#membersOf(this.#alternatives(of, scope))
-    const named = this.#alternatives(keys, scope).map(({ node }) =>
+    const listedKeys = this.#alternatives(keys, scope).map(({ node }) =>
       node.type === 'TSLiteralType' && node.literal.type === 'StringLiteral' ? node.literal.value : undefined
     )
-    if (members === undefined || named.includes(undefined)) return ANY
+    if (members === undefined || listedKeys.includes(undefined)) return ANY
     const tests = members.map(({ node, scope }) => {
       const key = node.type === 'TSPropertySignature' ? keyOf(node) : undefined
-      if (key === undefined || named.includes(key) !== (name === 'Pick')) return ANY
+      if (key === undefined) return ANY
+      // Pick keeps the listed keys, and Omit the others. Partial lists none, so it keeps all.
+      const isKept = name === 'Pick' ? listedKeys.includes(key) : !listedKeys.includes(key)
+      if (!isKept) return ANY
       return this.#member(
         name === 'Partial' ? ({ ...node, optional: true } as TSTypeElement) : node,
         'v',
@@ -203,29 +214,31 @@ export class ArgumentChecks {
 
   /** Calls the function that tests `v`, which is generated once. A type needs one if it may be recursive. */
   #call(type: Node, value: string, test: () => string): string {
-    let name = this.#named.get(type)
+    let name = this.#functionNames.get(type)
     if (name === undefined) {
-      name = `isType${this.#named.size}`
-      this.#named.set(type, name)
+      name = `isType${this.#functionNames.size}`
+      this.#functionNames.set(type, name)
       this.functions.push(`const ${name} = (v) => ${test()};`)
     }
     return `${name}(${value})`
   }
 
-  #declared(declarations: readonly Scoped[], value: string): string {
-    const tests = declarations.map((one) => this.#call(one.node, value, () => this.#declaration(one)))
+  /** The test of a type that has a name. An interface or an enum may have several declarations. */
+  #namedType(declarations: readonly Scoped[], value: string): string {
+    const tests = declarations.map((one) => this.#call(one.node, value, () => this.#declarationBody(one)))
     // The declarations of an enum each add values, and those of an interface each add members.
     return declarations[0]?.node.type === 'TSEnumDeclaration' ? `(${tests.join(' || ')})` : all(tests)
   }
 
-  #declaration({ node, scope }: Scoped): string {
+  /** The test of `v` against one declaration. */
+  #declarationBody({ node, scope }: Scoped): string {
     if (node.type === 'TSTypeAliasDeclaration') return this.#test(node.typeAnnotation, 'v', scope)
     if (node.type === 'TSEnumDeclaration') return enumTest(node, scope.module)
     if (node.type !== 'TSInterfaceDeclaration') return ANY
     const bases = (node.extends ?? []).map(({ expression }) => this.#names.declarationsOf(expression, scope))
     // An unknown base may be an array.
     if (bases.some((found) => found.length === 0) && node.body.body.length === 0) return ANY
-    return all([this.#declared(bases.flat(), 'v'), this.#members(node.body.body, 'v', scope)])
+    return all([this.#namedType(bases.flat(), 'v'), this.#members(node.body.body, 'v', scope)])
   }
 
   /** The members of a union, with aliases resolved. */

@@ -13,6 +13,7 @@ export interface Listed {
 
 export interface KeysPage {
   readonly keys: readonly Listed[]
+  /** Keys whose stored copy is damaged. */
   readonly unread: readonly string[]
   readonly next?: string
 }
@@ -28,24 +29,27 @@ export interface Entry {
 
 export interface Listing {
   readonly entries: readonly Entry[]
-  /** The number of damaged objects. */
+  /** The number of objects whose stored copy cannot be read. */
   readonly unread: number
   readonly hasMore: boolean
 }
 
-/** What each click on "More" adds, at most. */
+/** The limits of one page of the list. Each click on "More" adds a page. */
 const PER_PAGE = { entries: 100, requests: 10 }
 
 /** Sorts after every other character. */
 const LAST = '\u{10ffff}'
-/** A longer prefix may leave no room for LAST within the 1,024 bytes of a key. */
+/** The longest prefix that surely leaves room for LAST in a key: 340 UTF-16 units of up to 3 bytes, plus 4 bytes, make 1,024. */
 const SKIPPABLE_LENGTH = 340
 
-/** @param read gets the keys with the prefix that come after the given one */
+/**
+ * @param read gets the keys with the prefix that come after the given one
+ * @param pagesShown 1, plus the clicks on "More"
+ */
 export async function listEntries(
   read: (after: string) => Promise<KeysPage>,
   prefix: string,
-  pages: number
+  pagesShown: number
 ): Promise<Listing> {
   const groupOf = (key: string): string | undefined => {
     const end = key.slice(prefix.length).search(/[/:]/)
@@ -54,7 +58,9 @@ export async function listEntries(
   const entries = new Map<string, Entry>()
   let after: string | undefined = ''
   let unread = 0
-  for (let left = pages * PER_PAGE.requests; left > 0 && entries.size < pages * PER_PAGE.entries; left--) {
+  const maxRequests = pagesShown * PER_PAGE.requests
+  const maxEntries = pagesShown * PER_PAGE.entries
+  for (let requests = 0; requests < maxRequests && entries.size < maxEntries; requests++) {
     const page: KeysPage = await read(after)
     unread += page.unread.length
     for (const listed of page.keys) {
@@ -64,6 +70,7 @@ export async function listEntries(
     }
     after = page.next
     if (after === undefined) break
+    // If the response ended inside a group, skip the rest of that group.
     const group = entries.get(groupOf(after) ?? '')
     if (group === undefined || group.name.length > SKIPPABLE_LENGTH || after.startsWith(group.name + LAST))
       continue

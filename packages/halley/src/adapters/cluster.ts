@@ -1,7 +1,13 @@
 // The node's cluster settings: the operator's options, and the stored cluster id. packages/network/src/cluster decides who belongs to the
 // cluster.
 import { decodeMessage, EMPTY_RECORD, encodeMessage, type Membership, ModelError } from '@halley/model'
-import { isName, MAX_SECRETS, NAME_CHARACTERS, NO_ID, type StoredCluster } from '@halley/network'
+import {
+  CLUSTER_NAME_CHARACTERS,
+  FIRST_RELEASE_CLUSTER_ID,
+  isClusterName,
+  MAX_SECRETS,
+  type StoredCluster
+} from '@halley/network'
 import { type Beginnings, type NodeOptions, ringStatusOf } from '@halley/node'
 import { type Storage, StorageError } from '@halley/storage'
 import { HalleyError } from '../errors.ts'
@@ -107,7 +113,9 @@ export async function forgetMaker(storage: Storage, self: string): Promise<void>
 
 /** A folder of the first release has addresses of other nodes, but no cluster id. */
 function unknownCluster(isOfFirstRelease: boolean): StoredCluster {
-  return isOfFirstRelease ? { id: NO_ID, former: [], isShared: true } : { former: [], isShared: false }
+  return isOfFirstRelease
+    ? { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true }
+    : { former: [], isShared: false }
 }
 
 /** Undefined if nothing is stored, or if it is damaged. */
@@ -124,8 +132,8 @@ function read(storage: Storage): StoredCluster | undefined {
 /** @throws HalleyError CLUSTER_INVALID */
 export function clusterSettings({ cluster, secrets = [], secretOptional = false }: CreateNodeOptions) {
   const name = cluster?.trim().normalize()
-  if (name !== undefined && !isName(name))
-    throw invalid(`the name of a cluster has 1 to ${NAME_CHARACTERS} characters on one line`)
+  if (name !== undefined && !isClusterName(name))
+    throw invalid(`the name of a cluster has 1 to ${CLUSTER_NAME_CHARACTERS} characters on one line`)
   // Untyped JavaScript programs may pass a single secret instead of a list.
   const texts = [secrets].flat().map(normalizeSecret)
   if (texts.includes('')) throw invalid('the secret is empty')

@@ -93,7 +93,7 @@ export class GetCache {
       // These bytes are in memory anyway, unlike those of the run's outcome.
       outcome: {
         ...left,
-        remembered: true as const,
+        fromCache: true as const,
         ...(given.state === undefined ? {} : { state: given.state }),
         ...(given.local === undefined ? {} : { local: given.local }),
         ...(left.reply === undefined ? {} : { reply: unshared(left.reply) })

@@ -1,7 +1,8 @@
 // Detects clock skew: whether this node's wall clock is right, judged by the clocks of its peers.
 //
-// Each reply to a ping (a pong) carries its sender's wall clock. The right time is the one that more than half of all nodes agree on, this
-// node included. Two nodes alone cannot tell which of them is wrong, and no single peer can make a node doubt its clock.
+// Each reply to a ping (a pong) carries its sender's wall clock. A time counts as right if the peers that agree on it are more than half of
+// all nodes. This node counts towards the total, but has no vote. So two nodes alone cannot tell which of them is wrong, and no single peer
+// can make a node doubt its clock.
 //
 // Peers' clocks are remembered relative to this node's monotonic clock, so a wall clock that is set back is noticed at once. If it jumps
 // forwards, the machine may have slept, while the monotonic clock was paused. Then all earlier samples are discarded.
@@ -28,7 +29,10 @@ export class PeerClocks {
     if (this.#peerOffsets.delete(peer)) this.#agree()
   }
 
-  /** By how much the clock that most nodes agree on is ahead of this node's. 0 if that is less than a minute, or not known. */
+  /**
+   * By how much the clock that most nodes agree on is ahead of this node's. 0 if that is less than a minute, or not known. This also
+   * notices when the wall clock has jumped forwards, and then discards all samples.
+   */
   aheadBy(now: Millis, wall: Millis): Millis {
     const own = wall - now
     if (own > this.#ownOffset + MAX_CLOCK_SKEW_MS) {
@@ -44,12 +48,16 @@ export class PeerClocks {
   /** Takes the median of the largest group of peers whose clocks agree, if these are a majority of all nodes. */
   #agree(): void {
     const sorted = [...this.#peerOffsets.values()].sort((a, b) => a - b)
-    let [from, best] = [0, [0, 0]]
-    for (const [to, ahead] of sorted.entries()) {
-      while (ahead - (sorted[from] as Millis) > MAX_CLOCK_SKEW_MS) from++
-      if (to + 1 - from > (best[1] as number) - (best[0] as number)) best = [from, to + 1]
+    // A sliding window over the sorted offsets, which spans at most the allowed skew.
+    let start = 0
+    let largest = { start: 0, size: 0 }
+    for (const [last, offset] of sorted.entries()) {
+      while (offset - (sorted[start] as Millis) > MAX_CLOCK_SKEW_MS) start++
+      const size = last - start + 1
+      if (size > largest.size) largest = { start, size }
     }
-    const group = sorted.slice(...best)
-    this.#agreedOffset = group.length > (sorted.length + 1) / 2 ? group[group.length >> 1] : undefined
+    const allNodes = sorted.length + 1
+    const median = sorted[largest.start + Math.floor(largest.size / 2)]
+    this.#agreedOffset = largest.size > allNodes / 2 ? median : undefined
   }
 }

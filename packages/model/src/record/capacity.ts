@@ -16,17 +16,19 @@ import { SHARED_CODE_CHARACTERS } from './sources.ts'
  */
 export function mergeToFit(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
   const both = merge(a, b)
-  const isOld = both === a || both === b
-  return isOld || recordOverflow(both) === undefined ? both : a
+  // If one record contains the other, the result is no larger than a record that already exists.
+  const isOneOfThem = both === a || both === b
+  return isOneOfThem || recordOverflow(both) === undefined ? both : a
 }
 
 /** The maximum number of bytes that a sibling can take when it is encoded. */
 export function siblingBytes({ code, state, timers = [], owner = '' }: Content): number {
-  const names = code?.handlers.reduce((sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD, 0) ?? 0
-  const source =
+  const handlerBytes =
+    code?.handlers.reduce((sum, name) => sum + Buffer.byteLength(name) + NAME_OVERHEAD, 0) ?? 0
+  const codeBytes =
     code === undefined ? 0 : Buffer.byteLength(code.source) + CODE_OVERHEAD + (code.signature?.length ?? 0)
-  const armed = timers.reduce((sum, { name }) => sum + Buffer.byteLength(name) + TIMER_OVERHEAD, 0)
-  return state.length + source + names + armed + owner.length + SIBLING_OVERHEAD
+  const timerBytes = timers.reduce((sum, { name }) => sum + Buffer.byteLength(name) + TIMER_OVERHEAD, 0)
+  return state.length + codeBytes + handlerBytes + timerBytes + owner.length + SIBLING_OVERHEAD
 }
 
 /** The same in a message to a node that has the code already (sources.ts). */
@@ -38,6 +40,7 @@ export function sentBytes(content: Content): number {
 
 /** Why the record is too large, as a sentence; undefined if it is not. */
 export function recordOverflow({ context, siblings }: ObjectRecord): string | undefined {
+  // The vector has one entry per actor: the name under which a node's database writes. The message says "databases", which users know.
   const entries = Object.keys(context).length
   if (entries > VECTOR_ENTRIES)
     return `${entries} databases have written this object; at most ${VECTOR_ENTRIES} are allowed`
@@ -63,7 +66,10 @@ const NAME_OVERHEAD = 3
 /** For the times and flags of a timer. They take less than a third of this. */
 const TIMER_OVERHEAD = 80
 
-/** For the dot, times, quorum, incarnation and lengths of a sibling, about 60 bytes, and for the index and the database. */
+/**
+ * For a sibling's metadata (about 60 bytes: dot, times, quorum, `born` and lengths), for the object's entry in the index of keys
+ * (../stored/index-entry.ts), and for the database's own overhead.
+ */
 const SIBLING_OVERHEAD = 256
 
 /** For the flags and lengths of code, and for its hash, which is only in memory. */

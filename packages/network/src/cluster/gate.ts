@@ -43,11 +43,11 @@ import {
   type ClusterOptions,
   compareGreetings,
   explainMismatch,
+  FIRST_RELEASE_CLUSTER_ID,
   type Greeting,
   hasOutdatedId,
   isSameCluster,
   type MismatchKind,
-  NO_ID,
   readGreeting,
   type StoredCluster,
   showQuorum
@@ -59,7 +59,7 @@ export type GateEvents = Required<Pick<NetworkEvents, 'onMismatch' | 'onExcluded
 
 /** A network without cluster options behaves like one of the first release. */
 const ANY_CLUSTER: ClusterOptions = {
-  kept: { id: NO_ID, former: [], isShared: true },
+  kept: { id: FIRST_RELEASE_CLUSTER_ID, former: [], isShared: true },
   placement: 'any',
   known: new Set(),
   isEmpty: () => true,
@@ -315,7 +315,7 @@ export class Gate {
     // configured on some other node would be enough to merge this node's objects into that cluster.
     const isJoining = id === undefined || direction === 'outbound' || isEmpty()
     // A node that was upgraded from the first release has no id, and follows a node that it knew before.
-    const isFollowing = id === NO_ID && known.has(remotePeer.toString())
+    const isFollowing = id === FIRST_RELEASE_CLUSTER_ID && known.has(remotePeer.toString())
     return {
       ...(id === undefined ? {} : { id }),
       former,
@@ -392,7 +392,9 @@ export class Gate {
     const isFirstRelease = this.#connections().some((one) => one[1].isFirstRelease)
     this.#store({
       ...this.#stored,
-      ...(isFirstRelease ? { id: NO_ID } : { id: randomBytes(8).toString('hex'), maker: this.#self })
+      ...(isFirstRelease
+        ? { id: FIRST_RELEASE_CLUSTER_ID }
+        : { id: randomBytes(8).toString('hex'), maker: this.#self })
     })
   }
 
@@ -425,7 +427,7 @@ export class Gate {
     clearInterval(this.#founding)
     const { id: before, former } = this.#stored
     const earlier = before === undefined ? former : [before, ...former]
-    const others = earlier.filter((one) => one !== id && one !== NO_ID)
+    const others = earlier.filter((one) => one !== id && one !== FIRST_RELEASE_CLUSTER_ID)
     this.#store({ id, former: others.slice(0, MAX_FORMER), isShared: true, ...this.#makerIn(other) })
     this.#repeatHandshakes((peer) => peer === from)
   }

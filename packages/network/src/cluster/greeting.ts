@@ -11,7 +11,7 @@
 // A node is also refused if its name, placement or secret does not match.
 
 /** The id of a cluster that began with the first release, whose nodes have none. Only a name tells such clusters apart. */
-export const NO_ID = 'none'
+export const FIRST_RELEASE_CLUSTER_ID = 'none'
 
 /** What a node remembers of its cluster from one start to the next. */
 export interface StoredCluster {
@@ -187,7 +187,13 @@ function secretMismatch(own: Greeting, other: Greeting, isFirstRelease: boolean)
   return 'it has another secret'
 }
 
-const FIRST_RELEASE: Greeting = { id: NO_ID, former: [], isFree: false, placement: 'unknown', nonce: '' }
+const FIRST_RELEASE: Greeting = {
+  id: FIRST_RELEASE_CLUSTER_ID,
+  former: [],
+  isFree: false,
+  placement: 'unknown',
+  nonce: ''
+}
 
 /** A cluster as operators see it. */
 function clusterOf({ id, name }: Pick<Greeting, 'id' | 'name'>): string {
@@ -200,7 +206,7 @@ export function showQuorum([n, r, w, ...strict]: QuorumSettings = [0, 0, 0]): st
 }
 
 /** The maximum number of characters of a name, which other nodes show in their logs. */
-export const NAME_CHARACTERS = 100
+export const CLUSTER_NAME_CHARACTERS = 100
 const MAX_FORMER = 16
 
 /** Parses and validates a peer's greeting. @throws Error if it is invalid */
@@ -229,13 +235,13 @@ export function readGreeting(text: string): Greeting {
 
 function readName(parsed: unknown): string | undefined {
   if (parsed === undefined) return undefined
-  if (typeof parsed === 'string' && isName(parsed)) return parsed
+  if (typeof parsed === 'string' && isClusterName(parsed)) return parsed
   throw new Error('the greeting has a word that is too long, or not printable')
 }
 
 /** Whether a text can be the name of a cluster. It is shown in logs, so it has no control characters. */
-export function isName(text: string): boolean {
-  return text.length <= NAME_CHARACTERS && /^[^\p{C}\p{Zl}\p{Zp}]+$/u.test(text)
+export function isClusterName(text: string): boolean {
+  return text.length <= CLUSTER_NAME_CHARACTERS && /^[^\p{C}\p{Zl}\p{Zp}]+$/u.test(text)
 }
 
 function isQuorum(parsed: unknown): parsed is QuorumSettings {

@@ -26,8 +26,12 @@
 //
 //   forwarded    Everything else.                         The coordinator reads a quorum      2      The next coordinator is asked,
 //                                                         and runs the handlers.                     unless this one has permission.
+// `checked` and `with-copy` also need a coordinator whose version of Halley knows them. An older one gets the request `forwarded`.
 //
-// Two more ways reach a node without `plan`:
+// Three more ways bypass `plan`:
+//
+//   ordered      The key is in the ordered key space      The leader of the key's Raft        1      The origin finds the new leader
+//                (../ordered.ts).                         group runs the handlers.                   and asks again.
 //
 //   one-replica  A handler gets its own object from       That node answers from its own      1      The handler gets that node's
 //                nodes that it names (../calls.ts).       copy.                                      failure.
@@ -63,7 +67,7 @@ export interface OriginView {
   readonly quorum: Quorum
   readonly hints: Pick<KeyHints, 'has'>
   readonly isDown: (node: NodeId) => boolean
-  /** Whether the node's version reads a form (see model/peer-version.ts). */
+  /** Whether the node's version of Halley understands a form, which is a level of the protocol (model/src/peer-version.ts). */
   readonly reads: (node: NodeId, form: number) => boolean
   readonly fastest: (nodes: readonly NodeId[]) => NodeId | undefined
   /** How many gets have qualified for `checked` so far. */
@@ -88,10 +92,10 @@ const UNCHECKED_EVERY = 16
  *
  * @param redirect the coordinator that another one has named
  */
-export function plan(progress: Progress, around: OriginView, redirect?: NodeId): Delivery | undefined {
-  if (mayGoDirect(progress, around)) return { via: 'direct' }
+export function plan(progress: Progress, view: OriginView, redirect?: NodeId): Delivery | undefined {
+  if (mayGoDirect(progress, view)) return { via: 'direct' }
   const { request, list, tried } = progress
-  const { self, quorum, isDown, reads } = around
+  const { self, quorum, isDown, reads } = view
   const to =
     redirect ??
     list.find((node) => !tried.has(node) && !isDown(node)) ??
@@ -100,13 +104,13 @@ export function plan(progress: Progress, around: OriginView, redirect?: NodeId):
   if (to === self) return { via: 'local' }
   const homes = list.slice(0, quorum.n)
   if (homes.includes(self)) {
-    const savesRead = getsAnswer(request) && quorum.r > 1 && reads(to, FORMS.handover)
+    const savesRead = getsAnswer(request) && quorum.r > 1 && reads(to, FORMS.withCopy)
     return { via: savesRead ? 'with-copy' : 'forwarded', to }
   }
-  if (!homes.includes(to) || !reads(to, FORMS.seconded) || !mayBeChecked(progress, around))
+  if (!homes.includes(to) || !reads(to, FORMS.checked) || !mayBeChecked(progress, view))
     return { via: 'forwarded', to }
-  const isSample = (around.checkable + 1) % UNCHECKED_EVERY === 0
-  const second = isSample ? undefined : around.fastest(homes.filter((home) => home !== to && !isDown(home)))
+  const isSample = (view.checkable + 1) % UNCHECKED_EVERY === 0
+  const second = isSample ? undefined : view.fastest(homes.filter((home) => home !== to && !isDown(home)))
   return second === undefined ? { via: 'forwarded', to, isCheckable: true } : { via: 'checked', to, second }
 }
 

@@ -14,7 +14,7 @@ export interface Price {
   /** Microseconds of CPU. */
   readonly micros: number
   /** Microseconds for the node's share: as charged, or as measured if that is more. An answer from the cache costs only the lookup. */
-  readonly taken: number
+  readonly shareMicros: number
   /** Bytes of replies, to this event and to earlier ones, and of messages and webhooks. */
   readonly bytes: number
 }
@@ -36,7 +36,7 @@ const BYTE_MICROS = 0.02
  * The price per step of decoding a large input, including the host's work on the same values. It is charged in place of the bytes if it is
  * more: 100 KiB of empty objects take twenty times as long as 100 KiB of records.
  */
-const LOADING_MICROS = 0.01
+const INPUT_STEP_MICROS = 0.01
 
 /** The price of a read of rows, which a worker waits for, and of each row that is read or written. Their bytes are priced as any others. */
 const READ_MICROS = 20
@@ -63,12 +63,12 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
   if (!outcome.ok && NEVER_RAN.has(outcome.failure.code) && outcome.usage.steps === NO_USAGE.steps)
     return FREE
   if (!outcome.ok && outcome.failure.code === 'WALL_CLOCK_EXCEEDED')
-    return { micros: MAX_MICROS, bytes: 0, taken: Math.max(MAX_MICROS, measured) }
+    return { micros: MAX_MICROS, bytes: 0, shareMicros: Math.max(MAX_MICROS, measured) }
   const { instructions, steps } = outcome.usage
   const bytes = repliedBytes(outcome)
   const { reads = 0, rows = 0, bytes: rowBytes = 0 } = outcome.rows ?? {}
-  const moved = bytesIn(invocation) + bytes + changedBytes(outcome) + rowBytes
-  const loaded = bringsCode(invocation) ? invocation.source.length : 0
+  const transferredBytes = bytesIn(invocation) + bytes + changedBytes(outcome) + rowBytes
+  const newSourceBytes = bringsCode(invocation) ? invocation.source.length : 0
   const charged =
     INVOCATION_MICROS +
     (invocation.event === 'timer' ? TICK_MICROS : 0) +
@@ -76,11 +76,11 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     steps * STEP_MICROS +
     reads * READ_MICROS +
     rows * ROW_MICROS +
-    Math.max(moved * BYTE_MICROS, (outcome.loading ?? 0) * LOADING_MICROS) +
-    loaded * SOURCE_BYTE_MICROS
+    Math.max(transferredBytes * BYTE_MICROS, (outcome.loading ?? 0) * INPUT_STEP_MICROS) +
+    newSourceBytes * SOURCE_BYTE_MICROS
   const micros = Math.ceil(charged)
-  const isCacheHit = outcome.ok && outcome.remembered === true
-  return { micros, bytes, taken: isCacheHit ? CACHE_HIT_MICROS : Math.max(micros, measured) }
+  const isCacheHit = outcome.ok && outcome.fromCache === true
+  return { micros, bytes, shareMicros: isCacheHit ? CACHE_HIT_MICROS : Math.max(micros, measured) }
 }
 
 /** Whether the code came with the request. Then the caller pays, not the object's owner. */
@@ -93,7 +93,7 @@ export function bytesOf(calls: readonly Call[]): number {
   return calls.reduce((sum, { payload, value }) => sum + lengthOf(payload) + lengthOf(value), 0)
 }
 
-const FREE: Price = { micros: 0, bytes: 0, taken: 0 }
+const FREE: Price = { micros: 0, bytes: 0, shareMicros: 0 }
 
 /** Failures of invocations that never ran. */
 const NEVER_RAN: ReadonlySet<string> = new Set(['BUSY', 'CLOSED', 'CLASS_UNAVAILABLE'])

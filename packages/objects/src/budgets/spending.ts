@@ -49,7 +49,7 @@ export interface Trigger {
   readonly isGet: boolean
   /** An operator has deployed the code. */
   readonly isTrusted: boolean
-  /** The owner puts or deletes the object. Such a write may use the reserve. */
+  /** The owner puts or deletes the object. Such a write may exceed a budget (see `Reserve`). */
   readonly isOwnerWrite: boolean
   /** No client waits for the event: a tick, a merge or a choice of replicas. */
   readonly isBackground: boolean
@@ -74,11 +74,11 @@ export class Spending {
   readonly #reserve: Reserve
   /** Budgets that are overdrawn or under a penalty, for the disk. */
   readonly debts: Debts
-  #node: Budget | undefined
+  #share: Budget | undefined
   /** Turns with a running handler. */
   readonly #running = new Set<number>()
   /** Expected microseconds of each running handler: a decaying maximum of recent ones. */
-  #expected = 0
+  #expectedMicros = 0
   #expectedAt: Millis = 0
 
   constructor(
@@ -104,13 +104,14 @@ export class Spending {
     const { isTrusted, isOwnerWrite, isBackground } = trigger
     if (isTrusted) return isBackground ? this.shareRefusal(trigger, now) : undefined
     const over = this.#overspent(accountsOf(spender, trigger), now)
-    const reservedMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
-    if (over !== undefined && reservedMs > 0) {
+    const reserveWaitMs = isOwnerWrite ? this.#reserve.waitMs(spender.owner, now) : Number.POSITIVE_INFINITY
+    if (over !== undefined && reserveWaitMs > 0) {
       this.#counts.add(over.count)
-      return exceeded(over, Math.min(over.summary.waitMs, reservedMs))
+      return exceeded(over, Math.min(over.summary.waitMs, reserveWaitMs))
     }
     const busy = this.shareRefusal(trigger, now)
     if (busy === undefined && over !== undefined) {
+      // A budget is used up, but the owner's reserve lets this write through.
       this.#counts.add('mended')
       this.#reserve.use(spender.owner, now)
     }
@@ -126,8 +127,11 @@ export class Spending {
     { isBackground, isGet }: Pick<Trigger, 'isBackground' | 'isGet'>,
     now: Millis
   ): Failure | undefined {
-    const kept = this.#nodeBucketSize * (isBackground ? 0.5 : isGet ? 0.1 : 0)
-    const retryAfterMs = this.#nodeBudget(now).waitMs(now, kept + this.#running.size * this.#expectedNow(now))
+    const headroom = this.#shareBucketSize * (isBackground ? 0.5 : isGet ? 0.1 : 0)
+    const retryAfterMs = this.#shareBudget(now).waitMs(
+      now,
+      headroom + this.#running.size * this.#expectedNow(now)
+    )
     if (retryAfterMs === 0) return undefined
     this.#counts.add('busyHandlers')
     const allowed = this.#options.handlerPercent
@@ -137,8 +141,12 @@ export class Spending {
 
   #overspent({ key, owner }: Spender, now: Millis): Overspent | undefined {
     // Fast path for the usual case, which needs no account summaries.
-    const ofObject = this.#cpu.waitMs(key, now) === 0 && this.#bytes.waitMs(key, now) === 0
-    if (ofObject && this.#ownerCpu.waitMs(owner, now) === 0 && this.#ownerBytes.waitMs(owner, now) === 0)
+    const isObjectWithin = this.#cpu.waitMs(key, now) === 0 && this.#bytes.waitMs(key, now) === 0
+    if (
+      isObjectWithin &&
+      this.#ownerCpu.waitMs(owner, now) === 0 &&
+      this.#ownerBytes.waitMs(owner, now) === 0
+    )
       return undefined
     const checks = [
       ['cpuOverspent', 'the handlers of this object have used their CPU', this.#cpu, key],
@@ -164,7 +172,7 @@ export class Spending {
     this.#running.delete(turn)
   }
 
-  charge(spender: Spender, trigger: Trigger, { micros, bytes, taken }: Price, now: Millis): void {
+  charge(spender: Spender, trigger: Trigger, { micros, bytes, shareMicros }: Price, now: Millis): void {
     this.#counts.add('handlerMicros', micros)
     if (micros > 0 && !trigger.isTrusted) {
       const { key, owner } = accountsOf(spender, trigger)
@@ -173,9 +181,9 @@ export class Spending {
     }
     if (micros > 0 && usesShare(trigger)) {
       // Measured time differs from node to node, so only the node's own share is charged by it.
-      this.#counts.add('shareMicros', Math.round(taken))
-      this.#nodeBudget(now).spend(taken, now)
-      this.#expected = Math.max(taken, this.#expectedNow(now) * EXPECTED_DECAY)
+      this.#counts.add('shareMicros', Math.round(shareMicros))
+      this.#shareBudget(now).spend(shareMicros, now)
+      this.#expectedMicros = Math.max(shareMicros, this.#expectedNow(now) * EXPECTED_DECAY)
       this.#expectedAt = now
     }
     this.chargeBytes(spender, trigger, bytes, now)
@@ -203,19 +211,20 @@ export class Spending {
   of({ key, owner }: Spender, now: Millis): Omit<BudgetUsage, 'operations' | 'ownerOperations' | 'storage'> {
     const tighter = (ledger: Ledger, name: string): BudgetUsage['bytes'] => {
       const [gets, others] = [ledger.summary(name, now), ledger.summary(OTHER_EVENTS + name, now)]
+      // The longer wait decides; without a wait, the larger used fraction does.
       const order = others.waitMs - gets.waitMs || others.spent / others.allowed - gets.spent / gets.allowed
-      return line(order > 0 ? others : gets)
+      return rounded(order > 0 ? others : gets)
     }
     return {
-      cpuMicros: inMillis(tighter(this.#cpu, key)),
+      cpuMicros: roundedUpToMillis(tighter(this.#cpu, key)),
       bytes: tighter(this.#bytes, key),
-      ownerCpuMicros: inMillis(tighter(this.#ownerCpu, owner)),
+      ownerCpuMicros: roundedUpToMillis(tighter(this.#ownerCpu, owner)),
       ownerBytes: tighter(this.#ownerBytes, owner)
     }
   }
 
   state(now: Millis): SpendingState {
-    const share = this.#nodeBudget(now)
+    const share = this.#shareBudget(now)
     return {
       objectsOverBudget: this.#cpu.dry(now) + this.#bytes.dry(now),
       ownersOverBudget: this.#ownerCpu.dry(now) + this.#ownerBytes.dry(now),
@@ -224,17 +233,17 @@ export class Spending {
   }
 
   #expectedNow(now: Millis): number {
-    return this.#expected * 2 ** (Math.min(0, this.#expectedAt - now) / EXPECTED_HALF_LIFE_MS)
+    return this.#expectedMicros * 2 ** (Math.min(0, this.#expectedAt - now) / EXPECTED_HALF_LIFE_MS)
   }
 
-  #nodeBudget(now: Millis): Budget {
-    const max = this.#nodeBucketSize
+  #shareBudget(now: Millis): Budget {
+    const max = this.#shareBucketSize
     const perMs = (max * (NODE_WINDOW_MS - NODE_BURST_MS)) / (NODE_BURST_MS * NODE_WINDOW_MS)
-    this.#node ??= new Budget({ max, perMs }, now, 'forgiving')
-    return this.#node
+    this.#share ??= new Budget({ max, perMs }, now, 'forgiving')
+    return this.#share
   }
 
-  get #nodeBucketSize(): number {
+  get #shareBucketSize(): number {
     return (this.#options.handlerPercent / 100) * MICROS_PER_MS * NODE_BURST_MS
   }
 }
@@ -286,12 +295,12 @@ function retryText(ms: Millis): string {
   return `in ${Math.ceil(ms / 1_000)} s`
 }
 
-function line({ spent, allowed, penalty, waitMs }: AccountSummary): BudgetUsage['bytes'] {
+function rounded({ spent, allowed, penalty, waitMs }: AccountSummary): BudgetUsage['bytes'] {
   return { spent: Math.round(spent), allowed: Math.round(allowed), penalty, waitMs }
 }
 
-// Rounded up for the same reason as in `reportedUsage` (step.ts): exact numbers would reveal the number of steps.
-function inMillis({ spent, ...rest }: BudgetUsage['cpuMicros']): BudgetUsage['cpuMicros'] {
+// Rounded up to whole milliseconds, for the same reason as in `reportedUsage`: exact numbers would be a side channel.
+function roundedUpToMillis({ spent, ...rest }: BudgetUsage['cpuMicros']): BudgetUsage['cpuMicros'] {
   return { spent: Math.ceil(spent / MICROS_PER_MS) * MICROS_PER_MS, ...rest }
 }
 

@@ -1,4 +1,5 @@
-// Shrinks a failing plan and writes it to packages/simulator/seeds. Each file there is a regression test from then on.
+// Shrinks a failing plan (the requests and faults of one simulated run), and writes it to packages/simulator/seeds. Each file there is a
+// regression test from then on.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import type { Plan } from '../plan/plan.ts'
@@ -14,19 +15,19 @@ const SHRINKING_MS = 60_000
 /** Returns the smallest plan that fails the same check, as text. Its first line is the message of the check. */
 export function shrunkPlan(plan: Plan): { readonly text: string; readonly check: string } {
   const check = runPlan(plan).violations[0]?.check ?? ''
-  const violated = (tried: Plan): string | undefined =>
-    runPlan(tried).violations.find((violation) => violation.check === check)?.message
+  const violationMessage = (candidate: Plan): string | undefined =>
+    runPlan(candidate).violations.find((violation) => violation.check === check)?.message
   const until = Date.now() + SHRINKING_MS
   const smallest =
     check === ''
       ? plan
       : shrink(
           plan,
-          (tried) => violated(tried) !== undefined,
+          (candidate) => violationMessage(candidate) !== undefined,
           () => Date.now() < until
         )
-  const story = violated(smallest)?.split('\n')[0] ?? 'all checks hold'
-  return { check, text: `# ${check}: ${story}\n${planText(smallest)}` }
+  const firstLine = violationMessage(smallest)?.split('\n')[0] ?? 'all checks hold'
+  return { check, text: `# ${check}: ${firstLine}\n${planText(smallest)}` }
 }
 
 /** Writes the failing plan to a file, and returns the path. */
