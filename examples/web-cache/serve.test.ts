@@ -97,14 +97,25 @@ test('a purge makes the next client get a new page, and so does a change through
 
 test('what is not for everybody is never shown to others', async (t) => {
   const { ask } = await start(t, ({ url, headers }, response) => {
-    const control = { '/private': 'private, max-age=600', '/no-store': 'no-store' }[url!]
+    const control = /^\/(private|no-store|no-cache)$/i.test(url!)
+      ? `${url!.slice(1)}, max-age=600`
+      : undefined
     if (control !== undefined) response.setHeader('cache-control', control)
     if (url === '/set') response.setHeader('set-cookie', 'user=new').setHeader('cache-control', 'max-age=600')
     if (url === '/vary') response.setHeader('cache-control', 'max-age=600').setHeader('vary', 'cookie')
     response.setHeader('last-modified', new Date(0).toUTCString())
     response.end(`for ${headers.cookie ?? headers.authorization}`)
   })
-  for (const path of ['/private', '/no-store', '/set', '/vary', '/silent'])
+  for (const path of [
+    '/private',
+    '/no-store',
+    '/Private',
+    '/No-Store',
+    '/NO-CACHE',
+    '/set',
+    '/vary',
+    '/silent'
+  ])
     for (const user of ['ann', 'bob', 'ann'])
       assert.equal((await ask(path, { cookie: user })).text, `for ${user}`, path)
   for (const user of ['ann', 'bob'])
@@ -113,6 +124,15 @@ test('what is not for everybody is never shown to others', async (t) => {
     assert.equal((await ask('/together/private', { cookie: user })).text, `for ${user}`)
   })
   await Promise.all(all)
+})
+
+test('a client that says no-store does not turn caching off for others', async (t) => {
+  const { asked, ask } = await start(t, (_, response) => {
+    response.setHeader('cache-control', 'public, max-age=600').end('page')
+  })
+  await ask('/', { 'cache-control': 'No-Store' })
+  for (let client = 0; client < 5; client++) await ask('/')
+  assert.equal(asked.length, 2)
 })
 
 test('other sites, broken requests and large pages', async (t) => {

@@ -78,7 +78,9 @@ export class WebCache {
         const known = await Promise.all(keys.map((key) => this.#pages.find(name, url, key)))
         if (known.some(({ copy }) => copy !== undefined)) await this.#pages.purge(name, url)
       })
-    if (headers.authorization !== undefined) return forward(site, request, response)
+    // The answer to such a request is not stored, which must not mark the page as private for all others.
+    const isUnstored = /\bno-store\b/i.test(headers['cache-control'] ?? '')
+    if (headers.authorization !== undefined || isUnstored) return forward(site, request, response)
 
     const asked = { method: 'GET', url, headers: upstream(name, headers) }
     const key = keyOf(site, url, encodingOf(headers))
@@ -169,7 +171,10 @@ export class WebCache {
     const response = { ...answer, headers: fresh.maxAge() > 0 ? lenient(answer.headers) : answer.headers }
     const revalidated = copy?.policy.revalidatedPolicy(asked, response)
     if (copy !== undefined && revalidated?.matches)
-      return { copy: { ...copy, policy: revalidated.policy, purges: count }, isShared: true }
+      return {
+        copy: { ...copy, policy: revalidated.policy, purges: count },
+        isShared: revalidated.policy.storable()
+      }
     // Without explicit caching directives, a response to a request with cookies may be personal.
     const isPersonal =
       asked.headers.cookie !== undefined && !EXPLICIT.test(answer.headers['cache-control'] ?? '')
@@ -281,6 +286,9 @@ async function askOrigin(origin: URL, path: string, headers: Headers) {
   const asking = ask(origin, path, 'GET', headers).end()
   const [answer] = (await once(asking, 'response')) as [IncomingMessage]
   const got = { status: answer.statusCode!, headers: flat(answer.headers) }
+  // Directives have no letter case (RFC 9111, section 5.2), but the library knows them only in lower case.
+  for (const name of ['cache-control', 'pragma'])
+    if (name in got.headers) got.headers[name] = got.headers[name]!.toLowerCase()
   const chunks: Buffer[] = []
   let size = Number(answer.headers['content-length'] ?? 0)
   if (size <= LARGEST) size = 0
