@@ -23,6 +23,8 @@ export interface Announcement {
   readonly client?: string
   /** Round-trip time from this gateway to the peer, if it was measured. With it the peer gets network coordinates of its own. */
   readonly rttMs?: number
+  /** It came through the DHT, so the torrent is not private (BEP 27). */
+  readonly isPublic?: boolean
 }
 
 export interface PeerQuery {
@@ -59,6 +61,6 @@ export interface Swarms {
   allPeers?(infoHash: Uint8Array, family: 4 | 6, max: number): Promise<readonly SwarmPeer[]>
   /** The numbers of seeds, leechers and completed downloads. @param ip the address of the client that asks */
   scrape(infoHash: Uint8Array, ip?: string): Promise<SwarmCounts>
-  /** At most `max` info-hashes of swarms of which this gateway knows peers (BEP 51). */
+  /** At most `max` info-hashes of swarms that have peers, and were announced to this gateway's DHT node (BEP 51). */
   sample(max: number): readonly Uint8Array[]
 }

@@ -127,7 +127,11 @@ export class Answers {
     const release = this.#inFlight.tryTake([holderOf(from.ip)])
     if (release === undefined) return BUSY
     return swarms
-      .announce(infoHash, { ip: from.ip, port }, typeof seed === 'number' ? { seed: seed === 1 } : {})
+      .announce(
+        infoHash,
+        { ip: from.ip, port },
+        { isPublic: true, ...(typeof seed === 'number' ? { seed: seed === 1 } : {}) }
+      )
       .then((): Answer => ({ id: nearest.self(from.family) }), unavailable)
       .finally(release)
   }

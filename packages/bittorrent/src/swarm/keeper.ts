@@ -90,6 +90,7 @@ export class SwarmKeeper implements Swarms {
         throw error
       }
     }
+    if (what.isPublic) swarm.isPublic = true
     swarm.announced(peer, gone, this.#now())
   }
 
@@ -136,9 +137,9 @@ export class SwarmKeeper implements Swarms {
   sample(max: number): readonly Uint8Array[] {
     const hashes = new Map<string, Uint8Array>()
     const now = this.#now()
-    for (const [name, { infoHash, cached, usedAt }] of this.#swarms) {
+    for (const [name, { infoHash, cached, usedAt, isPublic }] of this.#swarms) {
       if (hashes.size >= max) break
-      if (cached > 0 && now - usedAt < SILENT_MS) hashes.set(name.slice(1), infoHash)
+      if (isPublic && cached > 0 && now - usedAt < SILENT_MS) hashes.set(name.slice(1), infoHash)
     }
     return [...hashes.values()]
   }

@@ -42,6 +42,8 @@ export class Swarm {
   readonly family: Family
   readonly root: SwarmObject
   usedAt = 0
+  /** Whether a peer was announced through the DHT. Indexers collect samples, so these must not show other swarms. */
+  isPublic = false
   /** The part of `cached` that the store has added to its total. */
   counted = 0
   refreshing: Promise<void> | undefined

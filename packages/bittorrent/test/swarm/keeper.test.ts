@@ -204,7 +204,15 @@ test('keeper: the number of waiting announcements and the size of the cache are 
   const idle = node({ get: () => said(1) })
   for (let at = 0; at < MAX_SWARMS + 100; at++) idle.keeper.counts(hash(at), 4)
   await idle.keeper.peers(hash(MAX_SWARMS + 99), REQUESTER, { max: 1, family: 4 })
-  assert.equal(idle.keeper.sample(10).length, 1)
+  assert.deepEqual(idle.keeper.remembered, { swarms: MAX_SWARMS, peers: 1 })
+})
+
+test('keeper: samples show no swarm that only a tracker knows, even if somebody has asked for it', async () => {
+  const { keeper } = node({ get: () => said(1) })
+  await keeper.announce(hash(1), peer(1), { event: 'started' })
+  await keeper.peers(hash(1), REQUESTER, { max: 1, family: 4 })
+  await keeper.announce(hash(2), peer(2), { isPublic: true })
+  assert.deepEqual(keeper.sample(10), [new Uint8Array(hash(2))])
 })
 
 test('keeper: if a refresh fails, the cache answers for five seconds, and then clients get the error', async () => {
