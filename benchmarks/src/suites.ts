@@ -93,6 +93,13 @@ export const SUITES: Readonly<Record<string, Entry>> = {
     heading: 'Classes',
     load: () => import('./suites/classes.ts')
   },
+  rows: {
+    what: 'rows beside their targets: the cost of adding one to a small and to a large object, and copying a large object while it is written',
+    takes: '5 min',
+    input: 'megabytes of the object that is copied, by default 1000',
+    heading: 'Rows',
+    load: () => import('./suites/rows.ts')
+  },
   soak: {
     what: 'whether memory or open files grow under a steady load, and whether old nodes are slower than new ones',
     takes: '33 min',

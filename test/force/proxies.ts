@@ -22,6 +22,10 @@ export class Proxies {
     })
   }
 
+  get pid(): number {
+    return this.#process.pid as number
+  }
+
   /** Opens a port for a node that does not run yet. */
   async open(name: string): Promise<number> {
     return (await this.#ask({ do: 'open', name })).port as number
