@@ -90,6 +90,39 @@ test('shared document: two people write in one line at once', { skip: NO_BROWSER
   for (const page of [ann, bob]) await shows(page, 'main input', 'milk', 'about two eggs and bread')
 })
 
+test('kanban: a board of 20,000 cards opens with 100 KB, and a move sends 1 KB', {
+  skip: NO_BROWSER
+}, async (t) => {
+  const [ann, bob] = await openTwice(t, 'kanban')
+  await bob.goto('about:blank')
+  await ann.click('[name=fill]')
+  await ann.getByText('todo (20,000)').or(ann.locator('[role=alert]:not(:empty)')).waitFor({ timeout: 0 })
+  await shows(ann, 'h2', 'todo (20,000)', 'doing (0)', 'done (0)')
+  let received = 0
+  bob.on('response', async (response) => {
+    const { length } = await response.body()
+    received += length
+  })
+  bob.on('websocket', (socket) =>
+    socket.on('framereceived', ({ payload }) => {
+      // The client also pings an idle node.
+      if (!payload.includes('"id":0,')) received += payload.length
+    })
+  )
+  await bob.goto(ann.url())
+  await shows(bob, '#todo li:first-child span', 'Card 20000')
+  const opening = received
+  await ann.click('#todo li:nth-child(2) [aria-label="move to doing"]')
+  await shows(bob, '#doing span', 'Card 19999')
+  const moving = received - opening
+  t.diagnostic(`opening takes ${opening} bytes, and a move ${moving}`)
+  assert.ok(opening < 100_000 && moving > 0 && moving < 1_000)
+  await bob.click('#todo [aria-label="older cards"]')
+  await shows(bob, '#todo li:first-child span', 'Card 19969')
+  await bob.click('#todo li:first-child [aria-label=remove]')
+  await shows(ann, 'h2', 'todo (19,998)', 'doing (1)', 'done (0)')
+})
+
 test('job queue: one page adds jobs, and the other does them', { skip: NO_BROWSER }, async (t) => {
   const [client, worker] = await openTwice(t, 'job-queue', 'ordered/queue', 'job-queue.aso.ts')
   for (const job of ['resize a.png', 'resize b.png']) {

@@ -119,6 +119,9 @@ test('what is no job is refused, and so is one too many', async () => {
     { add: { id: 'a', work: 'x'.repeat(201) } }
   ])
     await assert.rejects(node!.ordered.put('queue', { value }), { code: 'REFUSED' })
-  for (let at = 0; at < 50; at++) await add(node!, `${at}`)
-  await assert.rejects(add(node!, 'one more'), { code: 'REFUSED' })
+  await node!.ordered.put('nearly full', { code, value: { added: 1_000_000 - 250 } })
+  const addAll = (ids: readonly string[]) =>
+    node!.ordered.put('nearly full', { value: { add: ids.map((id) => ({ id, work: 'x'.repeat(200) })) } })
+  await addAll(Array.from({ length: 250 }, (_, at) => `${at}`.padEnd(40, '.')))
+  await assert.rejects(addAll(['one more']), { code: 'REFUSED' })
 })
