@@ -25,8 +25,8 @@ interface Target {
   readonly fill?: readonly [times: number, request: (attacker: Handle, at: number) => Promise<unknown>]
   /** Checks that the object still does what it promises. */
   readonly check: (maker: Handle) => Promise<void>
-  /** What a watcher sees if it started before the object existed. */
-  readonly watcher?: { readonly payload?: Value; readonly sees: Value }
+  /** What a watcher sees if it started before the object existed, or once `after` has been put as well. */
+  readonly watcher?: { readonly payload?: Value; readonly after?: Value; readonly sees: Value }
 }
 
 /** No answer to an attacker may contain this. */
@@ -95,10 +95,15 @@ const TARGETS: Record<string, Target> = {
       await maker.put({ add: { id: 'later', work: 'work' } })
       assert.ok((await maker.get()).jobs.some(({ id }: { id: string }) => id === 'later'))
     },
-    value: { jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }] },
     watcher: {
       payload: { worker: 'eve' },
-      sees: { jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }], done: 0, waiting: 0 }
+      after: { add: { id: 'job', work: 'work' } },
+      sees: {
+        jobs: [{ id: 'job', work: 'work', worker: '', tries: 0, until: 0 }],
+        open: 1,
+        done: 0,
+        waiting: 0
+      }
     }
   },
   leaderboard: {
@@ -294,11 +299,13 @@ const NO_VERDICT = new Set([
   undefined
 ])
 
-/** These are meant to be ordered objects. Their files still work as always-writable ones. */
+/** These are meant to be ordered objects. Their files still work as always-writable ones, except the queue, which has rows. */
 const ORDERED = ['job queue', 'lease', 'free lease', 'one-time value']
 
 const RUNS = [
-  ...Object.keys(TARGETS).map((name) => [name, false] as const),
+  ...Object.keys(TARGETS)
+    .filter((name) => name !== 'job queue')
+    .map((name) => [name, false] as const),
   ...ORDERED.map((name) => [name, true] as const)
 ]
 
@@ -344,6 +351,10 @@ for (const [name, isOrdered] of RUNS)
         )
         assert.equal((await states.next()).value?.found, false)
         await own.put(key, { code: await codeOf(target), value })
+        if (watcher.after !== undefined) {
+          await states.next()
+          await own.put(key, { value: watcher.after })
+        }
         const { value: state } = await states.next()
         assert.deepEqual([state?.error, state?.value], [undefined, watcher.sees])
       })

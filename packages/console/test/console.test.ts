@@ -497,3 +497,36 @@ test('the console acts as a user', { skip: NO_BROWSER, timeout: 500_000 }, async
     await page.getByText('"ann is admin"').waitFor()
   }
 })
+
+test('the console pages through the rows of an object, and follows them', {
+  skip: NO_BROWSER,
+  timeout: 500_000
+}, async (t) => {
+  const [node = ''] = await startNodes(t, 1, '--n', '1')
+  const code =
+    'export default { onUpdate(keys) { for (const key of keys) comet.rows.put(key, { of: key }) } }'
+  await fetch(`${node}/v1/ordered/shelf`, {
+    method: 'PUT',
+    headers: { 'content-type': 'text/javascript' },
+    body: code
+  })
+  await send(
+    node,
+    'PUT',
+    '/v1/ordered/shelf',
+    Array.from({ length: 25 }, (_, at) => `row/${10 + at}`)
+  )
+  const page = await openConsole(t, node)
+  await page.goto(`${node}/console#objects.ordered/shelf`)
+  const row = (key: string) => page.locator('figcaption', { hasText: key })
+  await row('row/29').waitFor()
+  await shoot(page, 'rows')
+  await page.getByRole('button', { name: 'Next' }).click()
+  await row('row/34').waitFor()
+  assert.equal(await row('row/').count(), 5)
+  await page.getByLabel('Rows whose keys begin with').fill('<img')
+  await page.getByText('There are no such rows.').waitFor()
+  await send(node, 'PUT', '/v1/ordered/shelf', [EVIL])
+  await row('<img src=x').waitFor()
+  await page.getByText('26 rows').waitFor()
+})
