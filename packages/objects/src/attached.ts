@@ -21,9 +21,9 @@ export function keptOf(request: TurnRequest, { event }: Invocation, outcome: Out
 /** The changes that commit with a step. */
 export function attachedBy(
   { outcomes }: EventContext,
-  { edits, rejected, attached = [] }: Step & { do: 'commit' }
+  { edits, rejected }: Step & { do: 'commit' }
 ): readonly AttachmentChange[] {
-  return edits.length === 0 || rejected !== undefined ? attached : [...changesOf(outcomes), ...attached]
+  return edits.length === 0 || rejected !== undefined ? [] : changesOf(outcomes)
 }
 
 function changesOf(outcomes: readonly Outcome[]): AttachmentChange[] {

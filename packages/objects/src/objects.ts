@@ -416,7 +416,7 @@ export class Objects {
     turn.afterwards = step
     const attached = attachedBy(turn.ctx as EventContext, step)
     const sending = sendingOf(turn.ctx as EventContext, step, turn.invocation)
-    if (edits.length === 0 && (local ?? sending) === undefined && attached.length === 0) {
+    if (edits.length === 0 && (local ?? sending) === undefined) {
       this.#end(turn, responseOf(turn, answer(record, []), record, this.#init.self), false)
       return
     }

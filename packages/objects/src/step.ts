@@ -1,7 +1,6 @@
 // An event runs as a sequence of steps: invocations of handlers, then one commit or failure. The next step is a pure function of the
 // EventContext: the request, the object and the outcomes so far. Each kind of event has its file in events/; this file has what they share.
 import {
-  type AttachmentChange,
   type Attachments,
   applyEdits,
   type Caller,
@@ -147,8 +146,6 @@ export type Step =
       readonly local?: EncodedValue | null
       /** Stored with `local`, if they have changed. */
       readonly ticks?: Ticks
-      /** Changes of attachments besides those of the handlers. They need no edit. */
-      readonly attached?: readonly AttachmentChange[]
       readonly quorum: Quorum
       /** Whether selectReplicas runs after the commit. */
       readonly selects?: true

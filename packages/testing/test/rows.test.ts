@@ -219,6 +219,28 @@ test('in a class, a method sees the rows of onPut and onUpgrade, and commits wit
   assert.deepEqual(await notes.all(), ['a', 'b'])
 })
 
+test('rows commit with the messages that an event sends, and with the one that it receives', async () => {
+  await using network = await createTestNetwork({ nodes: 3, story: false })
+  const node = network.nodes[0]!
+  const code = await classCode(`export default class Ledger {
+    static senders = { note: ['ledger'] }
+    tell(key, to) {
+      comet.rows.put(key, to)
+      comet.send('ledger/' + to, { context: key }).note(key)
+    }
+    note(key) {
+      comet.rows.put(key, 'received')
+      if (key === 'refused') throw new Error('no')
+    }
+    onAnswer({ error, context }) { if (error) comet.rows.delete(context) }
+  }`)
+  await node.classes.deploy('ledger', { code })
+  for (const key of ['accepted', 'refused']) await node.classes.call('ledger', 'a', 'tell', [key, 'b'])
+  await network.advance('10s')
+  assert.deepEqual((await node.ordered.rows('ledger/a')).rows, [{ key: 'accepted', value: 'b' }])
+  assert.deepEqual((await node.ordered.rows('ledger/b')).rows, [{ key: 'accepted', value: 'received' }])
+})
+
 /** All entries of an export. `between` runs after each page that has some. */
 async function exported(node: TestNode, between = async (): Promise<unknown> => 0) {
   const [entries, unread]: [ExportedObject[], string[]] = [[], []]

@@ -347,17 +347,17 @@ export class Service {
     // The object has expired while the handler ran, and a reader may have seen that.
     if (before?.dot.counter !== base.siblings[0]?.dot.counter) return ELSEWHERE
     const content = edits.at(-1)?.content
+    if (content === undefined) return { record: base, dots: [] }
     const restored = 'restored' in request ? request.restored?.siblings[0] : undefined
     const staged = restored && this.#readOrRetire(() => stagedFor(this.#store, key, restored))
     if (staged !== undefined && 'code' in staged) return staged
     const life = staged && { born: staged.version.born }
-    const version = content === undefined ? attached && before : this.#store.next({ ...content, ...life })
-    if (version === undefined) return { record: base, dots: [] }
+    const version = this.#store.next({ ...content, ...life })
     const draft = { key, before, after: version.kind === 'value' ? version : undefined, attached, staged }
     const failure = this.#misread(run, key) ?? this.#readOrRetire(() => this.#store.roomFailure(draft))
     if (failure !== undefined) return failure
     run.draft = draft
-    return { record: this.#store.recordOf(version), dots: version === before ? [] : [version.dot] }
+    return { record: this.#store.recordOf(version), dots: [version.dot] }
   }
 
   #end(run: Run, request: EventRequest, response: ClientResponse | undefined): void {

@@ -63,7 +63,7 @@ export interface Draft {
   readonly key: Key
   readonly before: Sibling | undefined
   readonly after: Sibling | undefined
-  /** Changes of the attachments of `after`. If nothing else changes, `after` is `before`. */
+  /** Changes of the attachments of `after`. */
   readonly attached?: readonly AttachmentChange[] | undefined
   /** A hidden object that is removed, and whose life `after` continues (imports.ts). */
   readonly staged?: { readonly key: Key; readonly version: Sibling } | undefined
@@ -177,7 +177,7 @@ export class Store {
     if (draft?.after && draft.attached) this.#init.changing(draft.after, draft.attached)
     if (draft?.staged) this.#cache.delete(draft.staged.key)
     this.view.add(this.#init.leader.append(all), all)
-    if (draft === undefined || draft.after === draft.before) return
+    if (draft === undefined) return
     this.#remember(draft.key, draft.after)
     this.#init.changed(draft.key, wakeTime(draft.after))
   }
@@ -276,7 +276,7 @@ export class Store {
       this.#mayHaveGarbage = true
     }
     if (after === undefined) changes.push([KEYS.object + name, null])
-    else if (after !== before) {
+    else {
       const { code, ...version } = after
       changes.push([KEYS.object + name, OBJECT.encode({ codeId: code && this.#codes.idOf(code), version })])
     }
