@@ -30,6 +30,8 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'answers an ordered read without confirming that it still leads': 302,
   'changes the members of a group in one step': 8,
   'leaves the receipt out of an entry': 1,
+  'lists only the rows that a checkpoint has stored': 1,
+  'leaves rows out of a snapshot': 1,
   'commits an entry of an earlier term by counting its copies': 1
 }
 

@@ -738,6 +738,19 @@ const ORDERED: readonly Mutation[] = [
     file: 'order/src/raft/leader.ts',
     find: 'index > this.#commit && index >= this.#first',
     replace: 'index > this.#commit'
+  },
+  {
+    what: 'lists only the rows that a checkpoint has stored',
+    file: 'order/src/objects/view.ts',
+    find: 'return this.#unapplied.over(this.#log.scan(span), span)',
+    replace: `if (span.after.startsWith('x')) return this.#log.scan(span)
+    return this.#unapplied.over(this.#log.scan(span), span)`
+  },
+  {
+    what: 'leaves rows out of a snapshot',
+    file: 'order/src/raft/log.ts',
+    find: '      pairs.push(pair)',
+    replace: "      if (!pair[0].startsWith('x')) pairs.push(pair)"
   }
 ]
 
