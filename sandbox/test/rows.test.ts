@@ -106,6 +106,17 @@ test('what is read does not count as the memory of the handler, and what it buil
   assert.equal(await code(inThread, `for (;;) comet.rows.get('none')`, { rows }), 'STEPS_EXCEEDED')
 })
 
+test('rows that do not fit into the heap end the run, which reports the work of decoding them', async () => {
+  const { rows } = stored(
+    Array.from({ length: 4 }, (_, at) => [`${at}`, Array.from({ length: 60_000 }, () => [])])
+  )
+  const outcome = await get(inThread, 'try { comet.rows.list() } catch {}', { rows })
+  assert.equal(!outcome.ok && outcome.error.code, 'MEMORY_EXCEEDED')
+  const { steps, loading = 0 } = outcome.usage
+  assert.ok(steps > 0 && steps < 10_000 && loading > 1_000_000, JSON.stringify(outcome.usage))
+  assert.equal(await reply(inThread, 'return comet.rows.get("0").length', { rows }), 60_000)
+})
+
 test('the default limits of an event allow the most rows, and the most bytes', async () => {
   for (const [count, value] of [
     [ROW_LIMITS.writtenRows, `{ title: 'card ' + at, done: false, note: 'x'.repeat(100) }`],

@@ -171,18 +171,21 @@ export class InvocationMeter {
     meters.steps.value = allowed
     meters.memoryLimit.value = MAX_INT32
     setWord(this.#collectAt, MAX_INT32)
-    const decoded = decode()
-    const [grown, taken] = [meters.memory.value - held, allowed - meters.steps.value]
-    this.#input += grown
-    this.#loading += taken
-    this.#steps += taken
-    const more = this.#budget().steps - Math.min(MAX_INT32, this.#limits.steps + extra)
-    this.#armed += more
-    meters.steps.value = left + more
-    meters.memoryLimit.value = Math.min(MAX_INT32, this.#floor + this.#budget().memoryBytes)
-    meters.memoryPeak.value = meters.memory.value
-    setWord(this.#collectAt, Math.min(MAX_INT32, collectAt + grown))
-    return decoded
+    try {
+      return decode()
+    } finally {
+      // Also if the heap is full, so that the failure has the right usage.
+      const [grown, taken] = [meters.memory.value - held, allowed - meters.steps.value]
+      this.#input += grown
+      this.#loading += taken
+      this.#steps += taken
+      const more = this.#budget().steps - Math.min(MAX_INT32, this.#limits.steps + extra)
+      this.#armed += more
+      meters.steps.value = taken > allowed ? -1 : left + more
+      meters.memoryLimit.value = Math.min(MAX_INT32, this.#floor + this.#budget().memoryBytes)
+      meters.memoryPeak.value = meters.memory.value
+      setWord(this.#collectAt, Math.min(MAX_INT32, collectAt + grown))
+    }
   }
 
   /** Gives back steps that were the sandbox's own work. They count as loading, which has a price but no limit. */
