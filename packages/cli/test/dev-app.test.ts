@@ -37,6 +37,23 @@ test('dev serves an application', async (t) => {
     assert.equal(await call('other', 'a', 'one'), '1')
   })
 
+  await t.test('instances are spread over three nodes, and the first shows the logs of all', async () => {
+    await save(
+      'talker.ts',
+      "export default class { static ordered = false; n = 0; talk() { console.log('hi'); this.n++ } }"
+    )
+    await dev.says('as talker')
+    const coordinators = new Set<string>()
+    for (let id = 0; coordinators.size < 3; id++) {
+      const answer = await fetch(`${node}/v1/classes/talker/${id}/talk`, { method: 'POST' })
+      assert.equal(answer.status, 200)
+      const { coordinator } = (await answer.json()) as { coordinator: string }
+      if (coordinators.has(coordinator)) continue
+      coordinators.add(coordinator)
+      assert.match((await captured('logs', `talker/${id}`, '--node', node!)).out, /hi/)
+    }
+  })
+
   await t.test('the address of a page names its user', async () => {
     const page = `http://127.0.0.1:${port}`
     const headers = { referer: `${page}/?user=ann&claims={"role":"admin"}` }
@@ -60,4 +77,24 @@ test('dev serves an application', async (t) => {
     const { code, err } = await captured('dev', folder, '--port', port!)
     assert.deepEqual([code, err.endsWith('--port (PORT_IN_USE)')], [1, true])
   })
+})
+
+test('with --data, the state outlasts a run', async (t) => {
+  const folder = temporaryFolder(t)
+  await writeFile(join(folder, 'counter.ts'), COUNTER)
+  for (const count of ['1', '2'])
+    await t.test(`run ${count}`, async (t) => {
+      const dev = running(t, [
+        'dev',
+        folder,
+        '--port',
+        '0',
+        '--node-port',
+        '0',
+        '--data',
+        join(folder, '.data')
+      ])
+      const [, node] = await dev.matches(/node +(http\S+)\n/)
+      assert.equal((await captured('call', 'counter', 'a', 'add', '--node', node!)).out, count)
+    })
 })

@@ -1,16 +1,17 @@
-// `halley dev` for an application: a real node with its classes, and a server for its page, both on loopback.
+// `halley dev` for an application: a network of real nodes with its classes, and a server for its page, all on loopback.
 //
 //   browser ──► page server: the files, and halley.json, which names the node
 //           └─► node ◄── a deploy at each save of a class
 import { type Gateway, startGateway } from '@halley/gateway'
 import type { ObjectLimits } from '@halley/model'
-import { createNode, type HalleyNode } from 'halley'
+import type { HalleyNode } from 'halley'
 import { showLogged } from '../commands/logs.ts'
 import { explain } from '../explain.ts'
 import { aligned, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 import { readWebhooks } from '../webhooks.ts'
 import { keepDeployed, type Project } from './classes.ts'
+import { startLocalNetwork } from './local-network.ts'
 import { PageServer } from './page-server.ts'
 import { SignIn } from './sign-in.ts'
 
@@ -45,8 +46,9 @@ export async function serveApp(
   const closers: (() => Promise<void>)[] = [() => pages.close()]
   try {
     const port = await onPort(options.port, PAGE_PORT, (wanted) => pages.listen(HOST, wanted))
-    const node = await createNode({
-      ...{ n: 1, r: 1, w: 1, workers: 1, limits },
+    const node = await startLocalNetwork({
+      workers: 1,
+      limits,
       ...(data === undefined ? {} : { data }),
       ...(await readWebhooks(options.webhooks)),
       ...signIn.nodeOptions(`http://${HOST}:${port}`),

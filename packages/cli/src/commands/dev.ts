@@ -38,7 +38,7 @@ export function addDev(program: Command, terminal: Terminal): void {
   const command = program
     .command('dev')
     .description(
-      'Serve an application on this machine: its classes at a local node, and its page. A single object runs in a simulated network, with a prompt. Each save takes effect at once, and keeps the state.'
+      'Serve an application on this machine: its classes in a local network of three nodes, and its page. A single object runs in a simulated network, with a prompt. Each save takes effect at once, and keeps the state.'
     )
     .argument(
       '[file]',
@@ -54,7 +54,7 @@ export function addDev(program: Command, terminal: Terminal): void {
       )
     )
     .addOption(
-      integerOption('--node-port <port>', 'HTTP port of the node', [0, 65_535], '7070, if it is free')
+      integerOption('--node-port <port>', 'HTTP port of the first node', [0, 65_535], '7070, if it is free')
     )
     .option('--data <folder>', 'folder that keeps the state of an application between runs (default: none)')
     .addOption(webhooksOption())

@@ -1,0 +1,48 @@
+// The network of `halley dev`: three real nodes in this process, on loopback. So an application meets replication, quorums and forwarded
+// calls as it will in production.
+import { join } from 'node:path'
+import { type CreateNodeOptions, createNode, type HalleyNode, type Logged, type ObjectStore } from 'halley'
+
+const NAMES = ['node-1', 'node-2', 'node-3']
+
+/** Few groups are founded sooner. */
+const TUNING = { orderedGroups: 2 }
+
+/**
+ * Returns the first node, which stands for the network: it shows the logs of all, and stops all.
+ * @param options `data` gets a folder for each node
+ */
+export async function startLocalNetwork({ data, ...options }: CreateNodeOptions): Promise<HalleyNode> {
+  const nodes: HalleyNode[] = []
+  const stop = async (): Promise<void> => void (await Promise.all(nodes.map((node) => node.stop())))
+  try {
+    for (const name of NAMES) {
+      const folder = data === undefined ? {} : { data: join(data, name) }
+      const bootstrap = nodes.flatMap((node) => node.addresses())
+      nodes.push(await createNode({ ...options, ...folder, bootstrap, tuning: TUNING }))
+    }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+  const first = nodes[0] as HalleyNode
+  const ordered = { ...first.ordered, logs: logsOf(nodes.map((node) => node.ordered)) }
+  const replaced: Partial<HalleyNode> = { ordered, logs: logsOf(nodes), stop }
+  return new Proxy(first, {
+    get(node, name: keyof HalleyNode) {
+      const member = replaced[name] ?? node[name]
+      return typeof member === 'function' ? member.bind(node) : member
+    }
+  })
+}
+
+/** Lines are numbered by the clock, which these nodes share. */
+function logsOf(stores: readonly Pick<ObjectStore, 'logs'>[]): ObjectStore['logs'] {
+  return (key, after): Logged => {
+    const all = stores.map((store) => store.logs(key, after))
+    return {
+      lines: all.flatMap(({ lines }) => lines).sort((a, b) => a.seq - b.seq),
+      lost: all.some(({ lost }) => lost)
+    }
+  }
+}
