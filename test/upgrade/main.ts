@@ -10,11 +10,12 @@ import { parseArgs } from 'node:util'
 import { steadyMs } from '@halley/clock'
 import { Processes } from '../force/processes.ts'
 import { LAUNCHER } from '../support/program.ts'
+import { Classes } from './classes.ts'
 import { Clients, type Tally } from './clients.ts'
 import { exchangeFolder } from './folder.ts'
 import { load } from './load.ts'
 import { Network } from './network.ts'
-import { OrderedObjects } from './ordered.ts'
+import { MEMBERS, OrderedObjects } from './ordered.ts'
 import { releasedLauncher } from './released.ts'
 
 const EARLIER = ['2a835b8', 'e101958']
@@ -31,6 +32,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
   const network = await Network.start(processes, placement, released[1])
   const clients = new Clients(network.urls)
   const ordered = new OrderedObjects(network)
+  const classes = new Classes(network)
   const begin = (step: string): void => {
     clients.begin(step)
     say(`${placement}: ${step}`)
@@ -45,6 +47,7 @@ async function upgrade(processes: Processes, placement: string, released: Versio
       begin(`${name} becomes ${version} (${how})`)
       await network.replace(name, launcher, how)
       if (launcher === LAUNCHER) await ordered.upgraded(at)
+      if (launcher === LAUNCHER && at >= MEMBERS - 1) await classes.upgraded(at)
     }
     if (launcher === LAUNCHER) {
       begin('one is rolled back, and upgraded again')

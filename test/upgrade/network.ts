@@ -1,8 +1,9 @@
 // Five nodes of one network, each of which may run another version. A node keeps its folder, its ports and its flags.
 import assert from 'node:assert/strict'
+import { isDeepStrictEqual } from 'node:util'
 import type { Processes, Started } from '../force/processes.ts'
 import { freePort } from '../support/program.ts'
-import { until } from '../support/wait.ts'
+import { eventually, until } from '../support/wait.ts'
 import { prepareFolder } from './released.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5']
@@ -16,6 +17,15 @@ interface Place {
   up?: Started
   /** The end of what it wrote to stderr. */
   said: string
+}
+
+/** The parts of answers that tests look at. */
+interface Body {
+  readonly value?: unknown
+  readonly error?: { readonly code: string }
+  readonly counters?: { readonly malformedMessages: number }
+  readonly instances?: number
+  readonly outdated?: number
 }
 
 export class Network {
@@ -59,6 +69,28 @@ export class Network {
     await prepareFolder(this.#processes, `${this.#placement}-${name}`, launcher)
     await this.#start(name, launcher)
     await this.#healthy([name])
+  }
+
+  expect(what: string, found: unknown, expected: unknown): void {
+    if (!isDeepStrictEqual(found, expected)) this.faults.push(`${what} is ${found}, not ${expected}`)
+  }
+
+  /** Retries a request under one id until it succeeds, or fails with the code `refusal`. */
+  succeed(at: number, method: string, path: string, body: object | string, refusal?: string): Promise<Body> {
+    const id = crypto.randomUUID()
+    return eventually(async () => {
+      const answer = await this.ask(at, method, path, body, id)
+      if (answer.error === undefined || answer.error.code === refusal) return answer
+      throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
+    })
+  }
+
+  /** @param body text is code */
+  async ask(at: number, method: string, path: string, body?: object | string, id = ''): Promise<Body> {
+    const isCode = typeof body === 'string'
+    const headers = { 'content-type': isCode ? 'text/javascript' : 'application/json', 'idempotency-key': id }
+    const sent = body === undefined ? {} : { headers, body: isCode ? body : JSON.stringify(body) }
+    return (await (await fetch(`${this.urls[at]}/v1/${path}`, { method, ...sent })).json()) as Body
   }
 
   async end(): Promise<void> {

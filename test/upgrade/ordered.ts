@@ -1,22 +1,14 @@
 // Ordered objects in a cluster that began with an earlier version: refused with a remedy at first, then set up while older nodes still run.
 import { setTimeout } from 'node:timers/promises'
-import { isDeepStrictEqual } from 'node:util'
-import { eventually } from '../support/wait.ts'
 import type { Network } from './network.ts'
 
 const TICKETS = 'export default { n: 0, onUpdate() { comet.answer(++this.n) } }'
 
 /** The groups are set up as soon as they can have all their members. */
-const MEMBERS = 3
+export const MEMBERS = 3
 
 /** Time for several heartbeats of each group. */
 const HEARTBEATS_MS = 3_000
-
-interface Body {
-  readonly value?: unknown
-  readonly error?: { readonly code: string }
-  readonly counters?: { readonly malformedMessages: number }
-}
 
 export class OrderedObjects {
   readonly #network: Network
@@ -29,12 +21,12 @@ export class OrderedObjects {
   /** @param at the position of the node that has just been upgraded, after all before it */
   async upgraded(at: number): Promise<void> {
     if (at < MEMBERS) {
-      const { error } = await this.#ask(at, 'GET', 'ordered/tickets')
-      this.#expect('the answer before `halley recover`', error?.code, 'FOUNDER_UNREACHABLE')
+      const { error } = await this.#network.ask(at, 'GET', 'ordered/tickets')
+      this.#network.expect('the answer before `halley recover`', error?.code, 'FOUNDER_UNREACHABLE')
     }
     if (at === MEMBERS - 1) {
-      await this.#succeed(at, 'POST', 'recover', {})
-      await this.#succeed(at, 'PUT', 'ordered/tickets', { code: TICKETS })
+      await this.#network.succeed(at, 'POST', 'recover', {})
+      await this.#network.succeed(at, 'PUT', 'ordered/tickets', { code: TICKETS })
     }
     if (at >= MEMBERS - 1) await this.#draw(at)
     await this.#checkUnderstood()
@@ -50,41 +42,22 @@ export class OrderedObjects {
     const unread = await this.#unread(0)
     await this.#draw(1)
     await setTimeout(HEARTBEATS_MS)
-    this.#expect(`the number of messages that ${name} could not read`, await this.#unread(0), unread)
+    this.#network.expect(`the number of messages that ${name} could not read`, await this.#unread(0), unread)
     await this.#network.replace(name as string, current, 'stop')
     await this.#draw(0)
   }
 
   async #draw(at: number): Promise<void> {
-    const { value } = await this.#succeed(at, 'PUT', 'ordered/tickets', { value: 0 })
-    this.#expect('the next ticket', value, ++this.#drawn)
+    const { value } = await this.#network.succeed(at, 'PUT', 'ordered/tickets', { value: 0 })
+    this.#network.expect('the next ticket', value, ++this.#drawn)
   }
 
   async #checkUnderstood(): Promise<void> {
     for (const [at, name] of this.#network.names.entries())
-      this.#expect(`the number of messages that ${name} could not read`, await this.#unread(at), 0)
+      this.#network.expect(`the number of messages that ${name} could not read`, await this.#unread(at), 0)
   }
 
   async #unread(at: number): Promise<number | undefined> {
-    return (await this.#ask(at, 'GET', 'status')).counters?.malformedMessages
-  }
-
-  #expect(what: string, found: unknown, expected: unknown): void {
-    if (!isDeepStrictEqual(found, expected)) this.#network.faults.push(`${what} is ${found}, not ${expected}`)
-  }
-
-  #succeed(at: number, method: string, path: string, body: object): Promise<Body> {
-    const id = crypto.randomUUID()
-    return eventually(async () => {
-      const answer = await this.#ask(at, method, path, body, id)
-      if (answer.error !== undefined) throw new Error(`${method} ${path}: ${JSON.stringify(answer.error)}`)
-      return answer
-    })
-  }
-
-  async #ask(at: number, method: string, path: string, body?: object, id = ''): Promise<Body> {
-    const headers = { 'content-type': 'application/json', 'idempotency-key': id }
-    const sent = body === undefined ? {} : { headers, body: JSON.stringify(body) }
-    return (await (await fetch(`${this.#network.urls[at]}/v1/${path}`, { method, ...sent })).json()) as Body
+    return (await this.#network.ask(at, 'GET', 'status')).counters?.malformedMessages
   }
 }

@@ -1,0 +1,53 @@
+// Classes in a cluster that still has nodes of an earlier version. Ordered instances work and upgrade. A call of an always-writable one is
+// refused if an older node coordinates it, and then has no effect.
+import { counterCode, MERGING } from '../support/class-code.ts'
+import { until } from '../support/wait.ts'
+import type { Network } from './network.ts'
+
+const IDS = Array.from({ length: 24 }, (_, at) => `i${at}`)
+
+export class Classes {
+  readonly #network: Network
+  /** The calls of `add` that each instance has acknowledged. */
+  readonly #counts = new Map<string, number>()
+  #edition = 0
+
+  constructor(network: Network) {
+    this.#network = network
+  }
+
+  /** Deploys a new version through the node that has just been upgraded, and calls all instances through the first. */
+  async upgraded(at: number): Promise<void> {
+    const network = this.#network
+    const isMixed = at < network.names.length - 1
+    this.#edition++
+    for (const [name, members] of [
+      ['ordered', ''],
+      ['merging', MERGING]
+    ] as const) {
+      await network.succeed(at, 'PUT', `classes/${name}`, await counterCode(this.#edition, members))
+      for (const id of IDS) await this.#add(`${name}/${id}`, isMixed && name === 'merging')
+      if (!isMixed || name === 'ordered') await this.#checkSwept(name)
+    }
+  }
+
+  async #add(key: string, mayBeRefused: boolean): Promise<void> {
+    const network = this.#network
+    const refusal = mayBeRefused ? 'CLASS_UNAVAILABLE' : undefined
+    const { value, error } = await network.succeed(0, 'POST', `classes/${key}/add`, [], refusal)
+    if (error !== undefined) return
+    const count = (this.#counts.get(key) ?? 0) + 1
+    this.#counts.set(key, count)
+    network.expect(`the count of ${key}`, value, count)
+  }
+
+  async #checkSwept(name: string): Promise<void> {
+    const isSwept = async (): Promise<boolean> => {
+      const { instances, outdated } = await this.#network.ask(0, 'GET', `classes/${name}`)
+      return instances === IDS.length && outdated === 0
+    }
+    await until(isSwept, `all instances of ${name} to be upgraded`)
+    const { value } = await this.#network.succeed(1, 'POST', `classes/${name}/i0/edition`, [])
+    this.#network.expect(`the edition of ${name}`, value, this.#edition)
+  }
+}
