@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { type TestContext, test } from 'node:test'
-import { decodeMessage, FORMS, keyBytes, sha256 } from '@halley/model'
+import { decodeMessage, FORMS, HIGHEST_OBJECT_LIMITS, keyBytes, sha256 } from '@halley/model'
 import { openLmdbStorage, SHARED_CODE_MARK, type Storage } from '@halley/storage'
 import { temporaryFolder } from '../../../test/support/folder.ts'
 import { until } from '../../../test/support/wait.ts'
@@ -97,6 +97,17 @@ test('a replica that lacks the code fetches it, and has it after a crash if it h
   assert.equal(types.filter((type) => type === 'source').length, 2)
   for (const at of ALL) restart(at)
   for (const at of ALL) assert.equal(codeOnDisk(member(at).storage, key), LARGE)
+})
+
+test('1 MiB of code is deployed and imported through any node', async (t) => {
+  const { member } = await three(t, { handlerPercent: 6_400, objectCpuMs: 60_000, ownerCpuMs: 60_000 })
+  const code = counter(HIGHEST_OBJECT_LIMITS.codeBytes)
+  for (const at of ALL) {
+    await member(at).client.deploy(`k${at}`, { code })
+    await member(at).client.restore('imported', [{ code, handlers: ['onGet'], value: { n: at } }])
+    assert.equal((await member(0).client.get('imported')).value, at)
+    assert.equal(codeOnDisk(member(at).storage, `k${at}`), code)
+  }
 })
 
 test('a source whose last use ended just before a crash is freed at the next start', async (t) => {

@@ -57,6 +57,12 @@ export function stubOf({ version, hash }: ClassVersion): string {
 
 /** Undefined for any other code. */
 export function parseStub(source: string | undefined): ClassVersion | undefined {
+  if (source === last?.source) return last?.parsed
   const [, version, hash] = STUB.exec(source ?? '') ?? []
-  return hash === undefined ? undefined : { version: Number(version), hash }
+  if (source === undefined || hash === undefined) return undefined
+  last = { source, parsed: { version: Number(version), hash } }
+  return last.parsed
 }
+
+/** A one-entry cache: each step of a call asks again, and the next call is often of the same class. */
+let last: { readonly source: string; readonly parsed: ClassVersion } | undefined
