@@ -95,7 +95,7 @@ export const SUITES: Readonly<Record<string, Entry>> = {
   },
   rows: {
     what: 'rows beside their targets: the cost of adding one to a small and to a large object, and copying a large object while it is written',
-    takes: '5 min',
+    takes: '10 min',
     input: 'megabytes of the object that is copied, by default 1000',
     heading: 'Rows',
     load: () => import('./suites/rows.ts')
