@@ -2,7 +2,8 @@
 // changes to `this`, and each handler of an event sees those of the earlier ones.
 import { type AttachmentChange, ChangedAttachments } from '@halley/model'
 import type { Invocation, Outcome } from './invocation.ts'
-import { deploys, type EventContext, type Step, type TurnRequest } from './step.ts'
+import type { EventContext, Step } from './step.ts'
+import { deploys, type TurnRequest } from './turn-request.ts'
 
 export function withAttachments({ attachments, outcomes }: EventContext, invocation: Invocation): Invocation {
   if (attachments === undefined) return invocation
@@ -12,7 +13,11 @@ export function withAttachments({ attachments, outcomes }: EventContext, invocat
 }
 
 /** The outcome without its changes of attachments, if its state is not kept either: it refused, or was only asked to allow a deploy. */
-export function keptOf(request: TurnRequest, { event }: Invocation, outcome: Outcome): Outcome {
+export function withoutDroppedAttachments(
+  request: TurnRequest,
+  { event }: Invocation,
+  outcome: Outcome
+): Outcome {
   if (!outcome.ok || outcome.attached === undefined) return outcome
   const isDropped = outcome.decision === 'refuse' || (event === 'update' && deploys(request))
   return isDropped ? { ...outcome, attached: undefined } : outcome
@@ -21,9 +26,9 @@ export function keptOf(request: TurnRequest, { event }: Invocation, outcome: Out
 /** The changes that commit with a step. */
 export function attachedBy(
   { outcomes }: EventContext,
-  { edits, rejected }: Step & { do: 'commit' }
+  { edits, violation }: Step & { do: 'commit' }
 ): readonly AttachmentChange[] {
-  return edits.length === 0 || rejected !== undefined ? [] : changesOf(outcomes)
+  return edits.length === 0 || violation !== undefined ? [] : changesOf(outcomes)
 }
 
 function changesOf(outcomes: readonly Outcome[]): AttachmentChange[] {

@@ -33,12 +33,13 @@ import {
 import type { ObjectsCounts } from './counts.ts'
 import type { ObjectsEffect } from './effects.ts'
 import type { CallErrorCode } from './errors.ts'
-import { mayWait } from './events/direct.ts'
+import { mayCall } from './events/direct.ts'
 import { DECLINED } from './events/get.ts'
 import { NO_CALLS } from './events/ordered.ts'
 import type { Failed, Invocation } from './invocation.ts'
-import { type EventContext, isDryRun, isForWatcher, type TurnRequest } from './step.ts'
+import type { EventContext } from './step.ts'
 import { isBackground, spenderOf, type Turn } from './turn.ts'
+import { isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export interface ChainsOptions extends OperationsOptions {
   /** Milliseconds that a handler may wait in all, over all its calls. */
@@ -57,40 +58,43 @@ export interface ChainsInit {
 interface Chain {
   readonly turn: Turn
   readonly cancel: Cancel
+  /** The sandbox's name for the suspended handler. */
   name: string
+  /** The handler has waited for longer than `chainMs`. */
   isLate: boolean
   /** Calls that wait for the client's permission. */
   pending?: Waiting
+  /** The ids of the calls that have no result yet. */
   readonly open: Set<number>
   results: CallResult[]
 }
 
 export class Chains {
   readonly #init: ChainsInit
-  readonly #budget: OperationBudget
-  readonly #owners: OperationBudget
+  readonly #objectBudgets: OperationBudget
+  readonly #ownerBudgets: OperationBudget
   /** A budget of its own for choosing replicas, so that it does not use up the operations of handlers. */
-  readonly #selections: OperationBudget
+  readonly #selectionBudgets: OperationBudget
   readonly #chains = new Map<number, Chain>()
   readonly #deadlines = new Deadlines<number>()
 
   constructor(init: ChainsInit) {
     this.#init = init
     const { operations, ownerOperations, operationsMs } = init.options
-    this.#budget = new OperationBudget(operations, operationsMs)
-    this.#owners = new OperationBudget(ownerOperations, operationsMs)
-    this.#selections = new OperationBudget(operations, operationsMs)
+    this.#objectBudgets = new OperationBudget(operations, operationsMs)
+    this.#ownerBudgets = new OperationBudget(ownerOperations, operationsMs)
+    this.#selectionBudgets = new OperationBudget(operations, operationsMs)
   }
 
   /** The turn's handler waits. Returns a failure if it may not. */
   wait(turn: Turn, waiting: Waiting, now: Millis): Failed | undefined {
-    const known = this.#chains.get(turn.id)
-    const failure = whyCallsAreForbidden(turn.request) ?? this.#refusal(known)
+    const existing = this.#chains.get(turn.id)
+    const failure = whyCallsAreForbidden(turn.request) ?? this.#refusal(existing)
     if (failure !== undefined) {
       this.#init.emit({ type: 'sandbox.drop', turn: turn.id, key: turn.request.key, chain: waiting.chain })
       return { ok: false, failure, usage: waiting.usage }
     }
-    const chain = known ?? this.#begin(turn, now)
+    const chain = existing ?? this.#begin(turn, now)
     chain.name = waiting.chain
     if (turn.permitted === true || !needsPermission(turn, waiting)) this.#call(chain, waiting, now)
     else {
@@ -132,7 +136,7 @@ export class Chains {
    * Charges the object one operation for each node that is asked to hold a copy. Returns false, and charges nothing, if too few are left.
    */
   affords(key: Key, nodes: number, now: Millis): boolean {
-    const affords = this.#selections.spend(key, nodes, now)
+    const affords = this.#selectionBudgets.spend(key, nodes, now)
     if (!affords) this.#init.counts.add('callsOverspent')
     return affords
   }
@@ -143,7 +147,7 @@ export class Chains {
       left: Math.floor(budget.left(name, now)),
       allowed: budget.max
     })
-    return { operations: left(this.#budget, key), ownerOperations: left(this.#owners, owner) }
+    return { operations: left(this.#objectBudgets, key), ownerOperations: left(this.#ownerBudgets, owner) }
   }
 
   /** Handlers that are suspended, or have resumed and are still running. */
@@ -165,13 +169,13 @@ export class Chains {
     }
   }
 
-  #refusal(known: Chain | undefined): Failure | undefined {
+  #refusal(existing: Chain | undefined): Failure | undefined {
     const { options, counts } = this.#init
-    if (known?.isLate) {
+    if (existing?.isLate) {
       counts.add('chainsLate')
       return { code: 'CHAIN_TIMEOUT', message: this.#lateMessage('the handler keeps calling') }
     }
-    if (known !== undefined || this.#chains.size < options.chains) return undefined
+    if (existing !== undefined || this.#chains.size < options.chains) return undefined
     counts.add('busyChains')
     const message = `${options.chains} handlers wait at this node; try again in a moment`
     return { code: 'BUSY', message, details: { allowed: options.chains } }
@@ -191,12 +195,16 @@ export class Chains {
     const { key } = request
     const handler = callingHandlerOf(chain.turn, privileged)
     chain.turn.phase = 'calling'
-    const refused = calls.map((call) => callRefusal(call, handler) ?? this.#charge(chain.turn, call, now))
+    const refusals = calls.map((call) => callRefusal(call, handler) ?? this.#charge(chain.turn, call, now))
     for (const { id } of calls) chain.open.add(id)
     calls.forEach((call, at) => {
-      const failure = refused[at]
+      const failure = refusals[at]
       counts.add(
-        failure === undefined ? 'calls' : failure.code === OVERSPENT ? 'callsOverspent' : 'callsRefused'
+        failure === undefined
+          ? 'calls'
+          : failure.code === OPERATIONS_EXCEEDED
+            ? 'callsOverspent'
+            : 'callsRefused'
       )
       if (failure === undefined && placesOwnCopies(call, key))
         chain.turn.copies = [...(chain.turn.copies ?? []), ...(call.nodes ?? [])]
@@ -209,15 +217,17 @@ export class Chains {
     const { key } = request
     const { owner } = spenderOf(ctx as EventContext, invocation as Invocation)
     const cost = costOf(call, key, this.#init.self)
-    const isOwners = this.#owners.left(owner, now) < cost
-    if (!isOwners && this.#budget.spend(key, cost, now)) {
-      this.#owners.spend(owner, cost, now)
+    const isOwnerExhausted = this.#ownerBudgets.left(owner, now) < cost
+    if (!isOwnerExhausted && this.#objectBudgets.spend(key, cost, now)) {
+      this.#ownerBudgets.spend(owner, cost, now)
       return undefined
     }
     const { operations, ownerOperations, operationsMs } = this.#init.options
-    const [whose, allowed] = isOwners ? ["its owner's", ownerOperations] : ["the object's", operations]
+    const [whose, allowed] = isOwnerExhausted
+      ? ["its owner's", ownerOperations]
+      : ["the object's", operations]
     const message = `comet.${call.type} takes ${cost} of ${whose} operations, of which fewer are left; ${allowed} in ${operationsMs / 1_000} s are allowed`
-    return { code: OVERSPENT, message, details: { used: cost, allowed } }
+    return { code: OPERATIONS_EXCEEDED, message, details: { used: cost, allowed } }
   }
 
   #reject(chain: Chain, id: number, message: string, code: string): void {
@@ -247,7 +257,7 @@ export class Chains {
 /** The reason why handlers must not make calls in this event, or undefined if they may. */
 function whyCallsAreForbidden(request: TurnRequest): Failure | undefined {
   if (isOrdered(request.key)) return NO_CALLS
-  if (!mayWait(request)) return DECLINED.failure
+  if (!mayCall(request)) return DECLINED.failure
   const message = 'a handler calls other nodes, and a dry run makes no calls'
   return isDryRun(request) ? { code: 'REFUSED', message } : undefined
 }
@@ -258,11 +268,11 @@ function callingHandlerOf({ request, caller }: Turn, privileged: boolean): Calli
 }
 
 // Calls need the origin's permission, because two coordinators of the same request must not both make them; they would also deadlock on
-// each other's gates. An event without a client, such as a tick, needs no permission.
+// each other's locks (mailbox.ts). An event without a client, such as a tick, needs no permission.
 function needsPermission(turn: Turn, { calls, privileged }: Waiting): boolean {
   if (isBackground(turn.request)) return false
   const handler = callingHandlerOf(turn, privileged)
   return calls.some((call) => call.type !== 'lookup' && callRefusal(call, handler) === undefined)
 }
 
-const OVERSPENT: CallErrorCode = 'OPERATIONS_EXCEEDED'
+const OPERATIONS_EXCEEDED: CallErrorCode = 'OPERATIONS_EXCEEDED'

@@ -1,7 +1,7 @@
 // Guards against clock skew. A node whose clock is wrong cannot tell whether an object has expired or a timer is due. It refuses such
 // events, so that another coordinator takes them.
 import type { Edit, Failure, Millis, ObjectRecord } from '@halley/model'
-import type { TurnRequest } from './step.ts'
+import type { TurnRequest } from './turn-request.ts'
 
 /**
  * A failure if this node's clock is too far off to coordinate the event.

@@ -29,4 +29,4 @@ export {
 export { Objects } from './objects.ts'
 export { OBJECTS_DEFAULTS, type ObjectsOptions } from './options.ts'
 export { sendsOf } from './sends.ts'
-export { tooLargeForHandlers } from './step.ts'
+export { tooLargeForHandlers } from './size-limits.ts'

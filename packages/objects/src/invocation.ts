@@ -178,3 +178,8 @@ export function willBeRerun(
   if (!outcome.ok) return onCopyAlone === true || outcome.failure.code === LOCAL_WITHHELD
   return caller.watching !== true && hasSideEffects(outcome)
 }
+
+/** Replies of the invocations to earlier callers. */
+export function repliesOf(outcomes: readonly Outcome[]): readonly LateReply[] {
+  return outcomes.flatMap((outcome) => (outcome.ok ? (outcome.replies ?? []) : []))
+}

@@ -15,16 +15,17 @@ import { deleteStep } from './events/delete.ts'
 import { deployStep } from './events/deploy.ts'
 import { getStep, sourceStep } from './events/get.ts'
 import { afterUpgrade, bypassFailure, instanceStep } from './events/instance.ts'
-import { keepStep, mergeStep } from './events/merge.ts'
+import { mergeStep, storeMergedStep } from './events/merge.ts'
 import { orderedStep } from './events/ordered.ts'
-import { replicate } from './events/own-replication.ts'
+import { withOwnReplication } from './events/own-replication.ts'
 import { putStep } from './events/put.ts'
 import { restoreStep } from './events/restore.ts'
 import { selectStep } from './events/select.ts'
 import { tickStep } from './events/tick.ts'
 import { timersFull } from './events/timers.ts'
-import { type Answer, deploys, type EventContext, isDryRun, type Step, type TurnRequest } from './step.ts'
+import type { Answer, EventContext, Step } from './step.ts'
 import { isBackground } from './turn.ts'
+import { deploys, isDryRun, type TurnRequest } from './turn-request.ts'
 
 /** The client has seen versions that no replica knows. */
 export const CONTEXT_AHEAD: Failure = {
@@ -54,9 +55,9 @@ export function needsPermission(
   if (outcomes.length > 0 || conditionsOf(request) !== undefined) return edits.length > 0
   const context = ('context' in request ? request.context : undefined) ?? EMPTY_VECTOR
   const values = record.siblings.filter(({ kind }) => kind === 'value')
-  const unnamed = values.filter(({ dot }) => !covers(context, dot))
-  return unnamed.some(({ dot }) =>
-    edits.some(({ supersedes }) => supersedes.some((gone) => sameDot(gone, dot)))
+  const unseen = values.filter(({ dot }) => !covers(context, dot))
+  return unseen.some(({ dot }) =>
+    edits.some(({ supersedes }) => supersedes.some((superseded) => sameDot(superseded, dot)))
   )
 }
 
@@ -65,13 +66,13 @@ export function nextStep(ctx: EventContext): Step {
   const step = isOrdered(ctx.request.key) ? orderedStep(ctx, replicatedStep) : replicatedStep(ctx)
   const edits = step.do === 'commit' ? step.edits : []
   const failure = edits.map(({ content }) => timersFull(content?.timers)).find((found) => found !== undefined)
-  if (failure !== undefined) return { do: 'fail', failure, rejected: failure }
+  if (failure !== undefined) return { do: 'fail', failure, violation: failure }
   return step.do === 'commit' && isDryRun(ctx.request) ? dryRunStep(ctx, step) : step
 }
 
 function replicatedStep(ctx: EventContext): Step {
   const step = stepOf(ctx)
-  return step.do === 'commit' ? replicate(step, ctx) : step
+  return step.do === 'commit' ? withOwnReplication(step, ctx) : step
 }
 
 /** A dry run: writes nothing, and answers with the state that the step would have left (of several versions, the latest). */
@@ -105,7 +106,7 @@ function eventStep(ctx: EventContext): Step {
     }
     case 'merge': {
       const step = mergeStep({ ...ctx, request })
-      return 'next' in step ? step.next : keepStep(step.ctx)
+      return 'next' in step ? step.next : storeMergedStep(step.ctx)
     }
     case 'tick': {
       if (request.on === 'replica') return tickStep({ ...ctx, request })

@@ -30,7 +30,7 @@ import {
   sentBytes,
   TransitMap
 } from '@halley/model'
-import { attachedBy, keptOf, withAttachments } from './attached.ts'
+import { attachedBy, withAttachments, withoutDroppedAttachments } from './attached.ts'
 import type { Debt } from './budgets/debts.ts'
 import { bytesOf, priceOf } from './budgets/price.ts'
 import { Refusals } from './budgets/refusals.ts'
@@ -39,6 +39,7 @@ import type { CallResult, Waiting } from './calls.ts'
 import { Chains } from './chains.ts'
 import { clockFailure, lifetimeFailure } from './clock-off.ts'
 import { OBJECTS_COUNTS } from './counts.ts'
+import { packedLocal } from './edits.ts'
 import type { ObjectsEffect } from './effects.ts'
 import { namesUnknownVersions } from './events/conditions.ts'
 import { enforceRestriction, shouldDecline } from './events/direct.ts'
@@ -50,18 +51,11 @@ import { checkReplicaTick, countTick } from './events/tick.ts'
 import { checkTimers, type TimersOptions } from './events/timers.ts'
 import { budgetUsageOf, inspection, type OwnerStorage } from './inspect.ts'
 import type { Invocation, Outcome } from './invocation.ts'
+import { repliesOf } from './invocation.ts'
 import { Mailboxes } from './mailbox.ts'
 import { CONTEXT_AHEAD, isAhead, needsPermission, nextStep } from './next-step.ts'
 import type { ObjectsOptions } from './options.ts'
-import {
-  type EventContext,
-  isDryRun,
-  isForWatcher,
-  packedLocal,
-  repliesOf,
-  type Step,
-  type TurnRequest
-} from './step.ts'
+import type { EventContext, Step } from './step.ts'
 import {
   eventContextOf,
   isBackground,
@@ -73,6 +67,7 @@ import {
   type Turn,
   triggerOf
 } from './turn.ts'
+import { isDryRun, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export interface ObjectsInit {
   readonly self: NodeId
@@ -81,12 +76,12 @@ export interface ObjectsInit {
   readonly options: ObjectsOptions
   /** The wall clock (see model/time.ts). */
   readonly wall: () => Millis
-  /** By how much the clocks that most nodes agree on are ahead of this one's. Absent if they agree. */
+  /** By how much the clock that most nodes agree on is ahead of this node's. Default: 0. */
   readonly clockAhead?: () => Millis
   readonly emit: (effect: ObjectsEffect) => void
   /** Stores changed overdrafts of objects and owners, which are handed back at the next start. If absent, they are not stored. */
   readonly owe?: (debts: readonly Debt[]) => void
-  /** Storage that the objects of an owner use at this node. Default: none. */
+  /** Storage that the objects of an owner (the node through which they were put) use at this node. Default: none. */
   readonly room?: (owner: NodeId) => OwnerStorage
   /** The version of the class that the key belongs to, as far as this node knows. Default: there are no classes. */
   readonly classOf?: ((key: Key) => ClassVersion | undefined) | undefined
@@ -148,16 +143,16 @@ export class Objects {
     this.#now = now
     const { request } = turn
     if (request.op === 'inspect') {
-      const books = { spending: this.spending, chains: this.#chains, room: this.#init.room }
+      const accounts = { spending: this.spending, chains: this.#chains, room: this.#init.room }
       return this.#end(
         turn,
-        inspection(object, this.#init.self, budgetUsageOf(books, object, turn, now)),
+        inspection(object, this.#init.self, budgetUsageOf(accounts, object, turn, now)),
         false
       )
     }
-    const mayLack =
+    const mayLackVersions =
       isAhead(request, object.record) || (!turn.askedEveryone && namesUnknownVersions(request, object.record))
-    if (mayLack && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
+    if (mayLackVersions && !isOrdered(request.key)) return this.#readMoreReplicas(turn)
     const failure = clockFailure(this.#clockAhead(turn), request, object.record)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
     turn.ctx = eventContextOf(turn, object, this.#init.secret, object.at ?? this.#init.wall())
@@ -198,7 +193,7 @@ export class Objects {
   }
 
   /** A handler's outcome: answers `invoke` and `resume`. */
-  finished(id: number, found: Outcome | Waiting, now: Millis): void {
+  finished(id: number, result: Outcome | Waiting, now: Millis): void {
     const turn = this.#turns.get(id)
     if (turn?.phase !== 'deciding' || turn.ctx === undefined) return
     this.#now = now
@@ -206,26 +201,27 @@ export class Objects {
     const { invocation } = turn
     if (invocation === undefined) throw new Error(`turn ${id} decides without a handler`)
     const [spender, trigger] = [spenderOf(turn.ctx, invocation), triggerOf(turn.ctx, invocation.source)]
-    turn.measured += found.micros ?? 0
-    if ('chain' in found) this.spending.chargeBytes(spender, trigger, bytesOf(found.calls), now)
+    turn.measured += result.micros ?? 0
+    // A result with a `chain` is from a handler that has not ended, but waits for its network calls.
+    if ('chain' in result) this.spending.chargeBytes(spender, trigger, bytesOf(result.calls), now)
     const outcome =
-      'chain' in found
-        ? this.#chains.wait(turn, found, now)
-        : withoutLocal(turn.request, enforceRestriction(turn.request, found))
+      'chain' in result
+        ? this.#chains.wait(turn, result, now)
+        : withoutLocal(turn.request, enforceRestriction(turn.request, result))
     if (outcome === undefined) return
     this.#chains.ended(id)
     this.spending.charge(spender, trigger, priceOf(invocation, outcome, turn.measured), now)
     turn.measured = 0
     const { options } = this.#init
-    const judged = checkSends(
+    const checked = checkSends(
       turn,
       invocation,
       checkOutcome(invocation, outcome, options),
       options.destinations
     )
-    if (outcome.ok && !judged.ok) this.#emit(rejected(id, invocation, judged.failure))
+    if (outcome.ok && !checked.ok) this.#emit(violationEffect(id, invocation, checked.failure))
     // `turn.ctx` holds the same array.
-    turn.outcomes.push(keptOf(turn.request, invocation, judged))
+    turn.outcomes.push(withoutDroppedAttachments(turn.request, invocation, checked))
     this.#advance(turn)
   }
 
@@ -283,7 +279,7 @@ export class Objects {
     if (turn?.phase !== 'committing') return
     // No other coordinator repeats a write that had permission, so the client is told that its write may still become visible.
     const isUncertain = mayBeVisible && turn.permitted === true
-    this.#end(turn, { ok: false, failure: isUncertain ? uncertain(failure) : failure }, true)
+    this.#end(turn, { ok: false, failure: isUncertain ? uncertainWrite(failure) : failure }, true)
   }
 
   /** Bytes of the object were sent to other nodes, as its handlers asked. */
@@ -310,16 +306,16 @@ export class Objects {
   #refusal(request: TurnRequest, caller: Caller, now: Millis): Failure | undefined {
     if (request.op === 'put' && isEmpty(request))
       return { code: 'REQUEST_INVALID', message: 'a put needs code, or a value, or both' }
-    const cached = this.#refusals.cached({ request, caller, bounds: this.#init.options }, now)
+    const cached = this.#refusals.cached({ request, caller, options: this.#init.options }, now)
     if (cached !== undefined) {
       this.counts.add('refusedUnread')
       return cached
     }
     // Checked before the read: hundreds of ticks that are over the CPU share would otherwise keep the node busy with reads.
-    const noShare = isBackground(request)
+    const shareFailure = isBackground(request)
       ? this.spending.shareRefusal({ isBackground: true, isGet: false }, now)
       : undefined
-    if (noShare !== undefined) return noShare
+    if (shareFailure !== undefined) return shareFailure
     const { turns, mailboxEvents } = this.#init.options
     if (this.#turns.size >= turns) {
       this.counts.add('busyTurns')
@@ -358,8 +354,8 @@ export class Objects {
 
   #advance(turn: Turn): void {
     const step = this.#nextStep(turn.ctx as EventContext)
-    if (step.do !== 'invoke' && step.rejected !== undefined && turn.invocation !== undefined)
-      this.#emit(rejected(turn.id, turn.invocation, step.rejected))
+    if (step.do !== 'invoke' && step.violation !== undefined && turn.invocation !== undefined)
+      this.#emit(violationEffect(turn.id, turn.invocation, step.violation))
     switch (step.do) {
       case 'invoke':
         turn.phase = 'deciding'
@@ -412,7 +408,7 @@ export class Objects {
     const { edits, local, ticks, quorum, answer } = step
     const failure = lifetimeFailure(this.#clockAhead(turn), edits)
     if (failure !== undefined) return this.#end(turn, { ok: false, failure }, false)
-    const { record, quorum: former, now: at } = turn.ctx as EventContext
+    const { record, quorum: formerQuorum, now: at } = turn.ctx as EventContext
     turn.afterwards = step
     const attached = attachedBy(turn.ctx as EventContext, step)
     const sending = sendingOf(turn.ctx as EventContext, step, turn.invocation)
@@ -427,15 +423,15 @@ export class Objects {
       edits,
       at,
       quorum,
-      ...(record.siblings.length > 0 && former.n > quorum.n ? { formerN: former.n } : {}),
+      ...(record.siblings.length > 0 && formerQuorum.n > quorum.n ? { formerN: formerQuorum.n } : {}),
       ...(turn.request.op === 'get' ? { byGet: true as const } : {}),
       ...(attached.length > 0 ? { attached } : {}),
       ...(sending === undefined ? {} : { sending }),
       ...packedLocal(turn.ctx as EventContext, edits, local, ticks)
     }
-    const isOld =
+    const mayPredatePause =
       edits.length > 0 && !isBackground(turn.request) && turn.startedAt < this.#resumedAt + BACKLOG_MS
-    if (turn.permitted !== true && (isOld || needsPermission(turn.ctx as EventContext, edits))) {
+    if (turn.permitted !== true && (mayPredatePause || needsPermission(turn.ctx as EventContext, edits))) {
       turn.phase = 'permitting'
       this.#emit({ type: 'permit', turn: turn.id })
     } else this.#write(turn, turn.commit)
@@ -452,12 +448,12 @@ export class Objects {
     if (changed) this.#refusals.changed(turn.request.key)
     if (turn.request.op === 'tick') countTick(this.counts, turn.outcomes)
     const affords = (nodes: number): boolean => this.#chains.affords(turn.request.key, nodes, this.#now)
-    for (const released of release(turn, response, affords)) this.#emit(released)
+    for (const released of releasedEffects(turn, response, affords)) this.#emit(released)
     if (turn.request.op === 'select')
       this.counts.add(response === undefined ? 'selections' : 'selectionsFailed')
     this.#emit(resultEffect(turn.id, turn.request, response))
-    const called = next === undefined ? undefined : this.#turns.get(next)
-    if (called !== undefined) this.#begin(called)
+    const nextTurn = next === undefined ? undefined : this.#turns.get(next)
+    if (nextTurn !== undefined) this.#begin(nextTurn)
   }
 }
 
@@ -475,14 +471,14 @@ function checkOutcome(invocation: Invocation, outcome: Outcome, options: TimersO
   return checkSelection(invocation, checkReplicaTick(invocation, checkTimers(outcome, options)))
 }
 
-function uncertain({ message }: Failure): Failure {
+function uncertainWrite({ message }: Failure): Failure {
   return {
     code: 'WRITE_QUORUM_UNMET',
     message: `${message}. The write may still become visible where it was stored`
   }
 }
 
-function rejected(turn: number, { key, event }: Invocation, failure: Failure): ObjectsEffect {
+function violationEffect(turn: number, { key, event }: Invocation, failure: Failure): ObjectsEffect {
   return { type: 'sandbox.rejected', turn, key, event, failure }
 }
 
@@ -491,7 +487,7 @@ function rejected(turn: number, { key, event }: Invocation, failure: Failure): O
  *
  * @param affords whether the object may have this many nodes asked to hold copies
  */
-function release(
+function releasedEffects(
   turn: Turn,
   response: ClientResponse | undefined,
   affords: (nodes: number) => boolean

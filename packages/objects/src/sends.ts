@@ -17,7 +17,7 @@ import {
 } from '@halley/model'
 
 /** The actions `send` and `webhook` of the sandbox's contract. */
-interface Asked {
+interface SendAction {
   readonly to: string
   readonly method: string
   readonly args: readonly Value[]
@@ -37,15 +37,15 @@ const CONTENT_TYPE_CHARACTERS = 200
 export function sendsOf(actions: readonly { readonly type: string }[]): { sends?: readonly Send[] } {
   const sends = actions.flatMap((action) =>
     action.type === 'send'
-      ? messageOf(action as unknown as Asked)
+      ? messageOf(action as unknown as SendAction)
       : action.type === 'webhook'
-        ? webhookOf(action as unknown as Asked)
+        ? webhookOf(action as unknown as SendAction)
         : []
   )
   return sends.length === 0 ? {} : { sends }
 }
 
-function messageOf({ to, method, args, options }: Asked): Send {
+function messageOf({ to, method, args, options }: SendAction): Send {
   const { context } = optionsOf('comet.send', options, ['context'])
   try {
     parseKey(to)
@@ -60,7 +60,7 @@ function messageOf({ to, method, args, options }: Asked): Send {
   return { kind: 'message', to, method, content, context: contextOf(context) }
 }
 
-function webhookOf({ to, options }: Asked): Send {
+function webhookOf({ to, options }: SendAction): Send {
   if (!isClassName(to as unknown))
     throw invalid(
       'comet.webhook needs the name of a destination, not a URL; the operator names them with --webhooks'
@@ -98,7 +98,7 @@ function webhookOf({ to, options }: Asked): Send {
 
 function bodyOf(value: Value | undefined, type: Value | undefined): Omit<WebhookContent, 'path'> {
   if (value === undefined) return {}
-  const [body, usual] =
+  const [body, defaultType] =
     value instanceof Uint8Array
       ? [value, 'application/octet-stream']
       : typeof value === 'string'
@@ -109,7 +109,7 @@ function bodyOf(value: Value | undefined, type: Value | undefined): Omit<Webhook
       'VALUE_TOO_LARGE',
       `the body of a webhook takes ${body.length} bytes; at most ${SEND_BYTES} are allowed`
     )
-  const contentType = type ?? usual
+  const contentType = type ?? defaultType
   if (
     typeof contentType === 'string' &&
     contentType.length <= CONTENT_TYPE_CHARACTERS &&

@@ -11,6 +11,7 @@ import {
   liveSiblings,
   type Millis,
   mergeTimers,
+  NO_USAGE,
   type NodeId,
   type ObjectRecord,
   ownQuorum,
@@ -21,6 +22,7 @@ import {
   type Sibling,
   sameDot,
   sha256,
+  type Usage,
   unpackLocal,
   unpackTicks,
   type WriteResponse
@@ -31,16 +33,8 @@ import { conditionsOf } from './events/conditions.ts'
 import { mailOf } from './events/mail.ts'
 import type { TimersOptions } from './events/timers.ts'
 import type { Invocation, Outcome } from './invocation.ts'
-import {
-  type Answer,
-  type AnswerParts,
-  actsAsOwner,
-  type EventContext,
-  isForWatcher,
-  reportedUsage,
-  type Step,
-  type TurnRequest
-} from './step.ts'
+import type { Answer, AnswerParts, EventContext, Step } from './step.ts'
+import { actsAsOwner, isForWatcher, type TurnRequest } from './turn-request.ts'
 
 export type TurnPhase =
   /** For the quorum's answer. */
@@ -63,7 +57,7 @@ export interface Turn {
   readonly request: TurnRequest
   readonly caller: Caller
   readonly startedAt: Millis
-  readonly options: TimersOptions & EventContext['bounds']
+  readonly options: TimersOptions & EventContext['options']
   /** Looked up once, so that all steps see the same. */
   readonly target: EventContext['target']
   /** The object's number of changes when this turn began to read. */
@@ -110,8 +104,8 @@ export function eventContextOf(
     local: unpackLocal(incarnations, local),
     attachments,
     ticks: unpackTicks(incarnations, local),
-    setting: { key: request.key, now, options },
-    bounds: options,
+    timerContext: { key: request.key, now, options },
+    options,
     target,
     // The object's own quorum may have been unknown when the read began.
     quorum: ownQuorum(record) ?? quorum,
@@ -153,8 +147,8 @@ export function ownedBy(
 
 /** What the budgets need to know about an event that runs this code. */
 export function triggerOf(ctx: EventContext, source: string | undefined): Trigger {
-  const { request, bounds } = ctx
-  const isTrusted = bounds.trustsClasses === true && parseStub(source) !== undefined
+  const { request, options } = ctx
+  const isTrusted = options.trustsClasses === true && parseStub(source) !== undefined
   const isMail = mailOf(request) !== undefined
   return {
     isGet: request.op === 'get',
@@ -201,12 +195,12 @@ function describeVersions(
   now: Millis
 ): Pick<WriteResponse, 'code' | 'codeKept' | 'concurrent'> {
   const live = distinctSiblings(liveSiblings(record, now))
-  const runs = live.at(-1)?.code?.hash
-  const isKept =
+  const currentHash = live.at(-1)?.code?.hash
+  const isCodeRefused =
     code !== undefined && over !== 'rehearse' && !live.some((version) => version.code?.source === code)
   return {
-    ...(runs === undefined ? {} : { code: runs }),
-    ...(isKept ? { codeKept: true } : {}),
+    ...(currentHash === undefined ? {} : { code: currentHash }),
+    ...(isCodeRefused ? { codeKept: true } : {}),
     ...(live.length > 1 ? { concurrent: live.map(({ dot }) => dot) } : {})
   }
 }
@@ -232,3 +226,26 @@ export function scopeOf(request: TurnRequest, everyone: boolean): ReadScope {
   const scope = { everyone, maybeNew, narrow: request.op === 'get', ...shared }
   return request.op === 'put' && request.quorum !== undefined ? { ...scope, quorum: request.quorum } : scope
 }
+
+/**
+ * The usage reported to clients: the sums over all invocations, and the highest memory.
+ *
+ * Steps are rounded up to a power of two, at least MIN_REPORTED_STEPS. The exact number depends on the compared data, so it would be a side
+ * channel that tells a client how much of a guessed secret is right.
+ */
+function reportedUsage(outcomes: readonly Outcome[]): Usage {
+  const usage = outcomes.reduce(
+    (sum: Usage, { usage }) => ({
+      instructions: sum.instructions + usage.instructions,
+      steps: sum.steps + usage.steps,
+      memory: Math.max(sum.memory, usage.memory)
+    }),
+    NO_USAGE
+  )
+  return usage.steps === 0
+    ? usage
+    : { ...usage, steps: Math.max(MIN_REPORTED_STEPS, 2 ** Math.ceil(Math.log2(usage.steps))) }
+}
+
+/** About 5 µs of native code, which is more than comparing any secret takes. */
+const MIN_REPORTED_STEPS = 1_024

@@ -8,7 +8,7 @@ import type { ObjectsEffect } from '../src/effects.ts'
 import type { Outcome, Succeeded } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../src/options.ts'
-import type { TurnRequest } from '../src/step.ts'
+import type { TurnRequest } from '../src/turn-request.ts'
 
 const ACTIVE = '{a1} a1=x!get.update.delete'
 const GET = { op: 'get', key: 'k' } as const

@@ -46,7 +46,7 @@ import type { ObjectsEffect } from '../src/effects.ts'
 import type { Invocation, Outcome, Succeeded } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../src/options.ts'
-import type { TurnRequest } from '../src/step.ts'
+import type { TurnRequest } from '../src/turn-request.ts'
 
 const LIST = ['A', 'B', 'C']
 const QUORUM = { n: 3, r: 2, w: 2 }

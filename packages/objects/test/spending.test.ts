@@ -8,7 +8,7 @@ import type { ObjectsEffect } from '../src/effects.ts'
 import type { Invocation, Outcome } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS, type ObjectsOptions } from '../src/options.ts'
-import type { TurnRequest } from '../src/step.ts'
+import type { TurnRequest } from '../src/turn-request.ts'
 
 const INVOCATION: Invocation = {
   ...{ key: 'k', source: 'x'.repeat(1_000), hash: '', event: 'get' },

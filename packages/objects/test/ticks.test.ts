@@ -17,7 +17,7 @@ import type { ObjectsEffect } from '../src/effects.ts'
 import type { Invocation, Outcome, Succeeded, TimerAction } from '../src/invocation.ts'
 import { Objects } from '../src/objects.ts'
 import { OBJECTS_DEFAULTS } from '../src/options.ts'
-import type { TurnRequest } from '../src/step.ts'
+import type { TurnRequest } from '../src/turn-request.ts'
 
 const QUORUM = { n: 3, r: 2, w: 2 }
 const OPTIONS = { ...OBJECTS_DEFAULTS, timerLeastMs: 10, timerEveryMs: 600 }

@@ -4,6 +4,6 @@ import { OBJECTS_DEFAULTS } from '../src/options.ts'
 /** No tick was done, and timers that are set begin at 100. */
 export const timeless = {
   ticks: new Map<string, number>(),
-  setting: { key: 'k', now: 100, options: OBJECTS_DEFAULTS },
-  bounds: OBJECTS_DEFAULTS
+  timerContext: { key: 'k', now: 100, options: OBJECTS_DEFAULTS },
+  options: OBJECTS_DEFAULTS
 }

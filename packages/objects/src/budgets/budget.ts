@@ -18,10 +18,13 @@ export interface BudgetLimits {
 
 /** A bucket and its penalty, as they are stored. A time of 0 means never. */
 export interface BudgetState {
+  /** What the bucket held at the time `at`. Negative if it was overdrawn. */
   readonly left: number
   readonly at: Millis
   readonly penalty: number
+  /** When the penalty is halved. */
   readonly easeAt: Millis
+  /** When the penalty last grew, or the bucket first ran dry. */
   readonly steppedAt: Millis
 }
 
@@ -38,10 +41,10 @@ export const PENALTY_DECAY_MS = 600_000
 export const MAX_PENALTY = 16
 
 /** Shortest time between two increases of the penalty. Under constant load, a bucket runs dry again as soon as it gains anything. */
-const STEP_MS = 60_000
+const PENALTY_STEP_MS = 60_000
 
 export class Budget {
-  readonly #terms: BudgetLimits
+  readonly #limits: BudgetLimits
   readonly #hasNoPenalty: boolean
   #bucket: TokenBucket
   #penalty = 1
@@ -50,16 +53,16 @@ export class Budget {
   #steppedAt: Millis = Number.NEGATIVE_INFINITY
 
   /** @param forgives pass 'forgiving' for a budget that is never penalised */
-  constructor(terms: BudgetLimits, now: Millis, forgives?: 'forgiving') {
-    this.#terms = terms
+  constructor(limits: BudgetLimits, now: Millis, forgives?: 'forgiving') {
+    this.#limits = limits
     this.#hasNoPenalty = forgives !== undefined
-    this.#bucket = new TokenBucket(rateOf(terms), now)
+    this.#bucket = new TokenBucket(rateOf(limits), now)
   }
 
   /** Restores a stored state, with the current size and rate. */
-  static from(terms: BudgetLimits, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
-    const budget = new Budget(terms, at)
-    budget.#bucket = new TokenBucket(rateOf(terms), at, left)
+  static from(limits: BudgetLimits, { left, at, penalty, easeAt, steppedAt }: BudgetState): Budget {
+    const budget = new Budget(limits, at)
+    budget.#bucket = new TokenBucket(rateOf(limits), at, left)
     budget.#penalty = Math.min(MAX_PENALTY, Math.max(1, penalty))
     budget.#easeAt = easeAt
     budget.#steppedAt = steppedAt
@@ -88,13 +91,13 @@ export class Budget {
   /** Milliseconds until the bucket holds more than `reserved`; 0: it does now. */
   waitMs(now: Millis, reserved = 0): Millis {
     this.#refill(now)
-    return this.#left > reserved ? 0 : Math.floor((reserved - this.#left) / this.#gain) + 1
+    return this.#left > reserved ? 0 : Math.floor((reserved - this.#left) / this.#refillPerMs) + 1
   }
 
   /** The part of the bucket that is used, 0 to 1; above 1 if it is overdrawn. */
   used(now: Millis): number {
     this.#refill(now)
-    return 1 - this.#left / this.#terms.max
+    return 1 - this.#left / this.#limits.max
   }
 
   /** The divisor of the refill rate: 1, 2, 4, 8 or 16. */
@@ -113,24 +116,24 @@ export class Budget {
     return this.#bucket.tokens
   }
 
-  get #gain(): number {
-    return this.#terms.perMs / this.#penalty
+  get #refillPerMs(): number {
+    return this.#limits.perMs / this.#penalty
   }
 
   #ranDry(now: Millis): void {
-    const isAgain = now < this.#easeAt
+    const isRepeated = now < this.#easeAt
     this.#easeAt = now + PENALTY_DECAY_MS
-    if (isAgain && now - this.#steppedAt < STEP_MS) return
+    if (isRepeated && now - this.#steppedAt < PENALTY_STEP_MS) return
     this.#steppedAt = now
-    if (isAgain) this.#penalty = Math.min(MAX_PENALTY, 2 * this.#penalty)
+    if (isRepeated) this.#penalty = Math.min(MAX_PENALTY, 2 * this.#penalty)
   }
 
   // If the clock was set back, the bucket neither gains nor loses, and a penalty does not last longer.
   #refill(now: Millis): void {
-    const back = Math.max(0, this.#bucket.at - now)
-    this.#easeAt -= back
-    this.#steppedAt -= back
-    while (back === 0 && this.#penalty > 1 && this.#easeAt <= now) {
+    const setBackMs = Math.max(0, this.#bucket.at - now)
+    this.#easeAt -= setBackMs
+    this.#steppedAt -= setBackMs
+    while (setBackMs === 0 && this.#penalty > 1 && this.#easeAt <= now) {
       this.#bucket.refill(Math.max(this.#bucket.at, this.#easeAt), this.#penalty)
       this.#penalty /= 2
       if (this.#penalty > 1) this.#easeAt += PENALTY_DECAY_MS

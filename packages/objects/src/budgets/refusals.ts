@@ -4,7 +4,8 @@
 // Reading takes a quorum, so clients that keep asking would otherwise load the whole network. The cache lasts for one second only, because
 // another coordinator may have changed the object meanwhile. A change at this node clears it at once.
 import { type Failure, type Key, LruMap, type Millis, type NodeId } from '@halley/model'
-import { actsAsOwner, type EventContext, type TurnRequest } from '../step.ts'
+import type { EventContext } from '../step.ts'
+import { actsAsOwner, type TurnRequest } from '../turn-request.ts'
 
 interface Refusal {
   readonly failure: Failure
@@ -29,7 +30,7 @@ export class Refusals {
   }
 
   /** The cached failure, if there is one for the event. The owner's writes bypass the cache, because it may repair the object. */
-  cached(event: Pick<EventContext, 'request' | 'caller' | 'bounds'>, now: Millis): Failure | undefined {
+  cached(event: Pick<EventContext, 'request' | 'caller' | 'options'>, now: Millis): Failure | undefined {
     const { request } = event
     if (this.#recent.size === 0 || (request.op === 'get' && request.source)) return undefined
     const refusal = this.#recent.get(nameOf(request.op, request.key))

@@ -16,7 +16,8 @@ import {
   showDot,
   type VersionVector
 } from '@halley/model'
-import type { EventContext, TurnRequest } from '../step.ts'
+import type { EventContext } from '../step.ts'
+import type { TurnRequest } from '../turn-request.ts'
 
 export function conditionsOf(request: TurnRequest): Conditions | undefined {
   return request.op === 'put' || request.op === 'delete' ? request.conditions : undefined
@@ -25,17 +26,17 @@ export function conditionsOf(request: TurnRequest): Conditions | undefined {
 /** The condition that does not hold, if any, and what was found. */
 export function preconditionFailure({ request, record, live }: EventContext): Failure | undefined {
   const { match, noneMatch } = conditionsOf(request) ?? {}
-  const isThere = live.length > 0
-  const holds = (contexts: '*' | readonly VersionVector[]): boolean =>
-    isThere && (contexts === '*' || contexts.some((context) => isCurrent(record, context)))
-  const isMissed = match !== undefined && !holds(match)
-  if (!isMissed && (noneMatch === undefined || !holds(noneMatch))) return undefined
+  const exists = live.length > 0
+  const matches = (contexts: '*' | readonly VersionVector[]): boolean =>
+    exists && (contexts === '*' || contexts.some((context) => isCurrent(record, context)))
+  const isMatchUnmet = match !== undefined && !matches(match)
+  if (!isMatchUnmet && (noneMatch === undefined || !matches(noneMatch))) return undefined
 
-  if (!isThere) return failure('there is no object under this key')
+  if (!exists) return failure('there is no object under this key')
   const found = live.map(({ dot }) => showDot(dot)).join(', ')
   const versions = live.length === 1 ? `it is version ${found}` : `it has the concurrent versions ${found}`
   return failure(
-    isMissed
+    isMatchUnmet
       ? `the object is not as the given context has it: ${versions}`
       : `there is an object under this key already: ${versions}`,
     { found }

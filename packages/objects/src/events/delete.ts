@@ -4,18 +4,8 @@
 //
 // `deleteStep` is called again after each handler, with all outcomes so far, and returns the next step (../step.ts).
 import { covers, type DeleteRequest, type Sibling } from '@halley/model'
-import {
-  type Answer,
-  contextAfter,
-  dotsOf,
-  type EventContext,
-  handles,
-  invoke,
-  localChange,
-  refused,
-  type Step,
-  tombstone
-} from '../step.ts'
+import { contextAfter, dotsOf, tombstone } from '../edits.ts'
+import { type Answer, type EventContext, handles, invoke, localChange, refused, type Step } from '../step.ts'
 import { answerOf } from './put.ts'
 
 export function deleteStep(ctx: EventContext<DeleteRequest>): Step {

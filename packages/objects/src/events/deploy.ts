@@ -6,7 +6,7 @@
 // Brackets are runs in the sandbox: [load] evaluates the new code, and the others run the handler of that name.
 //
 // - For the owner, which put the current code, onUpdate is skipped. So an object with a faulty onUpdate can be repaired.
-// - In a cluster with a secret that holds for every node, so that an object can still be repaired when its owner is gone.
+// - In a cluster with a secret, every node counts as the owner, so that an object can still be repaired when its owner is gone.
 // - For anybody else, the old code has to accept the new one by its onUpdate, as for a put. That comes first, because the new code sees the
 //   whole state.
 // - The new code computes the new state in its onUpgrade. Without one, the old state overrides the new code's initial data.
@@ -20,21 +20,11 @@ import {
   type PutRequest,
   type Sibling
 } from '@halley/model'
+import { contextAfter, dotsOf } from '../edits.ts'
 import type { Succeeded } from '../invocation.ts'
-import {
-  actsAsOwner,
-  contextAfter,
-  dotsOf,
-  type EventContext,
-  failPut,
-  handles,
-  invoke,
-  localChange,
-  propertiesOf,
-  type Step,
-  siblingsFull,
-  tooLargeForHandlers
-} from '../step.ts'
+import { siblingsFull, tooLargeForHandlers } from '../size-limits.ts'
+import { type EventContext, failPut, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
+import { actsAsOwner } from '../turn-request.ts'
 import { answerOf, codeOf, handlersInvalid, putStep, signedOf } from './put.ts'
 import { SELECT_HANDLER, upgradedTimers } from './timers.ts'
 
@@ -43,26 +33,29 @@ export function deployStep(ctx: EventContext<PutRequest>): Step {
   if (live.length === 0) return putStep(ctx)
   const code = codeOf(request, request.code ?? '')
   const deciders = live.filter((version) => handles(version, 'onUpdate') && !actsAsOwner(ctx, version.owner))
-  const failed = outcomes.findIndex(({ ok }) => !ok)
-  const failing = deciders[failed - 1]
-  if (failed >= 0) {
-    const stopped = failPut(ctx, failed, failing === undefined ? 'new' : 'stored')
-    return stopped.failure.details?.whose === 'stored'
-      ? rejectedByOldCode(failing as Sibling, stopped.failure)
-      : stopped
+  // The outcomes come in this order: [load], one [update] for each decider, and one upgrade for each version that is replaced.
+  const failedAt = outcomes.findIndex(({ ok }) => !ok)
+  const failing = deciders[failedAt - 1]
+  if (failedAt >= 0) {
+    const failStep = failPut(ctx, failedAt, failing === undefined ? 'new' : 'stored')
+    return failStep.failure.details?.whose === 'stored'
+      ? rejectedByOldCode(failing as Sibling, failStep.failure)
+      : failStep
   }
 
-  const [loaded, ...others] = outcomes as readonly Succeeded[]
+  const [loaded, ...laterOutcomes] = outcomes as readonly Succeeded[]
   if (loaded === undefined) return invoke(ctx, code, 'load', {})
   const invalid = handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
-  const refusing = deciders.find((_, at) => others[at] !== undefined && others[at].decision !== 'accept')
+  const refusing = deciders.find(
+    (_, at) => laterOutcomes[at] !== undefined && laterOutcomes[at].decision !== 'accept'
+  )
   if (refusing !== undefined) return rejectedByOldCode(refusing)
-  const decider = deciders[others.length]
+  const decider = deciders[laterOutcomes.length]
   if (decider?.code !== undefined)
     return invoke(ctx, decider.code, 'update', { state: decider.state, incoming: loaded.state })
 
-  const upgrades = others.slice(deciders.length)
+  const upgrades = laterOutcomes.slice(deciders.length)
   const former = live.filter((version) => isReplaced(version, live, code))
   const next = former[upgrades.length]
   if (next !== undefined) return upgrade(ctx, code, loaded.handlers, next)
@@ -93,10 +86,10 @@ function upgrade(
   { state, code: former }: Sibling
 ): Step {
   // Only the signature is new.
-  const isSame = former?.hash === code.hash
-  const failure = former === undefined ? tooLargeForHandlers(state, ctx.bounds.limits.stateBytes) : undefined
+  const isSameCode = former?.hash === code.hash
+  const failure = former === undefined ? tooLargeForHandlers(state, ctx.options.limits.stateBytes) : undefined
   if (failure !== undefined) return { do: 'fail', failure }
-  if (handlers.includes('onUpgrade') && !isSame) return invoke(ctx, code, 'upgrade', { incoming: state })
+  if (handlers.includes('onUpgrade') && !isSameCode) return invoke(ctx, code, 'upgrade', { incoming: state })
   if (former === undefined && propertiesOf({ state }) === undefined)
     return { do: 'fail', failure: STATE_NOT_AN_OBJECT }
   return invoke(ctx, code, 'load', { state })
@@ -107,11 +100,11 @@ function contentOf(
   { dot: _, timers, ...version }: Sibling,
   outcome: Succeeded
 ): Content {
-  const { request, caller, now, setting } = ctx
+  const { request, caller, now, timerContext } = ctx
   const { handlers, state } = outcome
   return {
     ...version,
-    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, setting),
+    ...upgradedTimers(outcome, { timers, handlers: version.code?.handlers ?? [] }, timerContext),
     code: { ...codeOf(request, request.code ?? ''), handlers },
     state,
     owner: caller.id,

@@ -13,7 +13,7 @@
 // `no-handlers`: a get is answered only if no handler has to run.
 import { type ClassVersion, type NodeId, ownQuorum, type ReadObject, type Sibling } from '@halley/model'
 import { hasSideEffects, LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
-import { isForWatcher, type TurnRequest } from '../step.ts'
+import { isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { DECLINED, needsNoHandler } from './get.ts'
 import { isBehind } from './instance.ts'
 import { wouldMerge } from './merge.ts'
@@ -27,9 +27,10 @@ export function shouldDecline(
   target?: ClassVersion
 ): boolean {
   if (request.op !== 'get' && request.op !== 'put') return false
-  const isPlain = request.op === 'get' && needsNoHandler(request, live)
-  if (request.restriction === 'no-handlers') return !isPlain
+  const isPlainGet = request.op === 'get' && needsNoHandler(request, live)
+  if (request.restriction === 'no-handlers') return !isPlainGet
   if (request.restriction === undefined) return false
+  // Only the coordinator creates, upgrades or removes an instance of a class.
   const terms = request.op === 'get' && !isForWatcher(request) ? request.instance : undefined
   if (terms !== undefined && (terms.mode === 'remove' || isBehind(live, terms))) return true
   if (target !== undefined && !isForWatcher(request) && isBehind(live, target)) return true
@@ -39,14 +40,14 @@ export function shouldDecline(
     return live.length === 0 || wouldMerge(live) || ownQuorum(record) !== undefined
   // If quorums do not overlap, only the coordinator is sure to see the latest write.
   if (r + w <= n) return true
-  if (isPlain) return false
+  if (isPlainGet) return false
   const mayRun = isForWatcher(request) || list.slice(0, n).includes(self)
   return !mayRun || (request.op === 'put' ? live.some(hasCode) : wouldMerge(live))
 }
 
 /** The outcome, or a refusal if only the coordinator may run such a handler. */
 export function enforceRestriction(request: TurnRequest, outcome: Outcome): Outcome {
-  if (mayWait(request)) return outcome
+  if (mayCall(request)) return outcome
   const isDeclined = outcome.ok
     ? !isForWatcher(request) && hasSideEffects(outcome)
     : outcome.failure.code === LOCAL_WITHHELD
@@ -56,7 +57,7 @@ export function enforceRestriction(request: TurnRequest, outcome: Outcome): Outc
 }
 
 /** Whether a handler may call other nodes here. */
-export function mayWait(request: TurnRequest): boolean {
+export function mayCall(request: TurnRequest): boolean {
   return request.op !== 'get' || request.restriction !== 'no-side-effects'
 }
 

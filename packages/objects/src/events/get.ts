@@ -17,19 +17,10 @@ import {
   type Sibling,
   VALUE_BYTES
 } from '@halley/model'
-import {
-  contextAfter,
-  type EventContext,
-  handles,
-  invoke,
-  isForWatcher,
-  localChange,
-  mergeEdit,
-  ownEdit,
-  propertiesOf,
-  type Step,
-  siblingsFull
-} from '../step.ts'
+import { contextAfter, mergeEdit, ownEdit } from '../edits.ts'
+import { siblingsFull } from '../size-limits.ts'
+import { type EventContext, handles, invoke, localChange, propertiesOf, type Step } from '../step.ts'
+import { isForWatcher } from '../turn-request.ts'
 import { mailStep } from './mail.ts'
 import { wouldMerge } from './merge.ts'
 
@@ -39,8 +30,8 @@ export function getStep(ctx: EventContext<GetRequest>): Step {
   const failed = outcomes.find((outcome) => !outcome.ok)
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
 
-  const readers = live.filter((sibling) => handles(sibling, 'onGet'))
-  const next = readers[outcomes.length]
+  const withOnGet = live.filter((sibling) => handles(sibling, 'onGet'))
+  const next = withOnGet[outcomes.length]
   if (next?.code !== undefined) {
     return invoke(ctx, next.code, 'get', {
       state: next.state,
@@ -52,7 +43,7 @@ export function getStep(ctx: EventContext<GetRequest>): Step {
   let edits: Edit[] = []
   let rewritten: Reply | undefined
   const replies = live.map((sibling) => {
-    const outcome = outcomes[readers.indexOf(sibling)]
+    const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
     const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
     // If the handler returned nothing, a client with a capability waits for a later reply.
@@ -115,13 +106,13 @@ export function needsNoHandler({ instance, mail }: GetRequest, live: readonly Si
  * handler runs.
  */
 export function sourceStep({ live, record, quorum }: EventContext<GetRequest>): Step {
-  const active = live.filter(({ code }) => code !== undefined)
-  const kept = active.find((sibling) => !isPublic(sibling))
-  if (kept !== undefined) {
+  const withCode = live.filter(({ code }) => code !== undefined)
+  const secret = withCode.find((sibling) => !isPublic(sibling))
+  if (secret !== undefined) {
     const message = "the object keeps its source to itself: its state does not say source: 'public'"
     return { do: 'fail', failure: { code: 'REFUSED', message } }
   }
-  const replies = active.map(
+  const replies = withCode.map(
     ({ code, dot }): Reply => ({
       value: encodeValue(code?.source ?? '', 'the source', PLAIN_VALUE_BYTES),
       dot

@@ -3,6 +3,7 @@
 //   no instance      ──[put]──────┐
 //   an older version ──[upgrade]──┼──► [merge] ──► [get]: the method ──► one edit for all of it
 //   this version, or a later one ─┘
+// Brackets are runs in the sandbox. `terms` names the version of the class that the instance should have.
 //
 // - An instance exists from its first change. If the method changes nothing, what [put] made is dropped.
 // - If [upgrade] fails, the instance keeps its version, and the method runs on that.
@@ -21,22 +22,12 @@ import {
   stubOf,
   UNSTORED
 } from '@halley/model'
+import { dotsOf, newIncarnation, tombstone } from '../edits.ts'
 import { hasSideEffects, type Outcome, type Succeeded } from '../invocation.ts'
-import {
-  deploys,
-  dotsOf,
-  type EventContext,
-  invoke,
-  isForWatcher,
-  localChange,
-  newIncarnation,
-  refused,
-  type Step,
-  type TurnRequest,
-  tombstone
-} from '../step.ts'
+import { type EventContext, invoke, localChange, refused, type Step } from '../step.ts'
+import { deploys, isForWatcher, type TurnRequest } from '../turn-request.ts'
 import { getStep } from './get.ts'
-import { keepStep, mergeStep } from './merge.ts'
+import { mergeStep, storeMergedStep } from './merge.ts'
 import { firstTimers, upgradedTimers } from './timers.ts'
 
 type Context = EventContext<GetRequest>
@@ -54,14 +45,14 @@ function isOlder({ code }: Sibling, { version }: ClassVersion): boolean {
   return (parseStub(code?.source)?.version ?? version) < version
 }
 
-export function instanceStep(whole: Context, terms: InstanceTerms): Step {
+export function instanceStep(original: Context, terms: InstanceTerms): Step {
   // A put that met no replica may have left a plain value beside the instance.
-  const ctx = { ...whole, live: whole.live.filter(isInstance) }
-  if (ctx.live.length === 0 && whole.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
+  const ctx = { ...original, live: original.live.filter(isInstance) }
+  if (ctx.live.length === 0 && original.live.length > 0) return { do: 'fail', failure: NOT_AN_INSTANCE }
   if (terms.mode === 'remove') return removeStep(ctx, terms)
   if (ctx.live.length > 0)
     return upgradeStep(ctx, terms, (upgraded) => methodStep(upgraded, terms), terms.mode === 'upgrade')
-  return terms.mode === 'upgrade' ? keepStep(ctx) : createStep(ctx, terms)
+  return terms.mode === 'upgrade' ? storeMergedStep(ctx) : createStep(ctx, terms)
 }
 
 /** Runs an event that is not a call, after the upgrade of an instance that is behind this node's catalog. */
@@ -85,7 +76,7 @@ function mayUpgrade(request: TurnRequest): boolean {
 }
 
 function createStep(ctx: Context, terms: InstanceTerms): Step {
-  const { record, caller, now, setting } = ctx
+  const { record, caller, now, timerContext } = ctx
   const [created, called] = ctx.outcomes
   const code = codeOf(terms)
   if (created === undefined) return invoke(ctx, code, 'put', {})
@@ -96,16 +87,16 @@ function createStep(ctx: Context, terms: InstanceTerms): Step {
     dot: UNSTORED,
     kind: 'value',
     code: { ...code, handlers },
-    // Unlike a single object, an instance gets no timer `tick` that it has not asked for.
-    ...firstTimers({ handlers, timers }, [], setting),
+    // Unlike a single object, an instance does not get the default timer `tick`.
+    ...firstTimers({ handlers, timers }, [], timerContext),
     state,
     born: newIncarnation(ctx),
     owner: caller.id,
     writtenAt: now
   }
-  const isKept = called?.ok === true && hasSideEffects(called) && !isForWatcher(ctx.request)
-  if (isKept && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
-  const made = new Map(isKept ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
+  const isStored = called?.ok === true && hasSideEffects(called) && !isForWatcher(ctx.request)
+  if (isStored && terms.mode === 'call-existing') return { do: 'fail', failure: MAY_NOT_CREATE }
+  const made = new Map(isStored ? [[instance, record.siblings.map(({ dot }) => dot)]] : [])
   return nextStage({ ...ctx, live: [instance], made }, 1, (rest) => methodStep(rest, terms))
 }
 
@@ -126,7 +117,7 @@ function upgradeStep<C extends EventContext>(
   for (const [at, version] of older.entries()) {
     const outcome = outcomes[at] as Outcome
     const failure = outcome.ok ? (outcome.decision === 'refuse' ? NOT_UPGRADED : undefined) : outcome.failure
-    if (failure !== undefined && (isRequired || isPassing(failure))) return { do: 'fail', failure }
+    if (failure !== undefined && (isRequired || isTransient(failure))) return { do: 'fail', failure }
     if (failure !== undefined) continue
     const upgraded = upgradedVersion(ctx, version, outcome as Succeeded, terms)
     after[live.indexOf(version)] = upgraded
@@ -136,29 +127,29 @@ function upgradeStep<C extends EventContext>(
 }
 
 /** Whether the failure says nothing about the new code. */
-function isPassing({ code }: Failure): boolean {
+function isTransient({ code }: Failure): boolean {
   return NOT_THE_HANDLERS_FAULT.has(code) || code === HEDGE_DECLINED
 }
 
 function upgradedVersion(
-  { now, setting }: EventContext,
+  { now, timerContext }: EventContext,
   { timers, ...version }: Sibling,
   outcome: Succeeded,
   terms: ClassVersion
 ): Sibling {
   const { handlers, state } = outcome
-  // Naming onTimer here keeps the timer `tick` away.
+  // Pretend that the former code had an onTimer, so that the upgrade does not add the default timer `tick`.
   const former = { timers, handlers: [...(version.code?.handlers ?? []), 'onTimer'] }
   const code = { ...codeOf(terms), handlers }
-  return { ...version, ...upgradedTimers(outcome, former, setting), code, state, writtenAt: now }
+  return { ...version, ...upgradedTimers(outcome, former, timerContext), code, state, writtenAt: now }
 }
 
 /** The rest of the event, on the versions that its first `ran` invocations have made. */
-function nextStage<C extends EventContext>(ctx: C, ran: number, event: (ctx: C) => Step): Step {
-  const local = localChange({ ...ctx, outcomes: ctx.outcomes.slice(0, ran) })
+function nextStage<C extends EventContext>(ctx: C, invocationCount: number, event: (ctx: C) => Step): Step {
+  const local = localChange({ ...ctx, outcomes: ctx.outcomes.slice(0, invocationCount) })
   // Invocations are seeded by their number, which begins at 0 again.
   const seed = (): string => `${ctx.seed()}+`
-  const step = event({ ...ctx, ...local, seed, outcomes: ctx.outcomes.slice(ran) })
+  const step = event({ ...ctx, ...local, seed, outcomes: ctx.outcomes.slice(invocationCount) })
   return step.do === 'commit' && step.edits.length > 0 ? { ...local, ...step } : step
 }
 
@@ -167,11 +158,11 @@ function methodStep(ctx: Context, { mode }: InstanceTerms): Step {
   if ('next' in merged) return merged.next
   const { outcomes, request } = merged.ctx
   if (isForWatcher(request) && outcomes.some((outcome) => outcome.ok && hasSideEffects(outcome)))
-    return { do: 'fail', failure: METHOD_WRITES, rejected: METHOD_WRITES }
-  return mode === 'upgrade' ? keepStep(merged.ctx) : getStep(merged.ctx)
+    return { do: 'fail', failure: METHOD_WRITES, violation: METHOD_WRITES }
+  return mode === 'upgrade' ? storeMergedStep(merged.ctx) : getStep(merged.ctx)
 }
 
-/** A later version belongs to a new class of the same name, which a slow sweep must not touch. */
+/** Deletes an instance of a removed class. A later version belongs to a new class of the same name, and is left alone. */
 function removeStep(ctx: Context, terms: InstanceTerms): Step {
   const { now, quorum } = ctx
   const live = ctx.live.filter((version) => isOlder(version, { ...terms, version: terms.version + 1 }))

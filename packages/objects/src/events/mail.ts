@@ -20,17 +20,10 @@ import {
   type Send,
   type Sending
 } from '@halley/model'
+import { ownEdit } from '../edits.ts'
 import type { Invocation, Outcome } from '../invocation.ts'
-import {
-  type EventContext,
-  handles,
-  invoke,
-  isDryRun,
-  isForWatcher,
-  ownEdit,
-  type Step,
-  type TurnRequest
-} from '../step.ts'
+import { type EventContext, handles, invoke, type Step } from '../step.ts'
+import { isDryRun, isForWatcher, type TurnRequest } from '../turn-request.ts'
 
 export function mailOf(request: TurnRequest): Mail | undefined {
   return request.op === 'get' ? request.mail : undefined
@@ -38,16 +31,18 @@ export function mailOf(request: TurnRequest): Mail | undefined {
 
 export function mailStep(ctx: EventContext<GetRequest>, { event, argument, born }: Mail): Step {
   const { live, outcomes, quorum, request } = ctx
-  const [[version], [outcome]] = [live, outcomes]
+  const [version] = live
+  const [outcome] = outcomes
   if (outcome?.ok === false) return { do: 'fail', failure: outcome.failure }
   // The instances of a removed class are about to be deleted.
   if (event === 'message' && request.instance === undefined && parseStub(version?.code?.source) !== undefined)
     return { do: 'fail', failure: noReceiver(bareKey(request.key), false) }
-  const isReady =
+  const hasHandler =
     version?.code !== undefined && handles(version, event === 'message' ? 'onMessage' : 'onAnswer')
-  if (event === 'answer' && (!isReady || version.born !== born))
+  // An answer is dropped if its sender has no onAnswer, or has been deleted and created again: `born` is the id of its incarnation.
+  if (event === 'answer' && (!hasHandler || version.born !== born))
     return { do: 'commit', edits: [], quorum, answer: ({ context }) => ({ context }) }
-  if (!isReady) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
+  if (!hasHandler) return { do: 'fail', failure: noReceiver(bareKey(request.key), version !== undefined) }
   if (outcome === undefined)
     return invoke(ctx, version.code, event, { state: version.state, incoming: argument })
   const value = event === 'message' ? outcome.reply : undefined
@@ -120,11 +115,11 @@ function allowanceFailure(used: number, left: number): Failure | undefined {
 /** The sends that commit with the step, if there are any. */
 export function sendingOf(
   ctx: EventContext,
-  { edits, rejected }: Step & { do: 'commit' },
+  { edits, violation }: Step & { do: 'commit' },
   last: Invocation | undefined
 ): Sending | undefined {
   const { request, outcomes, live } = ctx
-  if (rejected !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
+  if (violation !== undefined || isForWatcher(request) || isDryRun(request)) return undefined
   // Without an edit, an instance that onPut has prepared is dropped.
   const sends = sendsOf(edits.length === 0 && live.length === 0 ? [] : outcomes)
   if (sends.length === 0) return undefined
@@ -137,6 +132,7 @@ export function sendingOf(
   }
 }
 
+/** How many sends the event may still cause, directly or through further events. This ends loops of messages. */
 function allowanceOf(request: TurnRequest): number {
   return mailOf(request)?.allowance ?? SEND_ALLOWANCE
 }

@@ -6,19 +6,13 @@
 // - A merge is a pure function of these versions: it has no clock, no caller and no `local`. So two coordinators that merge the same
 //   versions make equal ones, which count as one.
 // - If onMerge fails, the versions stay as they were. An error in it must not make the object unreadable.
-// - If replication finds concurrent versions without any request, the merge is an event of its own (keepStep).
+// - If replication finds concurrent versions without any request, the merge is an event of its own (storeMergedStep).
 import { mergeGroups, mergeTimers, type Sibling, showDot } from '@halley/model'
+import { dotsOf, mergeEdit } from '../edits.ts'
 import type { MergedVersion, Outcome } from '../invocation.ts'
-import {
-  deploys,
-  dotsOf,
-  type EventContext,
-  handles,
-  invoke,
-  mergeEdit,
-  type Step,
-  siblingsFull
-} from '../step.ts'
+import { siblingsFull } from '../size-limits.ts'
+import { type EventContext, handles, invoke, type Step } from '../step.ts'
+import { deploys } from '../turn-request.ts'
 import { sorted } from './timers.ts'
 
 /** Versions with the same code, to be merged, in the order of their dots. */
@@ -58,7 +52,7 @@ export function mergeStep<S extends EventContext>(ctx: S, handler?: string): { n
 }
 
 /** Stores the merged versions, if there are any. */
-export function keepStep(ctx: EventContext): Step {
+export function storeMergedStep(ctx: EventContext): Step {
   const edits = ctx.live.flatMap((version) => mergeEdit(ctx, version) ?? [])
   const failure = siblingsFull(ctx.record, edits)
   if (failure !== undefined) return { do: 'fail', failure }
@@ -93,12 +87,12 @@ function invokeMerge(ctx: EventContext, group: Group): Step {
 function mergedVersion(versions: Group, outcome: Outcome): Sibling | undefined {
   if (!outcome.ok) return undefined
   const { expiresAt: _, timers: __, ...latest } = versions.at(-1) as Sibling
-  const lasting = versions.some(({ expiresAt }) => expiresAt === undefined)
+  const neverExpires = versions.some(({ expiresAt }) => expiresAt === undefined)
   return {
     ...latest,
     ...sorted(mergeTimers(versions)),
     state: outcome.state,
     writtenAt: Math.max(...versions.map(({ writtenAt }) => writtenAt)),
-    ...(lasting ? {} : { expiresAt: Math.max(...versions.map(({ expiresAt }) => expiresAt as number)) })
+    ...(neverExpires ? {} : { expiresAt: Math.max(...versions.map(({ expiresAt }) => expiresAt as number)) })
   }
 }

@@ -3,7 +3,8 @@
 // that may still be discarded. Each error names an alternative.
 import { covers, type Edit, type Failure, hasSeenObject, isOrdered } from '@halley/model'
 import { LOCAL_WITHHELD, type Outcome } from '../invocation.ts'
-import { type EventContext, handles, type Step, type TurnRequest } from '../step.ts'
+import { type EventContext, handles, type Step } from '../step.ts'
+import type { TurnRequest } from '../turn-request.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 /** The step that `decide` finds for an ordered object. */
@@ -12,11 +13,11 @@ export function orderedStep(ctx: EventContext, decide: (ctx: EventContext) => St
   const refusal = requestRefusal(ctx)
   if (refusal !== undefined) return { do: 'fail', failure: refusal }
   // A write replaces the version that is there, whether or not the client names it.
-  const isInformed = request.op === 'put' || (request.op === 'delete' && live.length === 0)
-  const step = decide(isInformed ? { ...ctx, request: { ...request, context: record.context } } : ctx)
+  const replacesCurrent = request.op === 'put' || (request.op === 'delete' && live.length === 0)
+  const step = decide(replacesCurrent ? { ...ctx, request: { ...request, context: record.context } } : ctx)
   const failure =
     step.do === 'commit' ? step.edits.map(editRefusal).find((found) => found !== undefined) : undefined
-  return failure === undefined ? step : { do: 'fail', failure, rejected: failure }
+  return failure === undefined ? step : { do: 'fail', failure, violation: failure }
 }
 
 function requestRefusal({ request, live: [version] }: EventContext): Failure | undefined {
@@ -30,8 +31,8 @@ function requestRefusal({ request, live: [version] }: EventContext): Failure | u
   if (version !== undefined)
     return covers(context, version.dot) || handles(version, 'onUpdate') ? undefined : conflict('has changed')
   // Otherwise the holder of a lock that has expired would take it again without noticing.
-  const isRevival = hasSeenObject(context) && conditions?.noneMatch !== '*' && update !== true
-  return isRevival ? conflict('was deleted or has expired') : undefined
+  const wouldRecreate = hasSeenObject(context) && conditions?.noneMatch !== '*' && update !== true
+  return wouldRecreate ? conflict('was deleted or has expired') : undefined
 }
 
 function conflict(what: string): Failure {

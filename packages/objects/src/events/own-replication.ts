@@ -30,9 +30,12 @@ import { applyTimerActions, SELECT_HANDLER, SELECT_TIMER } from './timers.ts'
 type Commit = Step & { do: 'commit' }
 
 /** The step with the replication that the objects choose, or a failure if they choose what is not allowed. */
-export function replicate(step: Commit, ctx: EventContext): Commit | { do: 'fail'; failure: Failure } {
+export function withOwnReplication(
+  step: Commit,
+  ctx: EventContext
+): Commit | { do: 'fail'; failure: Failure } {
   try {
-    const edits = step.edits.map((edit) => replicated(edit, ctx))
+    const edits = step.edits.map((edit) => editWithReplication(edit, ctx))
     if (edits.every((edit, at) => edit === step.edits[at])) return step
     return {
       ...step,
@@ -45,11 +48,11 @@ export function replicate(step: Commit, ctx: EventContext): Commit | { do: 'fail
   }
 }
 
-function replicated(edit: Edit, ctx: EventContext): Edit {
+function editWithReplication(edit: Edit, ctx: EventContext): Edit {
   const { content } = edit
   if (content?.kind !== 'value') return edit
-  const { request, bounds, quorum } = ctx
-  if (request.op === 'put') checkCopies(content.quorum, bounds)
+  const { request, options, quorum } = ctx
+  if (request.op === 'put') checkN(content.quorum, options)
   if (content.code === undefined || isMerged(content, ctx)) return edit
   if (request.op === 'put' && request.restored !== undefined) return edit
   const before = ctx.live.findLast(({ dot }) => edit.supersedes.some((gone) => sameDot(gone, dot)))
@@ -57,7 +60,7 @@ function replicated(edit: Edit, ctx: EventContext): Edit {
   const choice = choiceOf(content)
   if (choice === undefined) return edit
   const own = ownQuorum(choice, content.quorum ?? quorum)
-  checkCopies(own, bounds)
+  checkN(own, options)
   return {
     ...edit,
     content: {
@@ -102,7 +105,7 @@ function ownQuorum({ n, r, w }: Choice, base: Quorum): Quorum | undefined {
   return n === undefined && r === undefined && w === undefined ? undefined : parseQuorum({ n, r, w }, base)
 }
 
-function checkCopies(quorum: Quorum | undefined, { replicasAtMost }: ReplicationBounds): void {
+function checkN(quorum: Quorum | undefined, { replicasAtMost }: ReplicationBounds): void {
   if (quorum === undefined || quorum.n <= replicasAtMost) return
   throw new ModelError('QUORUM_INVALID', `N is ${quorum.n}; this node allows at most ${replicasAtMost}`)
 }
@@ -111,10 +114,10 @@ function lifetime(
   { lifetime }: Choice,
   { expiresAt }: Content,
   before: Sibling | undefined,
-  { bounds, now }: EventContext
+  { options, now }: EventContext
 ): Pick<Content, 'expiresAt'> {
   if (lifetime === undefined) return {}
-  const ms = between('lifetime', lifetime, bounds.lifetimeLeastMs, bounds.lifetimeMostMs)
+  const ms = durationBetween('lifetime', lifetime, options.lifetimeLeastMs, options.lifetimeMostMs)
   const isSame = before !== undefined && choiceOf(before)?.lifetime === lifetime
   const at = isSame ? (before.expiresAt ?? expiresAt) : now + ms
   return at === undefined ? {} : { expiresAt: at }
@@ -122,16 +125,16 @@ function lifetime(
 
 function interval({ every }: Choice, { code, timers }: Content, ctx: EventContext): Pick<Content, 'timers'> {
   if (every === undefined || !code?.handlers.includes(SELECT_HANDLER)) return {}
-  const ms = between('every', every, ctx.bounds.selectLeastMs, Number.POSITIVE_INFINITY)
+  const ms = durationBetween('every', every, ctx.options.selectLeastMs, Number.POSITIVE_INFINITY)
   if (timers?.find(({ name }) => name === SELECT_TIMER)?.every === ms) return {}
   return applyTimerActions(
     timers,
     [{ type: 'set', name: SELECT_TIMER, every: ms, on: 'replica' }],
-    ctx.setting
+    ctx.timerContext
   )
 }
 
-function between(name: string, value: Value, min: number, max: number): number {
+function durationBetween(name: string, value: Value, min: number, max: number): number {
   const ms = typeof value === 'string' ? parseDuration(value) : checkDuration(Number(value))
   if (ms >= min && ms <= max) return ms
   const upTo = max === Number.POSITIVE_INFINITY ? '' : `, at most ${max} ms`

@@ -25,21 +25,18 @@ import {
   sha256,
   showDot
 } from '@halley/model'
+import { contextAfter, dotsOf, newIncarnation, ownEdit } from '../edits.ts'
 import type { Failed, Outcome, Succeeded } from '../invocation.ts'
+import { siblingsFull } from '../size-limits.ts'
 import {
   type Answer,
-  contextAfter,
-  dotsOf,
   type EventContext,
   failPut,
   handles,
   invoke,
   localChange,
-  newIncarnation,
-  ownEdit,
   refused,
-  type Step,
-  siblingsFull
+  type Step
 } from '../step.ts'
 import { firstTimers, SELECT_HANDLER } from './timers.ts'
 
@@ -57,16 +54,16 @@ function createStep(ctx: EventContext<PutRequest>): Step {
   if (request.update) return { do: 'fail', failure: NOTHING_THERE }
   const supersedes = record.siblings.map(({ dot }) => dot)
   // The new object must not see the `local` of an earlier object with this key.
-  const forgotten = supersedes.length === 0 ? {} : { local: null }
+  const clearedLocal = supersedes.length === 0 ? {} : { local: null }
   if (request.code === undefined) {
-    return commit(ctx, [{ supersedes, content: contentOf(ctx, plainValue(request)) }], forgotten)
+    return commit(ctx, [{ supersedes, content: contentOf(ctx, plainValue(request)) }], clearedLocal)
   }
   const outcome = succeeded(ctx.outcomes[0])
   if (outcome === undefined) return invoke(ctx, codeOf(request, request.code), 'put', stateOf(request))
   const invalid = handlersInvalid(outcome)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   if (outcome.decision === 'refuse') return refused('onPut')
-  const local = outcome.localChanged ? { local: outcome.local } : forgotten
+  const local = outcome.localChanged ? { local: outcome.local } : clearedLocal
   return commit(ctx, [{ supersedes, content: contentOf(ctx, outcome.state, outcome) }], local)
 }
 
@@ -82,6 +79,7 @@ function updateStep(ctx: EventContext<PutRequest>): Step {
   const invalid = loaded === undefined ? undefined : handlersInvalid(loaded)
   if (invalid !== undefined) return { do: 'fail', failure: invalid }
   const incoming = loaded?.state ?? plainValue(request)
+  // `decisions[i]` is the outcome of the onUpdate of `deciders[i]`. Those that have not run yet have none.
   const deciders = live.filter((sibling) => handles(sibling, 'onUpdate'))
   const decisions = ctx.outcomes
     .slice(loaded === undefined ? 0 : 1)
@@ -141,12 +139,12 @@ function supersededDots(
 ): Dot[] {
   const { record, request, live } = ctx
   const context = request.context ?? EMPTY_VECTOR
-  const representative = new Map(
+  const versionByDot = new Map(
     live.flatMap((sibling) => dotsOf(ctx, sibling).map((dot) => [showDot(dot), sibling]))
   )
   const dots = record.siblings.map(({ dot }) => dot)
   return dots.filter((dot) => {
-    const sibling = representative.get(showDot(dot))
+    const sibling = versionByDot.get(showDot(dot))
     if (sibling === undefined) return true
     if (deciders.includes(sibling)) return acceptors.includes(sibling)
     return request.over === 'set' || covers(context, dot)
@@ -173,6 +171,7 @@ function selectsReplicas({ request }: EventContext<PutRequest>, { code }: Conten
   return request.code !== undefined && (code?.handlers.includes(SELECT_HANDLER) ?? false)
 }
 
+/** The new version. @param code the outcome of running the new code, if the put has any */
 function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Succeeded): Content {
   const { request, now, live } = ctx
   const expiresAt = request.keeps === 'lifetime' ? latestExpiry(live) : request.expiresAt
@@ -184,7 +183,7 @@ function contentOf(ctx: EventContext<PutRequest>, state: EncodedValue, code?: Su
       ? {}
       : {
           code: { ...codeOf(request, request.code), handlers: code.handlers },
-          ...firstTimers(code, live, ctx.setting)
+          ...firstTimers(code, live, ctx.timerContext)
         }),
     state,
     ...(quorum === undefined ? {} : { quorum }),
@@ -207,7 +206,7 @@ export function answerOf(outcomes: readonly Outcome[]): { value?: EncodedValue }
   return value?.ok === true && value.reply !== undefined ? { value: value.reply } : {}
 }
 
-/** The first outcome is that of the new code, whether it was loaded or put. */
+/** For a put with a signature: whether it is an operator's. The first outcome is that of the new code, whether it was loaded or put. */
 export function signedOf({ request, outcomes }: EventContext<PutRequest>): { signed?: boolean } {
   return request.signature === undefined ? {} : { signed: succeeded(outcomes[0])?.privileged === true }
 }

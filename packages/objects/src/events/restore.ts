@@ -4,7 +4,9 @@
 // The object gets a new incarnation id, so it does not see the replica-local state (`local`) of an earlier object under this key. The
 // versions count as written now. With their old times they would look like copies that have missed a deletion.
 import { type Edit, EMPTY_VECTOR, type ObjectRecord, type PutRequest } from '@halley/model'
-import { contextAfter, type EventContext, newIncarnation, type Step, siblingsFull } from '../step.ts'
+import { contextAfter, newIncarnation } from '../edits.ts'
+import { siblingsFull } from '../size-limits.ts'
+import type { EventContext, Step } from '../step.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 export function restoreStep(ctx: EventContext<PutRequest>, { siblings }: ObjectRecord): Step {

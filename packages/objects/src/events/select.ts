@@ -6,7 +6,8 @@
 // The handler sees this node's own copy. Its changes to the object are dropped, because a choice makes no version.
 import { decodeValue, type NodeId, REPLICAS, type Value } from '@halley/model'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import { type EventContext, handles, invoke, localChange, type SelectRequest, type Step } from '../step.ts'
+import { type EventContext, handles, invoke, localChange, type Step } from '../step.ts'
+import type { SelectRequest } from '../turn-request.ts'
 import { SELECT_HANDLER } from './timers.ts'
 
 export function selectStep(ctx: EventContext<SelectRequest>): Step {

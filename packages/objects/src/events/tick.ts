@@ -21,19 +21,12 @@ import {
   type Timer
 } from '@halley/model'
 import type { ObjectsCounts } from '../counts.ts'
+import { dotsOf, tombstone } from '../edits.ts'
 import type { Invocation, Outcome, Succeeded } from '../invocation.ts'
-import {
-  dotsOf,
-  type EventContext,
-  handles,
-  invoke,
-  localChange,
-  type Step,
-  siblingsFull,
-  type TickRequest,
-  tombstone
-} from '../step.ts'
-import { keepStep } from './merge.ts'
+import { siblingsFull } from '../size-limits.ts'
+import { type EventContext, handles, invoke, localChange, type Step } from '../step.ts'
+import type { TickRequest } from '../turn-request.ts'
+import { storeMergedStep } from './merge.ts'
 import {
   advance,
   applyTimerActions,
@@ -62,8 +55,8 @@ export function countTick(counts: ObjectsCounts, outcomes: readonly Outcome[]): 
 function primaryStep(ctx: EventContext<TickRequest>): Step {
   const { live, now, outcomes } = ctx
   const timer = earliest(mergeTimers(live), ({ on, due }) => (on === 'primary' ? due : undefined), now)
-  const version = timer === undefined ? undefined : holderOf(live, timer.name)
-  if (timer === undefined || version === undefined) return keepStep(ctx)
+  const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
+  if (timer === undefined || version === undefined) return storeMergedStep(ctx)
   const tick = tickOf(timer, now)
   const [outcome] = outcomes
   if (outcome === undefined && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
@@ -81,7 +74,7 @@ function primaryStep(ctx: EventContext<TickRequest>): Step {
     edits: [edit],
     ...local,
     quorum: ctx.quorum,
-    rejected: isDeleted ? undefined : after.rejected,
+    violation: isDeleted ? undefined : after.violation,
     answer: ({ context }) => ({ context })
   }
 }
@@ -92,41 +85,41 @@ function contentAfter(
   version: Sibling,
   tick: Tick,
   outcome: Outcome | undefined
-): { readonly content: Content; readonly rejected?: Failure | undefined } {
+): { readonly content: Content; readonly violation?: Failure | undefined } {
   const { dot: _, timers, ...content } = version
   const { now } = ctx
   if (outcome === undefined)
     return { content: { ...content, ...sorted((timers ?? []).filter(({ name }) => name !== tick.name)) } }
-  const failed = { ...content, ...sorted(advance(timers, tick, true, now)) }
-  if (!outcome.ok) return { content: failed }
-  const after = applyTimerActions(advance(timers, tick, false, now), outcome.timers, ctx.setting)
+  const withoutChanges = { ...content, ...sorted(advance(timers, tick, true, now)) }
+  if (!outcome.ok) return { content: withoutChanges }
+  const after = applyTimerActions(advance(timers, tick, false, now), outcome.timers, ctx.timerContext)
   const state = outcome.stateChanged ? { state: outcome.state, writtenAt: now } : {}
-  const rejected = timersFull(after.timers)
-  return { content: rejected === undefined ? { ...content, ...after, ...state } : failed, rejected }
+  const violation = timersFull(after.timers)
+  return { content: violation === undefined ? { ...content, ...after, ...state } : withoutChanges, violation }
 }
 
 function replicaStep(ctx: EventContext<TickRequest>): Step {
   const { live, now, ticks, outcomes, local, caller } = ctx
   const dueTime = (timer: Timer) => dueAt(caller.id, ctx, timer)
   const timer = earliest(mergeTimers(live), dueTime, now)
-  const version = timer === undefined ? undefined : holderOf(live, timer.name)
+  const version = timer === undefined ? undefined : versionWithTimer(live, timer.name)
   const answer: (Step & { do: 'commit' })['answer'] = ({ context }) => ({ context })
   if (timer === undefined || version === undefined)
     return { do: 'commit', edits: [], quorum: ctx.quorum, answer }
   const due = dueTime(timer) as number
-  const over = tickOf({ ...timer, due }, now)
+  const fullTick = tickOf({ ...timer, due }, now)
   // Before its first tick of this timer, the node does not know how long it has had the object. So no tick counts as missed.
-  const tick = ticks.has(timer.name) ? over : { ...over, missed: 0 }
+  const tick = ticks.has(timer.name) ? fullTick : { ...fullTick, missed: 0 }
   const [outcome] = outcomes
   const selects = timer.name === SELECT_TIMER && handles(version, SELECT_HANDLER)
   if (outcome === undefined && !selects && handles(version, 'onTimer')) return invokeTick(ctx, version, tick)
   const after = outcome?.ok === true && outcome.localChanged ? outcome.local : (local ?? NO_STATE)
-  const done = due + (timer.every ?? 0) * over.missed
+  const lastDue = due + (timer.every ?? 0) * fullTick.missed
   return {
     do: 'commit',
     edits: [],
     local: after,
-    ticks: ticksAfter(ctx, timer.name, done),
+    ticks: ticksAfter(ctx, timer.name, lastDue),
     quorum: ctx.quorum,
     ...(selects ? { selects } : {}),
     answer
@@ -154,7 +147,7 @@ function invokeTick(ctx: EventContext, { code, state }: Sibling, timer: Tick): S
 }
 
 /** The latest version that has the timer. */
-function holderOf(live: readonly Sibling[], name: string): Sibling | undefined {
+function versionWithTimer(live: readonly Sibling[], name: string): Sibling | undefined {
   return live.findLast(({ timers = [] }) => timers.some((timer) => timer.name === name))
 }
 
@@ -180,9 +173,9 @@ function dueAt(self: NodeId, { request, ticks }: EventContext, timer: Timer): nu
 }
 
 /** The ticks with the new one, without those of timers that no longer exist. */
-function ticksAfter({ live, ticks }: EventContext, name: string, done: number): Ticks {
+function ticksAfter({ live, ticks }: EventContext, name: string, lastDue: number): Ticks {
   const names = new Set(mergeTimers(live).map((timer) => timer.name))
-  return new Map([...ticks, [name, done] as const].filter(([known]) => names.has(known)))
+  return new Map([...ticks, [name, lastDue] as const].filter(([known]) => names.has(known)))
 }
 
 const NO_STATE = encodeValue({})

@@ -32,7 +32,7 @@ export interface TimerContext {
 }
 
 /** Maximum attempts for a timer that runs once. */
-const TRIES = 5
+const MAX_ATTEMPTS = 5
 
 /** Delay before the second attempt. It doubles with each further one. */
 const RETRY_MS = 5_000
@@ -41,14 +41,14 @@ const RETRY_MS = 5_000
 export function applyTimerActions(
   timers: readonly Timer[] | undefined,
   actions: readonly TimerAction[] | undefined,
-  setting: TimerContext
+  timerContext: TimerContext
 ): Pick<Content, 'timers'> {
   const setsOwn = actions?.some(({ type, name }) => type === 'set' && name !== SELECT_TIMER) === true
-  const kept = (timers ?? []).filter(({ given }) => !(setsOwn && given))
+  const kept = (timers ?? []).filter(({ given: defaults }) => !(setsOwn && defaults))
   const byName = new Map(kept.map((timer) => [timer.name, timer]))
   for (const action of actions ?? []) {
     if (action.type === 'clear') byName.delete(action.name)
-    else byName.set(action.name, timerOf(action, setting))
+    else byName.set(action.name, timerOf(action, timerContext))
   }
   return sorted([...byName.values()])
 }
@@ -62,15 +62,19 @@ export function applyTimerActions(
 export function firstTimers(
   { handlers, timers }: Pick<Succeeded, 'handlers' | 'timers'>,
   replaced: readonly Pick<Content, 'code' | 'timers'>[],
-  setting: TimerContext
+  timerContext: TimerContext
 ): Pick<Content, 'timers'> {
-  const { selectEveryMs, timerEveryMs } = setting.options
-  const ticks = handlers.includes('onTimer') && !(handlers.includes('onPut') && hadOwnTimers(replaced))
+  const { selectEveryMs, timerEveryMs } = timerContext.options
+  const needsDefaultTimer =
+    handlers.includes('onTimer') && !(handlers.includes('onPut') && hadOwnTimers(replaced))
   const tick: TimerAction = { type: 'set', name: 'tick', every: timerEveryMs, on: 'primary' }
-  const given = timers === undefined && ticks ? [{ ...timerOf(tick, setting), given: true as const }] : []
-  const selecting: TimerAction = { type: 'set', name: SELECT_TIMER, every: selectEveryMs, on: 'replica' }
-  const selects = handlers.includes(SELECT_HANDLER) ? [selecting] : []
-  return applyTimerActions(given, [...selects, ...(timers ?? [])], setting)
+  const defaults =
+    timers === undefined && needsDefaultTimer
+      ? [{ ...timerOf(tick, timerContext), given: true as const }]
+      : []
+  const selectTimer: TimerAction = { type: 'set', name: SELECT_TIMER, every: selectEveryMs, on: 'replica' }
+  const selects = handlers.includes(SELECT_HANDLER) ? [selectTimer] : []
+  return applyTimerActions(defaults, [...selects, ...(timers ?? [])], timerContext)
 }
 
 /**
@@ -91,14 +95,14 @@ function hadOwnTimers(replaced: readonly Pick<Content, 'code' | 'timers'>[]): bo
 export function upgradedTimers(
   { handlers, timers: actions }: Pick<Succeeded, 'handlers' | 'timers'>,
   former: { readonly timers: readonly Timer[] | undefined; readonly handlers: readonly string[] },
-  setting: TimerContext
+  timerContext: TimerContext
 ): Pick<Content, 'timers'> {
   const kept = (former.timers ?? []).filter(({ name }) =>
     handlers.includes(name === SELECT_TIMER ? SELECT_HANDLER : 'onTimer')
   )
   const addedHandlers = handlers.filter((name) => !former.handlers.includes(name))
-  const { timers: given = [] } = firstTimers({ handlers: addedHandlers }, [], setting)
-  return applyTimerActions([...kept, ...given], actions, setting)
+  const { timers: defaults = [] } = firstTimers({ handlers: addedHandlers }, [], timerContext)
+  return applyTimerActions([...kept, ...defaults], actions, timerContext)
 }
 
 /** The timers after a tick of one of them. */
@@ -112,7 +116,7 @@ export function advance(
     const { every, failures = 0 } = timer
     if (timer.name !== name) return [timer]
     if (every !== undefined) return [{ ...timer, due: due + every * (missed + 1) }]
-    if (!failed || failures + 1 >= TRIES) return []
+    if (!failed || failures + 1 >= MAX_ATTEMPTS) return []
     return [{ ...timer, due: now + RETRY_MS * 2 ** failures, failures: failures + 1 }]
   })
 }

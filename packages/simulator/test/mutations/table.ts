@@ -286,7 +286,7 @@ const OBJECTS: readonly Mutation[] = [
   },
   {
     what: 'answers a context that covers what the client has not seen',
-    file: 'objects/src/step.ts',
+    file: 'objects/src/edits.ts',
     find: 'return unseen ? known : context',
     replace: 'return unseen ? context : context'
   },
@@ -566,7 +566,7 @@ const TIMERS: readonly Mutation[] = [
   },
   {
     what: 'forgets which timer events its replica has run',
-    file: 'objects/src/step.ts',
+    file: 'objects/src/edits.ts',
     find: 'packLocal(born, local, ticks)',
     replace: 'packLocal(born, local, ticks.size < 0 ? ticks : undefined)'
   },

@@ -1,0 +1,67 @@
+// Checks the sizes that an event must not exceed: of a value that handlers receive, and of the concurrent versions (siblings) of an object.
+import {
+  applyEdits,
+  type Edit,
+  type EncodedValue,
+  type Failure,
+  hasLargeValue,
+  LARGE_SIBLINGS_BYTES,
+  type ObjectRecord,
+  SIBLINGS,
+  SIBLINGS_BYTES,
+  type Sibling,
+  sameDot,
+  siblingBytes,
+  VALUE_BYTES,
+} from '@halley/model'
+
+/** A failure if the value is too large for an object with code. */
+export function tooLargeForHandlers(
+  value: EncodedValue | undefined,
+  allowed = VALUE_BYTES
+): Failure | undefined {
+  const used = value?.length ?? 0
+  if (used <= allowed) return undefined
+  const message = `the value takes ${used} bytes encoded; an object with code takes at most ${allowed}`
+  return { code: 'VALUE_TOO_LARGE', message, details: { used, allowed } }
+}
+
+/**
+ * A failure if the edits would leave too many concurrent versions, or too large ones. Edits that make them fewer or
+ * smaller are always allowed.
+ */
+export function siblingsFull(record: ObjectRecord, edits: readonly Edit[]): Failure | undefined {
+  if (edits.length === 0) return undefined
+  const before = record.siblings
+  // The usual case: one version replaces all others.
+  const [edit] = edits
+  const isReplaced = ({ dot }: Sibling): boolean =>
+    edit?.supersedes.some((gone) => sameDot(gone, dot)) === true
+  if (edits.length === 1 && before.every(isReplaced)) return undefined
+  const after = applyEdits(record, TRIAL_ACTOR, edits).siblings
+  if (after.length > SIBLINGS && after.length >= before.length) {
+    const message = `the object would have ${after.length} concurrent versions, ${SIBLINGS} are allowed; ${adviceFor(before)}`
+    return { code: 'SIBLINGS_FULL', message, details: { used: after.length, allowed: SIBLINGS } }
+  }
+  const bytes = bytesOf(after)
+  const allowed = hasLargeValue({ siblings: after }) ? LARGE_SIBLINGS_BYTES : SIBLINGS_BYTES
+  if (after.length > 1 && bytes > allowed && bytes > bytesOf(before)) {
+    const message = `the object's concurrent versions would take ${bytes} bytes, ${allowed} are allowed; ${adviceFor(before)}`
+    return { code: 'SIBLINGS_FULL', message, details: { used: bytes, allowed } }
+  }
+  return undefined
+}
+
+/** Putting a value over versions with code would remove the code. */
+function adviceFor(versions: readonly Sibling[]): string {
+  return versions.some(({ code }) => code !== undefined)
+    ? 'deploy its code with an onMerge, which makes one version of them'
+    : 'get it, and put with the context that the get answers'
+}
+
+/** The actor for a trial edit, whose dots do not matter. */
+const TRIAL_ACTOR = '0000000000000000'
+
+function bytesOf(siblings: readonly Sibling[]): number {
+  return siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
+}
