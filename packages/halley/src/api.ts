@@ -275,7 +275,9 @@ export interface Status {
   readonly quorum: Quorum
   /** The limits of objects with code at this node. */
   readonly limits?: ObjectLimits
+  /** The versions of Halley that this node and its peers run. */
   readonly programs: ProgramsView
+  /** How many nodes are connected. */
   readonly peers: number
   /** Absent until a round trip is measured. */
   readonly coordinates?: Coordinate
@@ -287,9 +289,10 @@ export interface Status {
   readonly copies?: CopiesView
   /** Absent if the database is in memory. */
   readonly disk?: DiskView
+  /** How many copies this node stores, including those of deleted objects. */
   readonly records: number
   readonly uptimeMs: number
-  /** Requests and operations in progress, and hints kept for others. */
+  /** Requests and operations in progress, and hints: copies that this node keeps for nodes that are down. */
   readonly load: Readonly<Record<string, number>>
   /** The current use of budgets and storage. */
   readonly budgets: BudgetsView
@@ -350,7 +353,7 @@ export interface Readiness {
   readonly reasons: readonly string[]
 }
 
-/** Which version of Halley nodes run, and which forms of messages and records they read: see docs/wire.md. */
+/** Which versions of Halley the nodes run, and which protocol levels (forms) they understand: see docs/wire.md. */
 export interface ProgramsView {
   readonly version: string
   readonly forms: number

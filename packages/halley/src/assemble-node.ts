@@ -74,30 +74,31 @@ export async function assembleNode(options: CreateNodeOptions): Promise<HalleyNo
 
 async function assemble(options: CreateNodeOptions, closers: Closers): Promise<HalleyNode> {
   const destinations = destinationsOf(options.webhooks)
-  const chosen = { ...nodeOptions(options), destinations: usersOf(destinations) }
+  const settings = { ...nodeOptions(options), destinations: usersOf(destinations) }
   // A wrong setting is refused before anything is opened.
   const audience = new Audience(clusterSettings(options))
   if (options.data !== undefined) prepareDataFolder(options.data)
   const identity = await identityOf(options)
   const counters = new Counters()
   const health = new Health(new DiskHealth(options.data, counters.timings), options.log ?? (() => {}))
-  const provider = await providerOf(options, chosen.isClosed === true, health)
+  const provider = await providerOf(options, settings.isClosed === true, health)
   closers.push(async () => provider?.close())
   health.provider = provider
   const storage = health.disk.watched(await storageOf(options, identity, health))
   closers.push(() => storage.close())
   const membership = new MembershipFile(storage, () => counters.add('corruptMemberships'))
-  const known = membership.read()
-  const held = storage.count('record') + seatsOn(orderDisk(storage))
-  checkRingStatus(identity.id, known, chosen, options.rejoin === true, held)
-  const sandbox = new SandboxOnDemand(() => beginSandbox(options, chosen.limits))
+  const storedRing = membership.read()
+  // Copies of always-writable objects, and memberships (seats) in the Raft groups of ordered objects.
+  const heldCount = storage.count('record') + seatsOn(orderDisk(storage))
+  checkRingStatus(identity.id, storedRing, settings, options.rejoin === true, heldCount)
+  const sandbox = new SandboxOnDemand(() => startSandbox(options, settings.limits))
   closers.push(() => sandbox.close())
 
   const poster = await posterOf(destinations)
   closers.push(async () => poster?.close())
 
-  const book = new AddressBook(storage, () => counters.add('addressBookFailures'))
-  const boot = drawBoot()
+  const addressBook = new AddressBook(storage, () => counters.add('addressBookFailures'))
+  const boot = firstMessageId()
   const node = new Node({
     self: identity.id,
     // Two nodes that were started from the same backup must not mistake each other's versions for their own.
@@ -107,7 +108,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     secret: randomBytes(32).toString('hex'),
     epoch: epochOf(storage),
     uptime: readUptime(storage),
-    options: { ...chosen, trustsClasses: isPrivate(options, [...book.nodes.values()].flat()) },
+    options: { ...settings, trustsClasses: isPrivate(options, [...addressBook.nodes.values()].flat()) },
     disk: orderDisk(storage),
     sources: diskSources(storage),
     classOf: (key) => classes.catalog.classOf(key),
@@ -138,7 +139,7 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   closers.push(() => driver.stop())
   const feed = (input: Input): void => driver.feed(input)
   const clientWith = (mark?: (key: Key) => Key): Client =>
-    new Client(driver, identity.id, chosen.quorum, counters, chosen.limits, mark, provider)
+    new Client(driver, identity.id, settings.quorum, counters, settings.limits, mark, provider)
   const client = clientWith()
   const { api: ordered, ...scans } = orderedObjects({
     clientWith,
@@ -169,14 +170,14 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
   })
   const stopClasses = async (): Promise<void> => stopping.abort()
   closers.push(stopClasses)
-  const lastPorts = book.ports ?? portsInRing(identity.id, known)
+  const lastPorts = addressBook.ports ?? portsInRing(identity.id, storedRing)
   const cluster = await clusterOptions({
     self: identity.id,
     options,
-    chosen,
+    chosen: settings,
     storage,
-    book,
-    known,
+    book: addressBook,
+    known: storedRing,
     onKept: (kept) => {
       audience.kept = kept
       feed({
@@ -186,19 +187,20 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     },
     onFailure: () => counters.add('addressBookFailures')
   })
-  const network = await joinNetwork(options, cluster, book, lastPorts, identity, driver)
+  const network = await joinNetwork(options, cluster, addressBook, lastPorts, identity, driver)
   closers.push(() => network.stop())
-  closers.push(keepBook(book, network))
-  driver.start(network, ...(chosen.placement === 'ring' ? [ringStart(known, options, network)] : []))
-  if (chosen.placement === 'xor') closers.push(watchNeighbours(network, feed))
-  const isRefused = network.cluster?.().misfit !== undefined
-  if (known === undefined && (options.bootstrap ?? []).length > 0 && !isRefused) await waitForRingPeer(node)
+  closers.push(keepAddressBook(addressBook, network))
+  driver.start(network, ...(settings.placement === 'ring' ? [ringStart(storedRing, options, network)] : []))
+  if (settings.placement === 'xor') closers.push(watchNeighbours(network, feed))
+  const isRefusedByCluster = network.cluster?.().misfit !== undefined
+  if (storedRing === undefined && (options.bootstrap ?? []).length > 0 && !isRefusedByCluster)
+    await waitForRingPeer(node)
   closers.push(
     health.begin({
       node,
       network,
       counters,
-      quorum: chosen.quorum,
+      quorum: settings.quorum,
       copies: new Copies(requests, health.refusals, feed),
       groups: () => requests.survey('order.survey', feed)
     })
@@ -216,8 +218,8 @@ async function assemble(options: CreateNodeOptions, closers: Closers): Promise<H
     logs,
     health,
     feed,
-    quorum: chosen.quorum,
-    limits: chosen.limits,
+    quorum: settings.quorum,
+    limits: settings.limits,
     close: () => closeAll(closers)
   })
   assembled.resolve(running)
@@ -291,7 +293,7 @@ const SEATS_DROPPED = {
     'If the other members are gone too, run "halley recover". To move a stopped node and keep its seats, start it with --moved the first time'
 } as const
 
-async function beginSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits): Promise<Sandbox> {
+async function startSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits): Promise<Sandbox> {
   // Loaded on demand, so that a node that runs no handlers never loads the sandbox.
   const { createSandbox } = await import('@halley/sandbox')
   return createSandbox({
@@ -304,7 +306,7 @@ async function beginSandbox({ workers }: CreateNodeOptions, limits: ObjectLimits
 async function joinNetwork(
   { listen, announce = [], bootstrap = [], mdns, upnp, relay, relayBytes }: CreateNodeOptions,
   cluster: Awaited<ReturnType<typeof clusterOptions>>,
-  book: AddressBook,
+  addressBook: AddressBook,
   lastPorts: readonly number[],
   identity: Identity,
   driver: Driver
@@ -316,7 +318,7 @@ async function joinNetwork(
     announce,
     agent: formatPeerVersion(OWN_VERSION),
     bootstrap,
-    met: book.nodes,
+    met: addressBook.nodes,
     // Nodes from the address book may be gone, so the start waits longer only for those that the operator named.
     ...(bootstrap.length === 0 ? { joinTimeoutMs: 500 } : {}),
     mdns: mdns ?? false,
@@ -329,10 +331,10 @@ async function joinNetwork(
     events: {
       ...driver.events,
       onListening: (ports) => {
-        void book.writePorts(ports)
+        void addressBook.writePorts(ports)
         // If the node is killed before it has met others, it still knows its bootstrap nodes at the next start. They are stored only after
         // the network has accepted their addresses, because the first release does not start on a folder with an invalid one.
-        void book.add(bootstrap)
+        void addressBook.add(bootstrap)
       }
     }
   })
@@ -342,8 +344,8 @@ async function joinNetwork(
 const ADDRESS_BOOK_MS = 500
 
 /** Keeps the address book up to date. Returns a function that stops this, after a last update. */
-function keepBook(book: AddressBook, network: Network): () => Promise<void> {
-  const write = (): Promise<void> => book.write(network.peers())
+function keepAddressBook(addressBook: AddressBook, network: Network): () => Promise<void> {
+  const write = (): Promise<void> => addressBook.write(network.peers())
   void write()
   const end = every(ADDRESS_BOOK_MS, () => void write())
   return async () => {
@@ -358,7 +360,8 @@ async function closeAll(closers: Closers): Promise<void> {
 
 // The first message id of this run. Two runs draw the same number with a chance of 1 in 2^40; then one late answer may be mistaken for
 // another request's.
-function drawBoot(): number {
+function firstMessageId(): number {
+  // The factor spreads these numbers over all ids below 2^52.
   return randomInt(2 ** 40) * 2 ** 12
 }
 

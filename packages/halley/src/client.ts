@@ -113,7 +113,7 @@ export interface SignIn {
 }
 
 export class Client {
-  readonly #asked: Asked
+  readonly #node: Asked
   readonly #self: string
   readonly #quorum: Quorum
   readonly #limits: ObjectLimits
@@ -122,9 +122,12 @@ export class Client {
   readonly #counters: Pick<Counters, 'add'>
   readonly #signIn: SignIn
 
-  /** @param quorum N, R and W for puts that name only some of them */
+  /**
+   * @param quorum N, R and W for puts that name only some of them
+   * @param inSpace maps a key into this client's key space: always-writable (the default) or ordered
+   */
   constructor(
-    asked: Asked,
+    node: Asked,
     self: string,
     quorum: Quorum,
     counters: Pick<Counters, 'add'>,
@@ -135,7 +138,7 @@ export class Client {
     this.#signIn = signIn
     this.#key = (key) => inSpace(parseKey(key))
     this.#limits = limits
-    this.#asked = asked
+    this.#node = node
     this.#self = self
     this.#quorum = quorum
     this.#counters = counters
@@ -144,47 +147,48 @@ export class Client {
   async put(key: string, options: PutOptions): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() =>
-      putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#asked.now())
+      putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
     )
-    return written(request.key, await this.#ask(request, options))
+    return toWriteResult(request.key, await this.#send(request, options))
   }
 
   async set(key: string, value: Value, options: SetOptions = {}): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() => {
       const { ttl, ...others } = options
-      const terms = ttl === 'keep' ? others : options
-      const put = putRequest(this.#key(key), { ...terms, value }, this.#quorum, this.#limits, () =>
-        this.#asked.now()
+      const putOptions = ttl === 'keep' ? others : options
+      const put = putRequest(this.#key(key), { ...putOptions, value }, this.#quorum, this.#limits, () =>
+        this.#node.now()
       )
       return {
+        // A put with `over` always has conditions, even if they are empty, so that an older node refuses it (model/src/wire/request.ts).
         conditions: {},
         ...put,
         ...(ttl === 'keep' ? { keeps: 'lifetime' as const } : {}),
         over: 'set' as const
       }
     })
-    return written(request.key, await this.#ask(request, options))
+    return toWriteResult(request.key, await this.#send(request, options))
   }
 
   async deploy(key: string, { dryRun = false, ...options }: DeployOptions): Promise<WriteResult> {
     this.#counters.add('puts')
     const request = checked(() => {
       checkCode(options.code, this.#limits)
-      const put = putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#asked.now())
+      const put = putRequest(this.#key(key), options, this.#quorum, this.#limits, () => this.#node.now())
       return { conditions: {}, ...put, over: dryRun ? ('rehearse' as const) : ('deploy' as const) }
     })
-    return written(request.key, await this.#ask(request, options))
+    return toWriteResult(request.key, await this.#send(request, options))
   }
 
   /** @param instance turns the get into a call on an instance of a class. It is not among the options, so that only classes/ can pass it */
   async get(
     key: string,
-    { payload, wait, pin, ...asked }: GetOptions = {},
+    { payload, wait, pin, ...options }: GetOptions = {},
     instance?: InstanceTerms
   ): Promise<GetResult> {
     this.#counters.add('gets')
-    checkGuards(asked)
+    checkGuards(options)
     const request = checked(() => {
       return {
         op: 'get' as const,
@@ -194,8 +198,8 @@ export class Client {
         ...(instance && { instance })
       }
     })
-    const waitMs = wait === undefined ? undefined : checked(() => waitOf(wait))
-    return toGetResult(request.key, await this.#ask(request, asked, waitMs))
+    const waitMs = wait === undefined ? undefined : checked(() => checkedWaitMs(wait))
+    return toGetResult(request.key, await this.#send(request, options, waitMs))
   }
 
   watch(
@@ -207,8 +211,8 @@ export class Client {
     checkGuards(others)
     const request = checked(() => {
       // A watched method changes nothing, not even for its first result.
-      const terms = instance && { instance, watching: true as const }
-      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin), ...terms }
+      const extra = instance && { instance, watching: true as const }
+      return { op: 'get' as const, key: this.#key(key), ...payloadOf(payload), ...pinOf(pin), ...extra }
     })
     const caller = callerOf(this.#self, others)
     const { jwt } = others
@@ -229,14 +233,14 @@ export class Client {
     signal: AbortSignal
   ): AsyncGenerator<Change, void, void> {
     const { login } = await this.#signIn.verify(jwt)
-    const over = new AbortController()
-    const signals = AbortSignal.any([signal, over.signal])
-    this.#signIn.follow(jwt, signals).catch((error) => over.abort(error))
+    const jwtEnded = new AbortController()
+    const signals = AbortSignal.any([signal, jwtEnded.signal])
+    this.#signIn.follow(jwt, signals).catch((error) => jwtEnded.abort(error))
     try {
       yield* this.#changes(request, { ...caller, login }, signals)
-      over.signal.throwIfAborted()
+      jwtEnded.signal.throwIfAborted()
     } finally {
-      over.abort()
+      jwtEnded.abort()
     }
   }
 
@@ -246,10 +250,10 @@ export class Client {
     signal: AbortSignal
   ): AsyncGenerator<Change, void, void> {
     const { key } = request
-    if (this.#asked.next === undefined) throw new TypeError('objects cannot be watched here')
+    if (this.#node.next === undefined) throw new TypeError('objects cannot be watched here')
     let state: Change = { ...ABSENT, context: encodeContext(key, {}), coordinator: this.#self }
     for (let seen: WatchCursor | undefined; ; ) {
-      seen = (await this.#asked.next(request, caller, seen, signal)) as WatchCursor | undefined
+      seen = (await this.#node.next(request, caller, seen, signal)) as WatchCursor | undefined
       if (seen === undefined) return
       const { response } = seen
       if (seen.isRefused && !response.ok) throw errorOf(response.failure)
@@ -269,15 +273,15 @@ export class Client {
         op: 'delete' as const,
         key: this.#key(key),
         ...payloadOf(payload),
-        ...contextOf(this.#key(key), context),
+        ...decodedContext(this.#key(key), context),
         ...conditionsOf(this.#key(key), options)
       }
     })
-    const result = written(request.key, await this.#ask(request, options))
+    const result = toWriteResult(request.key, await this.#send(request, options))
     return { ...result, found: result.versions.length > 0 }
   }
 
-  /** Stores versions from an export. */
+  /** Stores versions from an export. @param staged the token of the object's rows, if they were uploaded beforehand (rows.ts) */
   async restore(
     key: string,
     versions: readonly ExportedVersion[],
@@ -288,7 +292,7 @@ export class Client {
     const request = checked(() => {
       if (versions.length === 0 && staged === undefined)
         throw new HalleyError('REQUEST_INVALID', 'there are no versions to store')
-      const record = recordOf(versions, this.#quorum, this.#asked.now(), staged)
+      const record = recordOf(versions, this.#quorum, this.#node.now(), staged)
       return restoreRequest(this.#key(key), record, ifAbsent ? { noneMatch: '*' } : {})
     })
     if (request.restored?.siblings.length === 0)
@@ -298,13 +302,13 @@ export class Client {
         usage: NO_USAGE,
         coordinator: this.#self
       }
-    return written(request.key, await this.#ask(request))
+    return toWriteResult(request.key, await this.#send(request))
   }
 
   async inspect(key: string): Promise<Inspection> {
     this.#counters.add('inspections')
-    const response = await this.#ask(checked(() => ({ op: 'inspect' as const, key: this.#key(key) })))
-    if (response.op !== 'inspect') throw mismatch(response)
+    const response = await this.#send(checked(() => ({ op: 'inspect' as const, key: this.#key(key) })))
+    if (response.op !== 'inspect') throw wrongResponse(response)
     const { coordinator, versions, replicas, quorum, spent, outbox, context } = response
     return {
       coordinator,
@@ -314,21 +318,21 @@ export class Client {
       spent,
       ...(outbox === undefined ? {} : { outbox }),
       limits: this.#limits,
-      ...contextIn(this.#key(key), context)
+      ...encodedContext(this.#key(key), context)
     }
   }
 
   async source(key: string): Promise<ObjectSource[]> {
     this.#counters.add('gets')
-    const response = await this.#ask(checked(() => ({ op: 'get', key: this.#key(key), source: true })))
-    if (response.op !== 'get') throw mismatch(response)
+    const response = await this.#send(checked(() => ({ op: 'get', key: this.#key(key), source: true })))
+    if (response.op !== 'get') throw wrongResponse(response)
     return response.replies.map(({ value, dot }) => {
       const source = String(decodeValue(value, 'the source', PLAIN_VALUE_BYTES))
       return { version: showDot(dot), hash: sha256(source), source }
     })
   }
 
-  async #ask(
+  async #send(
     request: ClientRequest,
     options: PutOptions = {},
     waitMs?: number
@@ -344,14 +348,14 @@ export class Client {
     if (jwt !== undefined && signal?.aborted)
       throw new HalleyError('TIMEOUT', 'the client has stopped waiting; nothing was done')
     const name = requestId === undefined ? undefined : { id: checkedId(requestId), isTraced: traced }
-    const response = await this.#asked.request(request, caller, waitMs, name, signal)
+    const response = await this.#node.request(request, caller, waitMs, name, signal)
     if (response.ok) return response
     this.#counters.add('failures')
-    throw errorOf(isOutdated(response.failure) ? OUTDATED : response.failure)
+    throw errorOf(isFromOlderCoordinator(response.failure) ? CONDITIONS_UNSUPPORTED : response.failure)
   }
 
   #capability(waitMs: Millis): string {
-    return capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#asked.now() + waitMs)
+    return capabilityOf(this.#self, randomBytes(16).toString('hex'), this.#node.now() + waitMs)
   }
 }
 
@@ -384,7 +388,7 @@ function checkedProof(proof: string): string {
 const ABSENT = { found: false, usage: NO_USAGE }
 
 function attemptOf(id: string, { idempotencyScope: scope = '', elapsedMs, ttl }: PutOptions): Attempt {
-  if (id === '' || !isAscii(id) || !isAscii(scope)) {
+  if (id === '' || !isShortAscii(id) || !isShortAscii(scope)) {
     const message = `an idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS} printable ASCII characters, and its scope no more`
     throw new HalleyError('REQUEST_INVALID', message)
   }
@@ -401,7 +405,7 @@ function attemptOf(id: string, { idempotencyScope: scope = '', elapsedMs, ttl }:
   }
 }
 
-function isAscii(text: unknown): boolean {
+function isShortAscii(text: unknown): boolean {
   return typeof text === 'string' && text.length <= IDEMPOTENCY_KEY_CHARACTERS && /^[ -~]*$/.test(text)
 }
 
@@ -412,17 +416,17 @@ function checkedId(id: string): string {
 }
 
 // An older coordinator does not support conditions, `set` or `deploy`. It decodes such a request as one with a pin that no code matches.
-function isOutdated({ code, details }: Failure): boolean {
+function isFromOlderCoordinator({ code, details }: Failure): boolean {
   return code === 'PIN_MISMATCH' && details?.pin === CONDITIONAL_PIN
 }
 
-const OUTDATED: Failure = {
+const CONDITIONS_UNSUPPORTED: Failure = {
   code: 'CONDITIONS_UNSUPPORTED',
   message:
     'the node that decides about the object runs an older version of Halley, which knows neither conditions nor "set" and "deploy"; nothing was written. Update that node'
 }
 
-function waitOf(wait: string | number): number {
+function checkedWaitMs(wait: string | number): number {
   const ms = durationMs(wait)
   if (ms <= WAIT_MS) return ms
   throw new HalleyError('DURATION_INVALID', `a wait of ${ms} ms; at most ${WAIT_MS} are allowed`)
@@ -463,7 +467,7 @@ function putRequest(
       : {
           value: encodeValue(value, 'the value', code === undefined ? PLAIN_VALUE_BYTES : limits.stateBytes)
         }),
-    ...contextOf(key, context),
+    ...decodedContext(key, context),
     ...pinOf(pin),
     ...(update === true ? { update } : {}),
     ...conditionsOf(key, conditions),
@@ -489,7 +493,7 @@ function checkSignature(code: unknown, signature: string): void {
   throw new HalleyError('REQUEST_INVALID', message)
 }
 
-function contextOf(key: Key, context: string | undefined): { context?: VersionVector } {
+function decodedContext(key: Key, context: string | undefined): { context?: VersionVector } {
   return context === undefined ? {} : { context: decodeContext(key, context) }
 }
 
@@ -524,15 +528,15 @@ function pinOf(pin: string | undefined): { pin?: string } {
 }
 
 /** The context of an ordered object has one entry, which is its revision. */
-function contextIn(key: Key, vector: VersionVector): Pick<GetResult, 'context' | 'revision'> {
+function encodedContext(key: Key, vector: VersionVector): Pick<GetResult, 'context' | 'revision'> {
   const [revision] = isOrdered(key) ? Object.values(vector) : []
   return { context: encodeContext(key, vector), ...(revision === undefined ? {} : { revision }) }
 }
 
 function toGetResult(key: Key, response: Exclude<ClientResponse, FailedResponse>): GetResult {
-  if (response.op !== 'get') throw mismatch(response)
+  if (response.op !== 'get') throw wrongResponse(response)
   const { coordinator, usage, context } = response
-  const answer = { ...contextIn(key, context), usage, coordinator }
+  const answer = { ...encodedContext(key, context), usage, coordinator }
   const replies = response.replies.map(({ value, dot }) => ({
     value: decodeValue(value, 'the reply', PLAIN_VALUE_BYTES),
     version: showDot(dot)
@@ -542,13 +546,13 @@ function toGetResult(key: Key, response: Exclude<ClientResponse, FailedResponse>
   return { ...answer, found: true, ...last, ...(replies.length > 1 ? { siblings: replies } : {}) }
 }
 
-function written(key: Key, response: Exclude<ClientResponse, FailedResponse>): WriteResult {
-  if (response.op !== 'put' && response.op !== 'delete') throw mismatch(response)
+function toWriteResult(key: Key, response: Exclude<ClientResponse, FailedResponse>): WriteResult {
+  if (response.op !== 'put' && response.op !== 'delete') throw wrongResponse(response)
   const { dots, context, usage, coordinator, signed, value, code, codeKept, concurrent }: WriteResponse =
     response
   return {
     versions: dots.map(showDot),
-    ...contextIn(key, context),
+    ...encodedContext(key, context),
     usage,
     coordinator,
     ...(signed === undefined ? {} : { signed }),
@@ -560,6 +564,6 @@ function written(key: Key, response: Exclude<ClientResponse, FailedResponse>): W
 }
 
 // A peer's response belongs to another kind of request.
-function mismatch({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
+function wrongResponse({ op, coordinator }: { op: string; coordinator: string }): HalleyError {
   return new HalleyError('TIMEOUT', `the coordinator ${coordinator} answered another kind of request (${op})`)
 }

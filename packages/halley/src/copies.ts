@@ -80,7 +80,7 @@ function* recordsOf(
   damaged: Set<Key>
 ): Generator<[Key, ObjectRecord]> {
   for (const key of keys) {
-    const copies = storages.flatMap((storage) => intact(storage, key, damaged))
+    const copies = storages.flatMap((storage) => intactCopy(storage, key, damaged))
     if (copies.length > 0) yield [key, copies.reduce(mergeToFit)]
   }
 }
@@ -97,7 +97,7 @@ function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Genera
     const copies: ObjectRecord[] = []
     for (const [at, head] of heads.entries()) {
       if (head === undefined || Buffer.compare(head.key, first.key) !== 0) continue
-      copies.push(...intact(storages[at] as Storage, key, damaged, head.value))
+      copies.push(...intactCopy(storages[at] as Storage, key, damaged, head.value))
       heads[at] = scans[at]?.next().value
     }
     if (copies.length > 0) yield [key, copies.reduce(mergeToFit)]
@@ -105,7 +105,7 @@ function* mergedRecords(storages: readonly Storage[], damaged: Set<Key>): Genera
 }
 
 /** The storage's copy of the key, unless it has none or a damaged one. @param known its bytes, if they were read already */
-function intact(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8Array): ObjectRecord[] {
+function intactCopy(storage: Storage, key: Key, damaged: Set<Key>, known?: Uint8Array): ObjectRecord[] {
   try {
     const bytes = known ?? storage.read('record', keyBytes(key))
     return bytes === undefined ? [] : [diskSources(storage).resolve(readCopy(bytes).record)]
@@ -133,7 +133,7 @@ export async function downgradeFolder(folder: string): Promise<number> {
     const batch: Change[] = []
     let [copies, bytes] = [0, 0]
     for (const { key, value } of storage.scan('record', { onCorrupt: () => {} })) {
-      const [whole] = intact(storage, keyFromBytes(key), new Set(), value)
+      const [whole] = intactCopy(storage, keyFromBytes(key), new Set(), value)
       if (whole === undefined) continue
       const { record, mark } = readCopy(value)
       if (omittedSources(record).length === 0) continue

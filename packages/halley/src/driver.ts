@@ -29,7 +29,7 @@ import { storeDebts } from './adapters/debts.ts'
 import { type Read, read, startupInputs, store, storeUptime } from './adapters/disk.ts'
 import { feedIndex } from './adapters/disk-index.ts'
 import { diskSources } from './adapters/disk-sources.ts'
-import { type Running, run } from './adapters/evaluate.ts'
+import { type HandlerParts, run } from './adapters/evaluate.ts'
 import { findClass, postWebhook } from './adapters/mail.ts'
 import type { MembershipFile } from './adapters/membership-file.ts'
 import type { OperatorRequests } from './adapters/operator-requests.ts'
@@ -42,7 +42,7 @@ import type { Refusals } from './health/refusals.ts'
 import { isWaitedFor, type RequestName, RequestTracer } from './health/request-tracer.ts'
 import type { Poster } from './webhooks/poster.ts'
 
-export interface DriverInit extends Running {
+export interface DriverInit extends HandlerParts {
   readonly storage: Storage
   readonly membership: MembershipFile
   readonly requests: OperatorRequests
@@ -70,22 +70,22 @@ export class Driver {
   readonly #alarm: Alarm
   readonly #pauseDetector = new PauseDetector(() => this.#resume())
   /** Handlers that are to run, and the traced requests that they belong to. */
-  readonly #handlers: { readonly effect: Run; readonly request: string | undefined }[] = []
+  readonly #queuedHandlers: { readonly effect: RunEffect; readonly request: string | undefined }[] = []
   /** Inputs are held back, because the process has just resumed after a pause. */
   #isHeld = false
   readonly #logFault = faultLog((entry) => this.#init.log?.(entry), steadyMs)
-  readonly #unwatch: () => void
+  readonly #stopWatchingClock: () => void
   readonly #tracer: RequestTracer
   /** For each peer, when the node was last told that a large message is being transferred. */
   readonly #progressAt = new LruMap<NodeId, number>(PEERS)
   /** The RPCs that requests wait for, and when each was sent. */
-  readonly #asked = new TransitMap<MessageId, { readonly type: Message['type']; readonly at: number }>()
+  readonly #pendingRpcs = new TransitMap<MessageId, { readonly type: Message['type']; readonly at: number }>()
 
   constructor(init: DriverInit) {
     this.#init = init
     this.#tracer = new RequestTracer(init.log ?? (() => {}))
     this.#alarm = new Alarm(init.node, () => this.feed({ type: 'time.reached' }))
-    this.#unwatch = watchWallClock(() => this.feed({ type: 'time.reached' }))
+    this.#stopWatchingClock = watchWallClock(() => this.feed({ type: 'time.reached' }))
   }
 
   /** Callbacks for the network. Create the network with them, then pass it to `start`. */
@@ -93,10 +93,10 @@ export class Driver {
     onFrame: (from, frame) => this.#receive(from, frame),
     onConnected: (peer, agent) => {
       const version = parsePeerVersion(agent)
-      this.#changed({ type: 'peer.connected', peer, version })
+      this.#peerChanged({ type: 'peer.connected', peer, version })
       if (version.forms >= FORMS.classes) this.#announceTo(peer)
     },
-    onDisconnected: (peer) => this.#changed({ type: 'peer.lost', peer }),
+    onDisconnected: (peer) => this.#peerChanged({ type: 'peer.lost', peer }),
     onUndeliverable: (peer) => this.feed({ type: 'peer.lost', peer }),
     onProgress: (peer) => this.#progressed(peer),
     onMismatch: ({ clash, message, remedy }) =>
@@ -124,7 +124,7 @@ export class Driver {
     feedIndex(this.#init.storage, this.#init.counters, (input) => this.feed(input))
   }
 
-  /** While any peer runs an earlier version, the operator may still roll this node back, which then has to read the disk. */
+  /** Whether all peers can store code by its hash. Until then the disk keeps its old format, so that this node can still be rolled back. */
   #isUpgraded(network: Network): boolean {
     const { versions } = this.#init.node.peers
     return !network.peers().some(({ id }) => versions.lacks(id, FORMS.codeByHash))
@@ -143,10 +143,10 @@ export class Driver {
     const isTraced = name !== undefined && this.#tracer.begins(name)
     return new Promise((resolve) => {
       const id = this.#nextClient++
-      const gone = (): void => this.feed({ type: 'client.gone', id })
-      signal?.addEventListener('abort', gone)
+      const onAbort = (): void => this.feed({ type: 'client.gone', id })
+      signal?.addEventListener('abort', onAbort)
       this.#clients.set(id, (response) => {
-        signal?.removeEventListener('abort', gone)
+        signal?.removeEventListener('abort', onAbort)
         if (name !== undefined) this.#tracer.ended(name, isTraced, request, response, since)
         resolve(response)
       })
@@ -169,14 +169,14 @@ export class Driver {
     if (this.#stopped || signal?.aborted) return Promise.resolve(undefined)
     return new Promise((resolve) => {
       const id = this.#nextClient++
-      const gone = (): void => {
+      const onAbort = (): void => {
         this.#watchers.get(id)?.()
         this.feed({ type: 'client.gone', id })
       }
-      signal?.addEventListener('abort', gone)
+      signal?.addEventListener('abort', onAbort)
       this.#watchers.set(id, (next) => {
         this.#watchers.delete(id)
-        signal?.removeEventListener('abort', gone)
+        signal?.removeEventListener('abort', onAbort)
         resolve(next)
       })
       this.feed({ type: 'client.watch', id, request, caller, seen })
@@ -200,7 +200,7 @@ export class Driver {
     this.#stopped = true
     this.#alarm.stop()
     this.#pauseDetector.stop()
-    this.#unwatch()
+    this.#stopWatchingClock()
     for (const resolve of this.#clients.values()) resolve(STOPPING)
     this.#clients.clear()
     for (const resolve of [...this.#watchers.values()]) resolve()
@@ -216,7 +216,7 @@ export class Driver {
       this.#init.counters.add('malformedMessages')
       return
     }
-    this.#answered(message)
+    this.#timeAnswer(message)
     const notice = this.#init.refusals?.received(from, message)
     if (notice !== undefined && this.#network !== undefined)
       this.#send(from, notice, this.#network, undefined)
@@ -225,10 +225,10 @@ export class Driver {
     else if (message.type !== 'traced') this.feed({ type: 'message.received', from, message }, request)
   }
 
-  #answered({ id }: Message): void {
-    const rpc = this.#asked.get(id)
+  #timeAnswer({ id }: Message): void {
+    const rpc = this.#pendingRpcs.get(id)
     if (rpc === undefined) return
-    this.#asked.delete(id)
+    this.#pendingRpcs.delete(id)
     this.#init.counters.timings.add('peer', rpc.type, steadyMs() - rpc.at)
   }
 
@@ -239,7 +239,7 @@ export class Driver {
     this.feed({ type: 'peer.transferring', peer })
   }
 
-  #changed(input: Input): void {
+  #peerChanged(input: Input): void {
     this.#inputs.add({ type: 'placement.changed', lost: input.type === 'peer.lost' })
     this.feed(input)
   }
@@ -271,9 +271,9 @@ export class Driver {
     this.#stepping = true
     try {
       for (let next = this.#inputs.take(); next !== undefined; next = this.#inputs.take()) {
-        const cause = this.#tracer.take(next)
+        const tracedRequest = this.#tracer.take(next)
         for (const effect of this.#init.node.step(next, steadyNow(), wallMs()))
-          this.#execute(effect, this.#network, cause)
+          this.#execute(effect, this.#network, tracedRequest)
       }
     } finally {
       this.#stepping = false
@@ -292,9 +292,9 @@ export class Driver {
       case 'message.send':
         return this.#send(effect.to, effect.message, network, request)
       case 'placement.find':
-        return this.#later(closest(network, effect.key), request)
+        return this.#feedWhenDone(closest(network, effect.key), request)
       case 'storage.store':
-        return this.#later(store(storage, effect.id, effect.store), request)
+        return this.#feedWhenDone(store(storage, effect.id, effect.store), request)
       case 'storage.load':
       case 'storage.list':
       case 'storage.wakes':
@@ -302,11 +302,11 @@ export class Driver {
       case 'storage.remember':
         return storeUptime(storage, effect.uptime)
       case 'order.write':
-        return this.#later(writeOrder(storage, effect))
+        return this.#feedWhenDone(writeOrder(storage, effect))
       case 'order.post':
-        return this.#later(postWebhook(this.#init.poster, effect))
+        return this.#feedWhenDone(postWebhook(this.#init.poster, effect))
       case 'order.findClass':
-        return this.#later(findClass(this.#init.classes?.(), effect))
+        return this.#feedWhenDone(findClass(this.#init.classes?.(), effect))
       case 'order.undelivered':
         return this.#init.logs.rejected({ ...effect, event: 'answer' })
       case 'order.damaged':
@@ -315,7 +315,7 @@ export class Driver {
       case 'storage.owe':
         return storeDebts(storage, effect.debts, () => this.#init.counters.add('unwrittenDebts'))
       case 'membership.store':
-        return this.#later(this.#init.membership.write(effect.membership))
+        return this.#feedWhenDone(this.#init.membership.write(effect.membership))
       case 'membership.departed':
       case 'membership.gone':
       case 'operator.repaired':
@@ -336,7 +336,8 @@ export class Driver {
         return network.learn(effect.peer, effect.addresses)
       case 'sandbox.invoke':
       case 'sandbox.resume':
-        if (this.#handlers.push({ effect, request }) === 1) queueMicrotask(() => this.#runHandlers(network))
+        if (this.#queuedHandlers.push({ effect, request }) === 1)
+          queueMicrotask(() => this.#runHandlers(network))
         return
       case 'sandbox.drop':
         return sandbox.drop(effect.chain)
@@ -356,13 +357,13 @@ export class Driver {
   // Runs the handlers of all messages that arrived together in one batch. The interpreter then stays in the CPU caches, so each handler is
   // faster.
   #runHandlers(network: Network): void {
-    const ran = this.#handlers
+    const ran = this.#queuedHandlers
       .splice(0)
       .map(({ effect, request }) => ({ answer: this.#runHandler(effect, network), request }))
-    for (const { answer, request } of ran) this.#later(answer, request)
+    for (const { answer, request } of ran) this.#feedWhenDone(answer, request)
   }
 
-  #runHandler(effect: Run, network: Network): Input | Promise<Input> {
+  #runHandler(effect: RunEffect, network: Network): Input | Promise<Input> {
     const sources = this.#init.classes?.().sources
     if (effect.type === 'sandbox.resume' || sources === undefined) return run(this.#init, effect, network)
     const runResolved = (found: Invocation | Failed): Input | Promise<Input> =>
@@ -377,13 +378,13 @@ export class Driver {
     const answer = read(storage, effect)
     // Logged with the key, because the counter of damaged copies cannot say which objects need attention.
     if (answer.type === 'storage.unloaded' && answer.damage !== undefined) {
-      const isOnly = answer.damage.mark?.n === 1
+      const isOnlyCopy = answer.damage.mark?.n === 1
       this.#init.log?.({
         level: 'error',
-        event: isOnly ? 'object-lost' : 'copy-damaged',
-        message: `the ${isOnly ? 'only ' : ''}copy of ${JSON.stringify(answer.key)} on this disk is damaged and is dropped`,
+        event: isOnlyCopy ? 'object-lost' : 'copy-damaged',
+        message: `the ${isOnlyCopy ? 'only ' : ''}copy of ${JSON.stringify(answer.key)} on this disk is damaged and is dropped`,
         cause: answer.failure.message,
-        remedy: isOnly
+        remedy: isOnlyCopy
           ? 'Replace the disk, and bring the object back from a backup'
           : 'Replace the disk. The other homes fill the copy again; an object without any is lost, unless there is a backup',
         details: { key: answer.key }
@@ -393,27 +394,27 @@ export class Driver {
   }
 
   // Adapters report I/O failures as inputs. A rejection is a bug, so it ends the process instead of leaving a request without an answer.
-  #later(input: Input | Promise<Input>, request?: string): void {
+  #feedWhenDone(input: Input | Promise<Input>, request?: string): void {
     if (input instanceof Promise) void input.then((answer) => this.feed(answer, request))
     else this.feed(input, request)
   }
 
   #send(to: NodeId, message: Message, network: Network, request: string | undefined): void {
     // RPCs to nodes that are gone or hostile are never answered.
-    if (this.#asked.size >= MAX_TRACKED_RPCS) this.#asked.clear()
-    if (isWaitedFor(message)) this.#asked.set(message.id, { type: message.type, at: steadyMs() })
+    if (this.#pendingRpcs.size >= MAX_TRACKED_RPCS) this.#pendingRpcs.clear()
+    if (isWaitedFor(message)) this.#pendingRpcs.set(message.id, { type: message.type, at: steadyMs() })
     const { versions } = this.#init.node.peers
-    const before = this.#tracer.sent(to, message, request, () => versions.formsOf([to]))
-    this.#init.counters.add('messagesSent', before === undefined ? 1 : 2)
-    if (before !== undefined) network.send(to, encodeMessage(before))
+    const traceMessage = this.#tracer.sent(to, message, request, () => versions.formsOf([to]))
+    this.#init.counters.add('messagesSent', traceMessage === undefined ? 1 : 2)
+    if (traceMessage !== undefined) network.send(to, encodeMessage(traceMessage))
     if (network.send(to, ...encodeMessageInPieces(message))) return
-    const instead = undeliverable(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` })
-    if (instead.type === 'message.send') network.send(to, encodeMessage(instead.message))
-    else this.feed(instead)
+    const substitute = undeliverable(to, message, { code: 'BUSY', message: `too many bytes wait for ${to}` })
+    if (substitute.type === 'message.send') network.send(to, encodeMessage(substitute.message))
+    else this.feed(substitute)
   }
 }
 
-type Run = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
+type RunEffect = Extract<Effect, { readonly type: 'sandbox.invoke' | 'sandbox.resume' }>
 
 /** While a large message is being transferred, the node is told at most this often. */
 const PROGRESS_MS = 200

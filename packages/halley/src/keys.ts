@@ -42,13 +42,13 @@ export interface KeysPage {
 }
 
 /** Reading a small copy takes as long as reading this many bytes of a large one. */
-const COPY_BYTES = 4 * 1024
+const COPY_OVERHEAD_BYTES = 4 * 1024
 
 /** Bytes that are read without yielding to other requests. */
-const PIECE_BYTES = 1024 * 1024
+const YIELD_EVERY_BYTES = 1024 * 1024
 
 /** A page ends when it has read this many bytes, even if it has no keys: all these copies may be of deleted objects. */
-const PAGE_BYTES = 64 * PIECE_BYTES
+const PAGE_BYTES = 64 * YIELD_EVERY_BYTES
 
 /** @throws ModelError KEY_INVALID, REQUEST_INVALID; StorageError CLOSED */
 export async function listKeys(storage: Storage, options: KeysOptions, now: Millis): Promise<KeysPage> {
@@ -60,7 +60,7 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
     unread.push(key)
     last = key
   }
-  let [bytes, pauseAt] = [0, PIECE_BYTES]
+  let [bytes, yieldAt] = [0, YIELD_EVERY_BYTES]
   const onCorrupt = (corrupt: { readonly key: Uint8Array }): void => damaged(keyFromBytes(corrupt.key))
   for (const { key: name, value } of storage.scan('record', { ...spanOf(prefix, after), onCorrupt })) {
     const key = keyFromBytes(name)
@@ -69,10 +69,10 @@ export async function listKeys(storage: Storage, options: KeysOptions, now: Mill
     else if (found !== undefined && keys.push(found) > limit)
       return { keys: keys.slice(0, limit), unread, next: last as Key }
     last = key
-    bytes += COPY_BYTES + value.length
+    bytes += COPY_OVERHEAD_BYTES + value.length
     if (bytes >= PAGE_BYTES) return { keys, unread, next: key }
-    if (bytes < pauseAt) continue
-    pauseAt = bytes + PIECE_BYTES
+    if (bytes < yieldAt) continue
+    yieldAt = bytes + YIELD_EVERY_BYTES
     await setImmediate()
   }
   return { keys, unread }
@@ -99,11 +99,15 @@ function read(key: Key, value: Uint8Array, now: Millis): ListedKey | 'damaged' |
 
 /** The key range between `after` and the last key with the prefix. */
 function spanOf(prefix: string, after: string): { after?: Uint8Array; before?: Uint8Array } {
-  const behind = after === '' ? undefined : keyBytes(after)
-  if (prefix === '') return behind === undefined ? {} : { after: behind }
-  // No key contains the byte 255, because UTF-8 never does. So these two bounds lie right before and right after the keys with the prefix.
+  const afterBytes = after === '' ? undefined : keyBytes(after)
+  if (prefix === '') return afterBytes === undefined ? {} : { after: afterBytes }
+  // No key contains the byte 255, because UTF-8 never does. So these two bounds lie right before and right after the keys with the prefix:
+  // for "ab", they are "aa\xff" and "ab\xff".
   const start = Buffer.from([...keyBytes(prefix), 255])
   const before = Buffer.from(start)
   start[start.length - 2]! -= 1
-  return { after: behind !== undefined && Buffer.compare(behind, start) > 0 ? behind : start, before }
+  return {
+    after: afterBytes !== undefined && Buffer.compare(afterBytes, start) > 0 ? afterBytes : start,
+    before
+  }
 }

@@ -42,7 +42,7 @@ export class Logs {
   /** The object that logged least recently comes first. */
   readonly #byKey = new Map<string, ObjectLog>()
   #characters = 0
-  #last = 0
+  #lastSeq = 0
 
   /** @param now milliseconds since the epoch */
   constructor(now: () => number, onLine?: Listener) {
@@ -65,22 +65,22 @@ export class Logs {
 
   /** The lines of an object after the one with this number. */
   read(key: string, after = 0): Logged {
-    const kept = this.#byKey.get(key)
-    if (kept === undefined) return { lines: [], lost: false }
-    return { lines: kept.lines.filter(({ seq }) => seq > after), lost: kept.lostUpTo > after }
+    const log = this.#byKey.get(key)
+    if (log === undefined) return { lines: [], lost: false }
+    return { lines: log.lines.filter(({ seq }) => seq > after), lost: log.lostUpTo > after }
   }
 
   #add(key: string, entry: Pick<LogLine, 'event' | 'text' | 'failed'>): void {
     const at = this.#now()
     // Numbers follow the clock, so that a reader can continue after a restart of the node.
-    this.#last = Math.max(this.#last + 1, at * 1_000)
-    const kept = this.#byKey.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
+    this.#lastSeq = Math.max(this.#lastSeq + 1, at * 1_000)
+    const log = this.#byKey.get(key) ?? { lines: [], characters: 0, lostUpTo: 0 }
     this.#byKey.delete(key)
-    this.#byKey.set(key, kept)
-    const line = { seq: this.#last, at, ...entry }
-    kept.lines.push(line)
-    this.#count(kept, sizeOf(entry))
-    while (kept.lines.length > LINES || kept.characters > CHARACTERS) this.#dropOldestLine(kept)
+    this.#byKey.set(key, log)
+    const line = { seq: this.#lastSeq, at, ...entry }
+    log.lines.push(line)
+    this.#count(log, sizeOf(entry))
+    while (log.lines.length > LINES || log.characters > CHARACTERS) this.#dropOldestLine(log)
     this.#makeRoom()
     // A listener that throws must not interrupt the event.
     if (this.#onLine !== undefined) queueMicrotask(() => this.#onLine?.(bareKey(key), line))
@@ -88,23 +88,23 @@ export class Logs {
 
   #makeRoom(): void {
     while (this.#characters > ALL_CHARACTERS) {
-      const [silent] = this.#byKey
-      if (silent === undefined) return
-      const [key, kept] = silent
-      this.#dropOldestLine(kept)
-      if (kept.lines.length === 0) this.#byKey.delete(key)
+      const [leastRecent] = this.#byKey
+      if (leastRecent === undefined) return
+      const [key, log] = leastRecent
+      this.#dropOldestLine(log)
+      if (log.lines.length === 0) this.#byKey.delete(key)
     }
   }
 
-  #dropOldestLine(kept: ObjectLog): void {
-    const gone = kept.lines.shift()
-    if (gone === undefined) return
-    kept.lostUpTo = gone.seq
-    this.#count(kept, -sizeOf(gone))
+  #dropOldestLine(log: ObjectLog): void {
+    const dropped = log.lines.shift()
+    if (dropped === undefined) return
+    log.lostUpTo = dropped.seq
+    this.#count(log, -sizeOf(dropped))
   }
 
-  #count(kept: ObjectLog, characters: number): void {
-    kept.characters += characters
+  #count(log: ObjectLog, characters: number): void {
+    log.characters += characters
     this.#characters += characters
   }
 }

@@ -162,9 +162,13 @@ function placementOf(options: CreateNodeOptions): Placement {
   return placement as Placement
 }
 
-function quorumOf(wished: { n: number | undefined; r: number | undefined; w: number | undefined }): Quorum {
+function quorumOf(requested: {
+  n: number | undefined
+  r: number | undefined
+  w: number | undefined
+}): Quorum {
   try {
-    return parseQuorum(wished)
+    return parseQuorum(requested)
   } catch (error) {
     if (error instanceof ModelError) throw new HalleyError(error.code, error.message)
     throw error

@@ -26,8 +26,9 @@ import type { Logged, WriteResult } from './requests.ts'
 import { type AskRows, exportRows, isRowsCursor, listRows, type RowsCursor, stageRows } from './rows.ts'
 
 export interface OrderedParts {
-  /** Makes a client that marks its keys with this function. */
+  /** Makes a client that maps its keys into the ordered key space with this function. */
   readonly clientWith: (mark: (key: string) => Key) => Client
+  /** Returns the state of all groups. `order.recover` also forces the recovery of those without a majority. */
   readonly survey: (type: 'order.survey' | 'order.recover') => Promise<readonly GroupView[]>
   readonly page: (group: number, listing: Listing) => Promise<Page | Failure>
   readonly rows: AskRows
@@ -38,7 +39,7 @@ export interface OrderedParts {
 }
 
 /** Objects on a page of an export, and the bytes of their rows after which it ends. */
-const EXPORTED = 1_000
+const EXPORTED_OBJECTS = 1_000
 const EXPORTED_ROW_BYTES = 2 * 1024 * 1024
 
 /** How long recovered groups have to elect their leaders. */
@@ -52,12 +53,12 @@ export function orderedObjects({
   rows,
   logs,
   importCatalog,
-  groups: known
+  groups: knownGroupCount
 }: OrderedParts): { readonly api: OrderedObjects } & Pick<ClassParts, 'scanOrdered' | 'hasGroups'> {
   const client = clientWith(unreserved)
   const groups = (): Promise<readonly GroupView[]> => survey('order.survey')
   // Listing must not create the groups, so that a cluster without ordered objects stays without them.
-  const count = async (): Promise<number> => known() ?? (await groups()).length
+  const groupCount = async (): Promise<number> => knownGroupCount() ?? (await groups()).length
   const list = async (group: number, listing: Listing): Promise<Page> => {
     const page = await ask(group, listing)
     if ('code' in page) throw errorOf(page)
@@ -67,14 +68,16 @@ export function orderedObjects({
   async function keys(options: KeysOptions = {}): Promise<KeysPage> {
     const { prefix, after, limit } = checked(() => checkKeysOptions(options))
     const listing = { prefix, after, limit, withRecords: false }
-    const pages = await Promise.all(Array.from({ length: await count() }, (_, group) => list(group, listing)))
+    const pages = await Promise.all(
+      Array.from({ length: await groupCount() }, (_, group) => list(group, listing))
+    )
     const objects = pages.flatMap((page) => page.objects).sort((a, b) => byBytes(a.key, b.key))
-    // A group whose page has ended may have further keys before those of the others.
-    const ends = [
+    // The merged page ends at the earliest key at which any group's page was cut, because that group may have more keys right after it.
+    const pageEnds = [
       ...pages.flatMap(({ next }) => next ?? []),
       ...(objects.length > limit ? [objects[limit - 1]?.key as string] : [])
     ]
-    const [next] = ends.sort(byBytes)
+    const [next] = pageEnds.sort(byBytes)
     const isCovered = (key: string): boolean => next === undefined || byBytes(key, next) <= 0
     return {
       keys: objects
@@ -95,19 +98,19 @@ export function orderedObjects({
   }
 
   /** One page of all groups, one after another. Its `next` is a cursor. */
-  async function walk(
+  async function scanGroups(
     cursor: string | undefined,
     wanted: Pick<Listing, 'prefix' | 'withRecords'>
   ): Promise<Page> {
     const { group, after } = checked(() => readCursor(cursor))
-    const all = await count()
-    if (all === 0 && cursor === undefined) return { objects: [], unread: [] }
-    if (group >= all) throw new HalleyError('REQUEST_INVALID', NO_CURSOR)
-    const page = await list(group, { ...wanted, after, limit: EXPORTED })
+    const groupTotal = await groupCount()
+    if (groupTotal === 0 && cursor === undefined) return { objects: [], unread: [] }
+    if (group >= groupTotal) throw new HalleyError('REQUEST_INVALID', BAD_CURSOR)
+    const page = await list(group, { ...wanted, after, limit: EXPORTED_OBJECTS })
     const next = page.next === undefined ? { group: group + 1, after: '' } : { group, after: page.next }
     return {
       ...page,
-      next: next.group < all ? cursorOf(next) : undefined
+      next: next.group < groupTotal ? cursorOf(next) : undefined
     }
   }
 
@@ -118,12 +121,12 @@ export function orderedObjects({
       const { next, page } = await rowsOf(after, from)
       return { ...page, next: cursorOf({ group, after, rows: next }) }
     }
-    const listed = await walk(cursor, { prefix: '', withRecords: true })
+    const listed = await scanGroups(cursor, { prefix: '', withRecords: true })
     const [objects, unread]: [ExportedObject[], string[]] = [[], []]
     let bytes = 0
     for (const object of listed.objects) {
       const { key } = object
-      const found = object.hasRows ? await rowsOf(key) : { page: pageOf(object), bytes: 0, next: undefined }
+      const found = object.hasRows ? await rowsOf(key) : { page: pageWith(object), bytes: 0, next: undefined }
       objects.push(...found.page.objects)
       unread.push(...found.page.unread)
       bytes += found.bytes
@@ -153,19 +156,19 @@ export function orderedObjects({
     key: string,
     { next: cursor, withRows = true }: ExportOneOptions = {}
   ): Promise<ExportPage> {
-    const [inSpace, { rows: from }] = [marked(key), checked(() => readCursor(cursor))]
-    const all = await count()
-    if (all === 0) return NOTHING
+    const [fullKey, { rows: from }] = [checkedOrderedKey(key), checked(() => readCursor(cursor))]
+    const groupTotal = await groupCount()
+    if (groupTotal === 0) return EMPTY_PAGE
     if (from === undefined) {
-      const listed = await list(groupOf(inSpace, all), {
+      const listed = await list(groupOf(fullKey, groupTotal), {
         prefix: key,
         after: '',
         limit: 1,
         withRecords: true
       })
       const object = listed.objects.find((one) => one.key === key)
-      if (object === undefined) return { ...NOTHING, unread: listed.unread.filter((one) => one === key) }
-      if (!object.hasRows || !withRows) return pageOf(object)
+      if (object === undefined) return { ...EMPTY_PAGE, unread: listed.unread.filter((one) => one === key) }
+      if (!object.hasRows || !withRows) return pageWith(object)
     }
     const { next, page } = await rowsOf(key, from)
     return { ...page, ...(next && { next: cursorOf({ group: 0, after: key, rows: next }) }) }
@@ -196,11 +199,11 @@ export function orderedObjects({
     source: client.source.bind(client),
     import: async (key, versions, options = {}) => {
       if (key === CATALOG_KEY) return importCatalog(versions.at(-1)?.value ?? null)
-      const staged = await stageRows(rows, marked(key), options)
+      const staged = await stageRows(rows, checkedOrderedKey(key), options)
       return clientWith(orderedKey).restore(key, versions, options, staged)
     },
-    rows: async (key, options = {}) => listRows(rows, marked(key), options),
-    logs: (key, after): Logged => logs.read(marked(key), after),
+    rows: async (key, options = {}) => listRows(rows, checkedOrderedKey(key), options),
+    logs: (key, after): Logged => logs.read(checkedOrderedKey(key), after),
     lookup: async (key) => {
       const { coordinator, replicas } = await client.inspect(key)
       return [...new Set([coordinator, ...replicas.map(({ node }) => node)])]
@@ -212,14 +215,14 @@ export function orderedObjects({
     recover
   }
   const scanOrdered: Scan = async (prefix, cursor) => {
-    const { objects, unread, next } = await walk(cursor, { prefix, withRecords: false })
+    const { objects, unread, next } = await scanGroups(cursor, { prefix, withRecords: false })
     const found = objects.map(({ key, codeHash = '' }) => ({ key, codeHashes: [codeHash] }))
     return { objects: [...found, ...unread.map((key) => ({ key, codeHashes: [] }))], silent: [], next }
   }
-  return { api, scanOrdered, hasGroups: async () => (await count()) > 0 }
+  return { api, scanOrdered, hasGroups: async () => (await groupCount()) > 0 }
 }
 
-function marked(key: string): Key {
+function checkedOrderedKey(key: string): Key {
   return orderedKey(checked(() => parseKey(key)))
 }
 
@@ -228,13 +231,13 @@ function unreserved(key: string): Key {
   throw new ModelError('KEY_INVALID', `ordered keys that begin with "${RESERVED_PREFIX}" are Halley's own`)
 }
 
-const NOTHING: ExportPage = { objects: [], unread: [], silent: [] }
+const EMPTY_PAGE: ExportPage = { objects: [], unread: [], silent: [] }
 
-const NO_CURSOR = 'the next page is asked for with the "next" of the page before'
+const BAD_CURSOR = 'the next page is asked for with the "next" of the page before'
 
-function pageOf({ key, record }: Listed): ExportPage {
+function pageWith({ key, record }: Listed): ExportPage {
   const object = record && exported(key, record, wallMs())
-  return { ...NOTHING, objects: object ? [{ ...object, ordered: true }] : [] }
+  return { ...EMPTY_PAGE, objects: object ? [{ ...object, ordered: true }] : [] }
 }
 
 interface Cursor {
@@ -255,9 +258,9 @@ function readCursor(text: string | undefined): Cursor {
     if (Number.isInteger(group) && group >= 0 && (rows === undefined || isRowsCursor(rows)))
       return { group, after: after === '' && rows === undefined ? '' : parseKey(after), rows }
   } catch {
-    // It is none, which the error below says.
+    // Not a cursor: the error below says so.
   }
-  throw new ModelError('REQUEST_INVALID', NO_CURSOR)
+  throw new ModelError('REQUEST_INVALID', BAD_CURSOR)
 }
 
 function byBytes(a: string, b: string): number {

@@ -50,7 +50,7 @@ export async function listRows(
       throw invalid(`"limit" has to be from 1 to ${PAGE_ROWS}`)
     for (const name of ['prefix', 'start', 'end', 'after'] as const) checkKey(range[name] ?? '', `"${name}"`)
   })
-  const { rows, revision, totals, isLast } = await answer(ask, {
+  const { rows, revision, totals, isLast } = await askOrThrow(ask, {
     kind: 'rows',
     key,
     span: spanOfRows(range),
@@ -65,7 +65,7 @@ export async function listRows(
   }
 }
 
-async function answer(ask: AskRows, query: RowQuery): Promise<RowsPage> {
+async function askOrThrow(ask: AskRows, query: RowQuery): Promise<RowsPage> {
   const page = await ask(query)
   if ('code' in page) throw errorOf(page)
   return page
@@ -83,7 +83,7 @@ export interface RowsCursor {
   readonly restarts: number
 }
 
-const RESTARTS = 3
+const MAX_RESTARTS = 3
 
 export function isRowsCursor(cursor: unknown): cursor is RowsCursor {
   if (
@@ -122,9 +122,10 @@ export async function exportRows(
   if ('code' in page && page.code === 'STORAGE_FAILED') return undefined
   if ('code' in page) throw errorOf(page)
   const { revision, rows, isLast } = page
+  // Revision 0: there is no object.
   if (revision === 0) return { entries: [], bytes: 0 }
   if (part > 0 && revision !== snapshot)
-    return restarts === RESTARTS
+    return restarts === MAX_RESTARTS
       ? undefined
       : exportRows(ask, key, name, now, { revision, after: '', part: 0, restarts: restarts + 1 })
   const bytes = rows.reduce((sum, row) => sum + row.key.length + row.value.length, 0)
@@ -155,7 +156,8 @@ export function entriesOf(
 // ── import ──
 
 /**
- * Stages the rows of one entry of an export. Returns the token of all rows so far; undefined if the object has none.
+ * Stages the rows of one entry of an export: the group stores them aside until the object itself is imported. Returns the token that names
+ * all rows so far; undefined if the object has none.
  * @throws HalleyError CONFLICT, ROWS_FULL, REQUEST_INVALID, VALUE_INVALID, VALUE_TOO_LARGE
  */
 export async function stageRows(ask: AskRows, key: Key, entry: ExportedRows): Promise<string | undefined> {
@@ -175,7 +177,7 @@ export async function stageRows(ask: AskRows, key: Key, entry: ExportedRows): Pr
   // Rows in the entry of their object have no series. Their content tells them from those of a concurrent import.
   const name = entry.series ?? sha256(encodeValue(encoded, 'the rows', Number.POSITIVE_INFINITY))
   const token = stagingToken(name, part)
-  await answer(ask, { kind: 'stage', key, after, token, rows: encoded })
+  await askOrThrow(ask, { kind: 'stage', key, after, token, rows: encoded })
   return token
 }
 

@@ -90,18 +90,19 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
 
   /** A scan of the stored pairs in the span, with the changes applied. */
   *over(stored: Iterable<Attachment>, { after, before, reverse }: Span): Iterable<Attachment> {
-    if (this.#added.length > FEW) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
+    if (this.#added.length > MAX_INSERTED) this.#sorted = this.#sorted.concat(this.#added.splice(0)).sort()
     for (const name of this.#added.splice(0)) this.#sorted.splice(this.#countBelow(name), 0, name)
-    const newer = this.#sorted.slice(this.#countBelow(`${after}\0`), this.#countBelow(before))
-    if (reverse) newer.reverse()
-    const isDue = (name: string | undefined, next: string): boolean =>
+    const changedNames = this.#sorted.slice(this.#countBelow(`${after}\0`), this.#countBelow(before))
+    if (reverse) changedNames.reverse()
+    const precedesOrEquals = (name: string | undefined, next: string): boolean =>
       name !== undefined && (reverse ? name >= next : name <= next)
+    // Merge the two sorted sequences. A change hides the stored pair of the same name.
     let at = 0
     for (const pair of stored) {
-      while (isDue(newer[at], pair[0])) yield* this.#pair(newer[at++] as string)
-      if (newer[at - 1] !== pair[0]) yield pair
+      while (precedesOrEquals(changedNames[at], pair[0])) yield* this.#pair(changedNames[at++] as string)
+      if (changedNames[at - 1] !== pair[0]) yield pair
     }
-    while (at < newer.length) yield* this.#pair(newer[at++] as string)
+    while (at < changedNames.length) yield* this.#pair(changedNames[at++] as string)
   }
 
   #pair(name: string): Attachment[] {
@@ -121,7 +122,7 @@ export class SortedChanges<Item extends { readonly value: Uint8Array | null }> {
 }
 
 /** Up to this many names are inserted one by one. Sorting is faster for more. */
-const FEW = 64
+const MAX_INSERTED = 64
 
 /** Attachments with changes on top. The base stays as it is. */
 export class ChangedAttachments implements Attachments {

@@ -25,11 +25,11 @@ export function namesOfAttempt({ user = '', request }: Caller, { scope, id }: At
  * not its end.
  */
 export function digestOfRequest(request: ClientRequest, attempt: Attempt): string {
-  const hasEnd = request.op === 'put' && request.expiresAt !== undefined
+  const hasLifetime = request.op === 'put' && request.expiresAt !== undefined
   // A class may get a new version between two attempts.
-  const { instance: _, ...asked } = { instance: undefined, ...request }
-  const same = hasEnd ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : asked
-  return sha256(encodeMessage({ type: 'request', id: 0, request: same, caller: { id: '' } }))
+  const { instance: _, ...withoutInstance } = { instance: undefined, ...request }
+  const normalized = hasLifetime ? { ...request, expiresAt: attempt.ttlMs ?? 0 } : withoutInstance
+  return sha256(encodeMessage({ type: 'request', id: 0, request: normalized, caller: { id: '' } }))
 }
 
 /** The answer to another request with a known id. Nodes of earlier versions pass on signed writes, and know no code for a reused id. */

@@ -47,12 +47,12 @@ export function carriesLargeValue(message: Message): boolean {
 
 /** Whether only later versions can read the message (FORMS.largeObjects): it has an object with code that is above their limits. */
 export function carriesLargeObject(message: Message): boolean {
-  const holds = (record: ObjectRecord | undefined): boolean =>
+  const hasLargeObject = (record: ObjectRecord | undefined): boolean =>
     record?.siblings.some(({ code, state }) => isLargeObject(code?.source, state)) === true
-  if (message.type === 'record' || message.type === 'write') return holds(message.record)
+  if (message.type === 'record' || message.type === 'write') return hasLargeObject(message.record)
   if (message.type !== 'request' || message.request.op !== 'put') return false
   const { code, value, restored } = message.request
-  return isLargeObject(code, value) || holds(restored)
+  return isLargeObject(code, value) || hasLargeObject(restored)
 }
 
 /** A summary of a node's durable copy of a key: enough to tell whether a watcher has seen it. */
@@ -68,7 +68,7 @@ export type Message =
   /**
    * A client's request, sent to the coordinator. The caller is the node that sends it, which the connection proves.
    *
-   * `knows`: the events of the object that this node has durably. If the coordinator has them all, it need not read the copy there.
+   * `knows`: the writes of the object that the sender has stored. If the coordinator has them all, it need not read the copy there.
    */
   | {
       readonly type: 'request'

@@ -41,6 +41,7 @@ export const HIGHEST_OBJECT_LIMITS: ObjectLimits = {
  */
 export function sandboxLimits({ instructions, memoryBytes, stateBytes }: ObjectLimits) {
   const steps = Math.min(2_000_000_000, Math.max(2_000_000, 20 * instructions, 2 * memoryBytes))
+  // One second for every ten million steps, up to a minute.
   const wallClockMs = Math.min(60_000, 1_000 * Math.ceil(steps / 10_000_000))
   return { instructions, steps, memoryBytes, stateBytes, wallClockMs }
 }

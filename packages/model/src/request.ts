@@ -42,7 +42,7 @@ export interface Caller {
   readonly login?: Login
   /** The public key that the proof has proven here, or the name in the login. It is never sent. */
   readonly user?: string
-  /** For a write of a user: the id in the proof. */
+  /** For a signed write: the id of the request, from its proof (the claim `jti`). */
   readonly request?: string
   /** Names the request, so that its coordinator recognizes a retry (packages/node/src/request/repeats.ts). Handlers do not see it. */
   readonly attempt?: Attempt
@@ -120,6 +120,7 @@ export interface GetRequest {
   readonly source?: true
   /** The get is for a watcher that has had an answer before. Its onGet runs, but its changes are discarded. */
   readonly watching?: true
+  /** Makes the get a call on an instance of a class, and names the version of that class. */
   readonly instance?: InstanceTerms
   readonly mail?: Mail
 }
@@ -144,6 +145,7 @@ export type ClientRequest = PutRequest | GetRequest | DeleteRequest | InspectReq
 /** The resources that the handlers of a request have used. All numbers are 0 if no handler ran. */
 export interface Usage {
   readonly instructions: number
+  /** The work of built-in functions, which run no bytecode. */
   readonly steps: number
   /** The peak, in bytes. */
   readonly memory: number
@@ -302,6 +304,7 @@ export function parsePin(text: unknown): string {
 //
 // The deadline lets an object forget clients that have stopped waiting. The sandbox's `comet.isWaiting` reads the same format.
 
+/** Hex digits that read as "date". They mark a capability that has a deadline. */
 const DATED = 'da7e'
 
 /**

@@ -23,7 +23,7 @@ export const ROW_BYTES = 65_536
 export const OBJECT_ROWS_BYTES = 2 ** 30
 
 /** What one handler may read. The node's main thread decodes it, in about 20 ms at most. */
-const READ = { rows: 10_000, bytes: 1_048_576 }
+const READ_LIMITS = { rows: 10_000, bytes: 1_048_576 }
 
 export type Row<T = Value> = { readonly key: string; readonly value: T }
 
@@ -62,6 +62,7 @@ export function decodedRow({ key, value }: Row<EncodedValue>): Row {
 }
 
 export function spanOfRows({ prefix = '', start, end, after, reverse }: RowRange): Span {
+  // Collect all lower and upper bounds, and take the tightest of each.
   const lower = [justBefore(rowName(prefix))]
   const upper = [`${rowName(prefix)}\xff`]
   if (start !== undefined) lower.push(justBefore(rowName(start)))
@@ -92,7 +93,7 @@ export class RowTransaction {
     this.#changed = new ChangedAttachments(base)
   }
 
-  /** Undefined if there are none. Deleting a row that does not exist is none. */
+  /** Undefined if there are none. Deleting a row that does not exist is no change. */
   get changes(): AttachmentChange[] | undefined {
     const { changes } = this.#changed
     const hasEffect = changes.some(([name, value]) => value !== null || this.#base.get(name) !== undefined)
@@ -115,16 +116,16 @@ export class RowTransaction {
 
   get(key: string): Read<Value | undefined> {
     this.#read.reads++
-    if (this.#isSpent) return TOO_MUCH
+    if (this.#isOverLimit) return ROWS_EXCEEDED
     const name = rowName(key)
     const value = this.#changed.get(name)
     if (value === undefined) return { value }
-    return this.#take([name, value]) ? { value: decodedRow({ key, value }).value } : TOO_MUCH
+    return this.#countRead([name, value]) ? { value: decodedRow({ key, value }).value } : ROWS_EXCEEDED
   }
 
   list(range: RowRange, limit: number): Read<Row[]> {
     const found = this.#scan(range, limit)
-    return found === undefined ? TOO_MUCH : { value: found.map(encodedRow).map(decodedRow) }
+    return found === undefined ? ROWS_EXCEEDED : { value: found.map(encodedRow).map(decodedRow) }
   }
 
   count(range: RowRange): Read<number> {
@@ -134,7 +135,7 @@ export class RowTransaction {
       return { value: this.#changed.totals(ROWS_TABLE).count }
     }
     const found = this.#scan(range, Number.POSITIVE_INFINITY)
-    return found === undefined ? TOO_MUCH : { value: found.length }
+    return found === undefined ? ROWS_EXCEEDED : { value: found.length }
   }
 
   set(key: string, value: Value | undefined): void {
@@ -152,28 +153,28 @@ export class RowTransaction {
 
   #scan(range: RowRange, limit: number): Attachment[] | undefined {
     this.#read.reads++
-    if (this.#isSpent) return undefined
+    if (this.#isOverLimit) return undefined
     const found: Attachment[] = []
     for (const row of limit === 0 ? [] : this.#changed.scan(spanOfRows(range))) {
-      if (!this.#take(row)) return undefined
+      if (!this.#countRead(row)) return undefined
       if (found.push(row) === limit) break
     }
     return found
   }
 
   /** Counts a row as read. Returns whether that is allowed. */
-  #take([name, value]: Attachment): boolean {
+  #countRead([name, value]: Attachment): boolean {
     this.#read.rows++
     this.#read.bytes += name.length + value.length
-    return !this.#isSpent
+    return !this.#isOverLimit
   }
 
-  get #isSpent(): boolean {
-    return this.#read.rows > READ.rows || this.#read.bytes > READ.bytes
+  get #isOverLimit(): boolean {
+    return this.#read.rows > READ_LIMITS.rows || this.#read.bytes > READ_LIMITS.bytes
   }
 }
 
-const TOO_MUCH: Failure = {
+const ROWS_EXCEEDED: Failure = {
   code: 'ROWS_EXCEEDED',
-  message: `a handler may read or count ${READ.rows} rows, with ${READ.bytes} bytes in all; use a smaller limit or range`
+  message: `a handler may read or count ${READ_LIMITS.rows} rows, with ${READ_LIMITS.bytes} bytes in all; use a smaller limit or range`
 }

@@ -86,9 +86,9 @@ export class Calls {
   #askNodes(effect: CallEffect, list: readonly NodeId[], now: Millis): void {
     const { key, call } = effect
     const nodes = [...new Set(call.nodes)]
-    const stranger = nodes.find((node) => !list.includes(node))
-    if (stranger !== undefined) {
-      const message = `${stranger.slice(0, 128)} is not responsible for this object; comet.lookup() tells who is`
+    const foreignNode = nodes.find((node) => !list.includes(node))
+    if (foreignNode !== undefined) {
+      const message = `${foreignNode.slice(0, 128)} is not responsible for this object; comet.lookup() tells who is`
       return this.#failed(effect, { code: 'NODE_FOREIGN', message })
     }
     const copies = this.#init.replication.copies(now)
@@ -114,7 +114,7 @@ export class Calls {
       alone: true
     }
     for (const node of nodes) {
-      if (node === this.#init.self) onAnswer({ node, failure: SELF })
+      if (node === this.#init.self) onAnswer({ node, failure: OWN_NODE })
       else copies.ask(node, request, this.#callerOf(effect), (response) => onAnswer(answerOf(node, response)))
     }
   }
@@ -161,11 +161,11 @@ function answerOf(node: NodeId, response: ClientResponse): NodeAnswer {
 
 /** The handler gets all answers as one value, so together they must not exceed the size limit of a value. */
 function limitTotalSize(answers: readonly NodeAnswer[]): NodeAnswer[] {
-  let room = VALUE_BYTES
+  let bytesLeft = VALUE_BYTES
   return answers.map((answer) => {
     if (!('value' in answer)) return answer
-    room -= answer.value.length
-    return room >= 0 ? answer : { node: answer.node, failure: NO_ROOM }
+    bytesLeft -= answer.value.length
+    return bytesLeft >= 0 ? answer : { node: answer.node, failure: ANSWERS_TOO_LARGE }
   })
 }
 
@@ -173,9 +173,9 @@ const NOTHING = encodeValue(null)
 const YES = encodeValue(true)
 const NO = encodeValue(false)
 
-const SELF: Failure = { code: 'OWN_NODE', message: 'this node runs the handler, which has `local`' }
+const OWN_NODE: Failure = { code: 'OWN_NODE', message: 'this node runs the handler, which has `local`' }
 const NO_COPY: Failure = { code: 'NOT_FOUND', message: 'the node has no copy of the object' }
-const NO_ROOM: Failure = {
+const ANSWERS_TOO_LARGE: Failure = {
   code: 'VALUE_TOO_LARGE',
   message: `the answers of all nodes together take more than ${VALUE_BYTES} bytes`
 }

@@ -108,7 +108,7 @@ export class Node {
   readonly #intake: Intake
   readonly #origin: Origin
   readonly #coordinator: Coordinator
-  readonly #events: BackgroundEvents
+  readonly #backgroundEvents: BackgroundEvents
   readonly #proofs: Proofs
   readonly #permissionLink: PermissionLink
   readonly #forms: PeerForms
@@ -118,7 +118,7 @@ export class Node {
   readonly #ordered: Ordered
   readonly #sources: SourceExchange
   /** The cores that have deadlines, in the order in which they get `time.reached`. */
-  readonly #timed: readonly { deadline(): Deadline | undefined; tick(now: Millis): void }[]
+  readonly #coresWithDeadlines: readonly { deadline(): Deadline | undefined; tick(now: Millis): void }[]
   /** Why this node does not fit into its cluster. */
   #clusterMismatch: string | undefined
   #effects: Effect[] = []
@@ -145,6 +145,7 @@ export class Node {
   }: NodeInit) {
     const wall = (): Millis => this.#wall
     const clockAhead = (): Millis => this.clockAhead(this.#now, wall())
+    // Whether a peer is known to understand a protocol level (form), or known not to. Both are false for a peer that has not been met.
     const reads = (node: NodeId, form: number): boolean => this.peers.versions.formsOf([node]) >= form
     const lacks = (node: NodeId, form: number): boolean => this.peers.versions.lacks(node, form)
     const coordinates = (): Coordinate | undefined => this.peers.coordinates.own
@@ -169,7 +170,7 @@ export class Node {
       wall,
       clockAhead,
       classOf,
-      owe: (debts) => this.#out({ type: 'storage.owe', debts }),
+      owe: (debts) => this.#emit({ type: 'storage.owe', debts }),
       room: (owner) => this.#replication.background(this.#now).storage.room(owner),
       emit: (effect) => this.#onObjects(effect)
     })
@@ -189,7 +190,7 @@ export class Node {
         this.membership?.leaving === undefined ? mismatchFailure(this.#clusterMismatch) : LEAVING,
       firstUp: (list: readonly NodeId[]) => list.find((node) => node === self || !this.isDown(node)),
       permits: (client: number) => this.#origin.permits(client, self),
-      broken: (message: string) => this.#out({ type: 'invariant.broken', message }),
+      broken: (message: string) => this.#emit({ type: 'invariant.broken', message }),
       took: (way: Way) => void this.waysTaken.add(way),
       send: (to: NodeId, message: Message) => this.#send(to, message)
     }
@@ -213,7 +214,7 @@ export class Node {
       answer: (id, response) => this.#answered(id, response),
       reply: (effect) => this.#intake.replies.send(effect, this.#now),
       onChange: (key) => this.#watchers.onChange(key, this.#now),
-      emit: (effect) => this.#out(effect)
+      emit: (effect) => this.#emit(effect)
     })
     this.#ordered = ordered
     const bothOrigins = {
@@ -228,13 +229,13 @@ export class Node {
       ...parts,
       origin: bothOrigins,
       groupOf: (key) => (isOrdered(key) ? groupOf(key, ordered.order.groups ?? 1) : undefined),
-      answer: (id, response) => this.#out({ type: 'client.respond', id, response })
+      answer: (id, response) => this.#emit({ type: 'client.respond', id, response })
     })
     this.#coordinator = new Coordinator({
       ...parts,
       answer: (id, response) => origin.answered(id, self, response)
     })
-    this.#events = new BackgroundEvents(parts)
+    this.#backgroundEvents = new BackgroundEvents(parts)
     this.#calls = new Calls({
       ...parts,
       origin,
@@ -244,8 +245,8 @@ export class Node {
     this.#watchers = new Watchers({
       ...parts,
       origin: bothOrigins,
-      keysLike: (key) => (isOrdered(key) ? ordered.order.watches : this.#replication.watchedKeys(this.#now)),
-      answer: (id, seen) => this.#out({ type: 'client.changed', id, seen })
+      trackerOf: (key) => (isOrdered(key) ? ordered.order.watches : this.#replication.watchedKeys(this.#now)),
+      answer: (id, seen) => this.#emit({ type: 'client.changed', id, seen })
     })
     this.#sources = new SourceExchange({
       stored: sources,
@@ -262,7 +263,7 @@ export class Node {
         isDown: (node) => this.isDown(node),
         emit: (effect) => this.#onMembership(effect)
       })
-    this.#timed = [
+    this.#coresWithDeadlines = [
       this.peers,
       this.membership,
       this.#objects,
@@ -289,7 +290,7 @@ export class Node {
     this.#now = now
     this.#wall = wall
     for (let next: Input | undefined = input; next !== undefined; next = this.#followUps.shift()) {
-      this.#take(next, now)
+      this.#dispatch(next, now)
       this.#ordered.order.flush()
     }
     const effects = this.#effects
@@ -299,7 +300,7 @@ export class Node {
 
   /** When the input `time.reached` is due, and why. */
   deadline(): Deadline | undefined {
-    return earliest(...this.#timed.map((core) => core.deadline()))
+    return earliest(...this.#coresWithDeadlines.map((core) => core.deadline()))
   }
 
   /** Whether this node considers the other one down. */
@@ -369,7 +370,7 @@ export class Node {
     )
   }
 
-  #take(input: Input, now: Millis): void {
+  #dispatch(input: Input, now: Millis): void {
     const replication = this.#replication
     switch (input.type) {
       case 'client.request':
@@ -384,7 +385,7 @@ export class Node {
       case 'peer.connected':
         this.peers.connected(input.peer, now, input.version)
         this.membership?.connected(input.peer, now)
-        this.#release(input.peer)
+        this.#sendHeldMessages(input.peer)
         return replication.up(input.peer, now)
       case 'peer.lost':
         if (!this.isDown(input.peer)) this.#coordinator.repeats.missedUntil(now)
@@ -449,15 +450,16 @@ export class Node {
         this.#origin.resumed(now)
         return this.#objects.resumed(now)
       case 'time.reached':
-        for (const core of this.#timed) core.tick(now)
+        for (const core of this.#coresWithDeadlines) core.tick(now)
     }
   }
 
   #receive(from: NodeId, message: Message, now: Millis): void {
+    // `peers` consumes pings. A pong continues, because it may answer an RPC of another core.
     if (this.peers.receive(from, message, now) && message.type !== 'pong') return
-    if (message.type === 'pong') this.#release(from)
-    // Only a peer that has answered the probe may change the ring. A new node loses nothing: it is asked for its members once it is
-    // connected.
+    if (message.type === 'pong') this.#sendHeldMessages(from)
+    // Only a peer that has completed the handshake, so that its version is known, may change the ring. A new node loses nothing: it is
+    // asked for its members once it is connected.
     if (message.type === 'members' && this.peers.versions.of(from) === undefined) return
     if (message.type === 'request') this.#coordinator.fromPeer(from, message)
     else if (message.type === 'confirm') answerPermission(this.#permissionLink, from, message)
@@ -471,7 +473,7 @@ export class Node {
     const caller = this.#proofs.prove(request, claimed)
     if (!('code' in caller)) return this.#watchers.watch(id, request, caller, seen, this.#now)
     const response = { ok: false, failure: caller } as const
-    this.#out({ type: 'client.changed', id, seen: { context: {}, response, isRefused: true } })
+    this.#emit({ type: 'client.changed', id, seen: { context: {}, response, isRefused: true } })
   }
 
   /** The origin has the response to a request of a handler, a watcher or a client. */
@@ -481,7 +483,7 @@ export class Node {
   }
 
   #locate(key: Key): void {
-    if (this.membership === undefined) this.#out({ type: 'placement.find', key })
+    if (this.membership === undefined) this.#emit({ type: 'placement.find', key })
     else this.#replication.located(key, this.membership.ring.list(key), this.#now)
   }
 
@@ -489,7 +491,7 @@ export class Node {
     switch (effect.type) {
       case 'merge':
       case 'timer':
-        return this.#events.run(effect, this.#now)
+        return this.#backgroundEvents.run(effect, this.#now)
       case 'reconciled':
         return this.#coordinator.reconciled(effect.turn, effect.reconciled)
       case 'refreshed':
@@ -510,7 +512,7 @@ export class Node {
       case 'news':
         return this.#watchers.onChange(effect.key, this.#now)
       default:
-        return this.#out(effect)
+        return this.#emit(effect)
     }
   }
 
@@ -528,7 +530,7 @@ export class Node {
       case 'place':
         return this.#calls.copy(effect, this.#now)
       case 'select':
-        return this.#events.select(effect.key, this.#now)
+        return this.#backgroundEvents.select(effect.key, this.#now)
       case 'reply':
         return this.#intake.replies.send(effect, this.#now)
       case 'permit':
@@ -537,16 +539,16 @@ export class Node {
         this.#coordinator.repeats.acts(effect.turn, 'write')
         return this.#replication.write(effect.turn, effect.commit, this.#now)
       case 'ended':
-        return this.#events.ended(effect.turn, effect.done, this.#now)
+        return this.#backgroundEvents.ended(effect.turn, effect.done, this.#now)
       case 'respond':
         return this.#coordinator.respond(effect.turn, effect.response)
       default:
-        return this.#out(effect)
+        return this.#emit(effect)
     }
   }
 
   #onPeers(effect: PeersEffect): void {
-    if (effect.type === 'message.send') this.#out(effect)
+    if (effect.type === 'message.send') this.#emit(effect)
     else this.#replication[effect.type](effect.peer, this.#now)
   }
 
@@ -563,19 +565,19 @@ export class Node {
           replication.vacate(this.#now) + this.#objects.size + this.#ordered.order.seats
         )
       default:
-        return this.#out(effect)
+        return this.#emit(effect)
     }
   }
 
-  #out(effect: Effect): void {
+  #emit(effect: Effect): void {
     if (effect.type === 'invariant.broken') this.#counts.add('invariantsBroken')
     if (effect.type === 'message.send') this.#send(effect.to, effect.message)
     else this.#effects.push(effect)
   }
 
   #send(to: NodeId, message: Message): void {
-    const isHeld = message.type === 'ordered' && this.peers.versions.of(to) === undefined
-    const adapted = isHeld ? this.#unmet.hold(to, message) : adapt(to, message, this.#forms)
+    const isVersionUnknown = message.type === 'ordered' && this.peers.versions.of(to) === undefined
+    const adapted = isVersionUnknown ? this.#unmet.hold(to, message) : adapt(to, message, this.#forms)
     const next =
       'code' in adapted
         ? undeliverable(to, message, adapted)
@@ -585,7 +587,7 @@ export class Node {
   }
 
   /** The peer has connected, or has answered a ping. If its version is still unknown then, waiting longer would not help. */
-  #release(to: NodeId): void {
+  #sendHeldMessages(to: NodeId): void {
     for (const message of this.#unmet.take(to))
       if (!this.#forms.lacks(to, FORMS.ordered)) this.#effects.push({ type: 'message.send', to, message })
   }

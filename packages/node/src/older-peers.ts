@@ -4,7 +4,7 @@
 //   the peer lacks     feature                            substitute
 //   clockOff           the failure CLOCK_OFF              STORAGE_FAILED, after which it also asks the next coordinator
 //                      the time in a pong                 the pong without it
-//   clusterMismatch    the failure CLUSTER_MISMATCH       the same
+//   clusterMismatch    the failure CLUSTER_MISMATCH       STORAGE_FAILED as well
 //   proof              a signed request                   the request without its user
 //   watch              a watcher's get                    a get of its copy alone, which cannot change the object
 //   written            details in the answer to a write   the answer without them
@@ -66,13 +66,14 @@ export function adapt(to: NodeId, message: Message, forms: PeerForms): Message |
 // A peer that has not been met yet gets the user and the id: without them, the request would do something else.
 function adaptRequest(
   to: NodeId,
-  whole: RequestMessage,
+  original: RequestMessage,
   { reads, lacks }: PeerForms
 ): RequestMessage | Failure {
-  const failure = loginRefusal(to, whole.caller, lacks)
+  const failure = loginRefusal(to, original.caller, lacks)
   if (failure !== undefined) return failure
-  if ('instance' in whole.request && lacks(to, FORMS.classes)) return withoutClasses(to)
-  const message = 'watching' in whole.request && !reads(to, FORMS.watch) ? withoutWatching(whole) : whole
+  if ('instance' in original.request && lacks(to, FORMS.classes)) return withoutClasses(to)
+  const message =
+    'watching' in original.request && !reads(to, FORMS.watch) ? withoutWatching(original) : original
   if (!lacks(to, FORMS.attempt)) return message
   const { attempt, proof, ...caller } = message.caller
   if (attempt?.elapsedMs) return OUTCOME_UNKNOWN

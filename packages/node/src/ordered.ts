@@ -145,7 +145,7 @@ export class Ordered {
         return true
       }
       case 'permit':
-        // No permission is needed: the group's receipts already keep a write from happening twice.
+        // No permission is needed: the group remembers the requests that it has executed, so no write happens twice.
         objects.permitted(turn, true)
         return true
       case 'commit': {

@@ -139,13 +139,13 @@ export class SourceExchange {
     const bytes = record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
     const name = `${from} ${hash}`
     const held = { from, message: { ...sent, record }, bytes, since: now, awaits: name }
-    const asked = this.#fetches.get(name) ?? { waiting: new Set(), askedAt: Number.NEGATIVE_INFINITY }
-    this.#fetches.set(name, asked)
-    asked.waiting.add(held)
+    const fetch = this.#fetches.get(name) ?? { waiting: new Set(), askedAt: Number.NEGATIVE_INFINITY }
+    this.#fetches.set(name, fetch)
+    fetch.waiting.add(held)
     this.#held.add(held)
     this.#heldBytes += bytes
-    if (now - asked.askedAt >= REFETCH_MS) {
-      asked.askedAt = now
+    if (now - fetch.askedAt >= REFETCH_MS) {
+      fetch.askedAt = now
       this.#init.send(from, { type: 'fetch', id: 0, hash })
     }
     for (const oldest of this.#held) {
@@ -158,10 +158,10 @@ export class SourceExchange {
     this.tick(now)
     const waiting = this.#fetches.get(`${from} ${hash}`)?.waiting
     if (waiting === undefined) return
-    const isRight = source !== undefined && sha256(source) === hash
-    if (isRight) this.#recent.set(hash, source)
+    const matchesHash = source !== undefined && sha256(source) === hash
+    if (matchesHash) this.#recent.set(hash, source)
     for (const held of waiting) {
-      if (!isRight) this.#fail(held)
+      if (!matchesHash) this.#fail(held)
       else this.#complete(from, this.#release(held), now)
     }
   }
@@ -169,6 +169,7 @@ export class SourceExchange {
   #fail(held: Held): void {
     const { type, id } = this.#release(held)
     const { send, deliver } = this.#init
+    // The sender of a write waits for the answer. A record is itself an answer, for which this node waits.
     const tell = type === 'write' ? send : deliver
     tell(held.from, { type: 'failed', id, failure: NO_SOURCE })
   }

@@ -44,7 +44,7 @@ export interface WatchCursor extends SeenVersions {
 
 export interface WatchersInit {
   /** The tracker of watched keys for this key's space: always-writable or ordered. */
-  readonly keysLike: (
+  readonly trackerOf: (
     key: Key
   ) => Pick<ReturnType<Replication['watchedKeys']>, 'follow' | 'unfollow' | 'changeSince' | 'knownOf'>
   readonly origin: Pick<Origin, 'start'>
@@ -90,6 +90,7 @@ interface Watched {
 interface Get {
   readonly watched: Watched
   readonly watcher: Watcher
+  /** Its place in the sequence of watches and gets, to be compared with `Watcher.since`. */
   readonly order: number
   /** What the homes had reported when the get began. */
   readonly known: SeenVersions
@@ -109,9 +110,11 @@ const MAX_GETS_PER_OBJECT = 12
 /** How long to wait after the first notice of a write. By then the write is acknowledged, and a quorum finds it. */
 const SETTLE_MS = 20
 
-/** The watchers of an object get at most one state in this time. It doubles after each round that finds nothing new, up to LONGEST_MS. */
-const PACE_MS = 50
-const LONGEST_MS = 5_000
+/**
+ * The watchers of an object get at most one state in this time. It doubles after each round that finds nothing new, up to MAX_INTERVAL_MS.
+ */
+const MIN_INTERVAL_MS = 50
+const MAX_INTERVAL_MS = 5_000
 
 /** A key stays subscribed for this long after its last watcher was answered. Most clients ask for the next state at once. */
 const LINGER_MS = 10_000
@@ -133,7 +136,7 @@ export class Watchers {
   readonly #queue = new Set<Watched>()
   readonly #gets = new Map<number, Get>()
   readonly #rounds = new Deadlines<Watched>()
-  #order = 0
+  #sequence = 0
   #now: Millis = 0
 
   constructor(init: WatchersInit) {
@@ -166,7 +169,7 @@ export class Watchers {
       })
     }
     const watched = known ?? this.#follow(request.key, source)
-    const watcher = { client, request, caller, since: this.#order++, seen, isGone: false }
+    const watcher = { client, request, caller, since: this.#sequence++, seen, isGone: false }
     this.#byClient.set(client, watcher)
     this.#watcherQuota.add(source, 1)
     if (seen !== undefined) return this.#rest(watched, watcher)
@@ -193,11 +196,11 @@ export class Watchers {
     const watched = this.#keys.get(key)
     if (watched === undefined) return
     watched.emptyRounds = 0
-    let looked: WatchCursor | undefined
+    let lastChecked: WatchCursor | undefined
     for (const { seen } of watched.resting) {
       // Most watchers of an object have seen the same state.
-      if (seen !== looked) this.#schedule(watched, seen)
-      looked = seen
+      if (seen !== lastChecked) this.#schedule(watched, seen)
+      lastChecked = seen
     }
   }
 
@@ -209,22 +212,22 @@ export class Watchers {
     this.#gets.delete(id)
     const { watched, watcher, order, known } = get
     const isOutage = !response.ok && isTemporary(response.failure)
-    const ranNothing = response.ok && response.usage.instructions === 0
+    const ranNoHandler = response.ok && response.usage.instructions === 0
     watched.gets--
     if (isOutage) watched.failingSince ??= now
     else {
       watched.failingSince = undefined
-      watched.isActive = !ranNothing
+      watched.isActive = !ranNoHandler
     }
     const seen: WatchCursor = response.ok
       ? { response, context: response.context, versions: storedVersions(response) }
       : { response, ...known }
-    const isFor = (other: Watcher): boolean =>
+    const sharesAnswer = (other: Watcher): boolean =>
       other.since < order &&
       (isOutage || (other.request.pin === watcher.request.pin && other.request.instance === undefined))
-    const others = ranNothing || isOutage ? [...watched.behind].filter(isFor) : []
-    const isInTime = !isOutage && this.#changeSince(watched, seen) === 'none'
-    watched.emptyRounds = isInTime ? 0 : watched.emptyRounds + 1
+    const others = ranNoHandler || isOutage ? [...watched.behind].filter(sharesAnswer) : []
+    const isUpToDate = !isOutage && this.#changeSince(watched, seen) === 'none'
+    watched.emptyRounds = isUpToDate ? 0 : watched.emptyRounds + 1
     for (const one of [watcher, ...others]) {
       watched.behind.delete(one)
       if (!one.isGone) this.#serve(watched, one, seen)
@@ -268,15 +271,15 @@ export class Watchers {
       cancelRound: () => {}
     }
     this.#keys.set(key, watched)
-    this.#init.keysLike(key).follow(key)
+    this.#init.trackerOf(key).follow(key)
     return watched
   }
 
   #serve(watched: Watched, watcher: Watcher, seen: WatchCursor): void {
     const { failingSince } = watched
     const isReported = failingSince === undefined || this.#now - failingSince >= FAILING_MS
-    const isKnown = watcher.seen !== undefined && isSame(watcher.seen.response, seen.response)
-    if (isReported && !isKnown) {
+    const isUnchanged = watcher.seen !== undefined && isSame(watcher.seen.response, seen.response)
+    if (isReported && !isUnchanged) {
       this.#remove(watcher)
       this.counts.add('changesShown')
       return this.#init.answer(watcher.client, seen)
@@ -294,19 +297,20 @@ export class Watchers {
 
   /** Schedules a round if there is something newer than `seen`. */
   #schedule(watched: Watched, seen: WatchCursor | undefined): void {
-    const onChange = this.#changeSince(watched, seen)
-    if (onChange === 'none') return
-    const pace = Math.min(LONGEST_MS, PACE_MS * 2 ** Math.min(watched.emptyRounds, 10))
-    const settled = this.#now + (onChange === 'settled' ? 0 : SETTLE_MS)
-    this.#roundBy(watched, Math.max(settled, watched.roundAt + pace))
+    const change = this.#changeSince(watched, seen)
+    if (change === 'none') return
+    const pace = Math.min(MAX_INTERVAL_MS, MIN_INTERVAL_MS * 2 ** Math.min(watched.emptyRounds, 10))
+    const settled = this.#now + (change === 'settled' ? 0 : SETTLE_MS)
+    this.#scheduleRoundBy(watched, Math.max(settled, watched.roundAt + pace))
   }
 
+  /** Whether there is something newer than `seen`. `unsettled`: a write is in progress, and a quorum may not find it yet. */
   #changeSince({ key }: Watched, seen: WatchCursor | undefined): 'none' | 'unsettled' | 'settled' {
     if (seen === undefined || isFailing(seen.response)) return 'settled'
-    return this.#init.keysLike(key).changeSince(key, seen)
+    return this.#init.trackerOf(key).changeSince(key, seen)
   }
 
-  #roundBy(watched: Watched, at: Millis): void {
+  #scheduleRoundBy(watched: Watched, at: Millis): void {
     if (watched.nextRound <= at) return
     watched.cancelRound()
     watched.nextRound = at
@@ -316,12 +320,12 @@ export class Watchers {
   #runRound(watched: Watched): void {
     watched.nextRound = Number.POSITIVE_INFINITY
     watched.roundAt = this.#now
-    let looked: WatchCursor | undefined
+    let lastChecked: WatchCursor | undefined
     let isBehind = false
     for (const watcher of watched.resting) {
-      if (watcher.seen === undefined || watcher.seen !== looked)
+      if (watcher.seen === undefined || watcher.seen !== lastChecked)
         isBehind = this.#changeSince(watched, watcher.seen) !== 'none'
-      looked = watcher.seen
+      lastChecked = watcher.seen
       if (!isBehind) continue
       watched.resting.delete(watcher)
       watched.behind.add(watcher)
@@ -331,12 +335,12 @@ export class Watchers {
   }
 
   #lingerIfIdle(watched: Watched): void {
-    if (isIdle(watched)) this.#roundBy(watched, this.#now + LINGER_MS)
+    if (isIdle(watched)) this.#scheduleRoundBy(watched, this.#now + LINGER_MS)
   }
 
   #forget(watched: Watched): void {
     if (this.#keys.delete(watched.key)) this.#keyQuota.add(watched.source, -1)
-    this.#init.keysLike(watched.key).unfollow(watched.key)
+    this.#init.trackerOf(watched.key).unfollow(watched.key)
   }
 
   // ── gets ──
@@ -358,10 +362,10 @@ export class Watchers {
   }
 
   #get(watched: Watched, watcher: Watcher): void {
-    const { keysLike, origin, coordinates } = this.#init
-    const id = FIRST_ID + this.#order
-    const known = keysLike(watched.key).knownOf(watched.key)
-    this.#gets.set(id, { watched, watcher, order: this.#order++, known })
+    const { trackerOf, origin, coordinates } = this.#init
+    const id = FIRST_ID + this.#sequence
+    const known = trackerOf(watched.key).knownOf(watched.key)
+    this.#gets.set(id, { watched, watcher, order: this.#sequence++, known })
     watched.gets++
     this.counts.add('watcherGets')
     const own = coordinates()

@@ -31,7 +31,7 @@ function watchersOf(version: string) {
   }
   const watchers = new Watchers({
     origin: { start: (id, request) => void gets.push({ id, request: request as GetRequest }) },
-    keysLike: () => watchedKeys as unknown as ReturnType<WatchersInit['keysLike']>,
+    trackerOf: () => watchedKeys as unknown as ReturnType<WatchersInit['trackerOf']>,
     coordinates: () => undefined,
     answer: (client, seen) => shown.set(client, seen)
   })

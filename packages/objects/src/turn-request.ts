@@ -1,6 +1,6 @@
 // The requests that start an event, and the questions that the core asks about them. Besides the requests of clients, there are three that
 // the node makes itself: a merge, a tick of a timer, and a choice of replicas.
-import {
+import { type Caller,
   type ClientRequest,
   type Key,
   type NodeId,

@@ -58,14 +58,14 @@ export class Alarm {
 
   #set(at: Millis | undefined): void {
     this.#at = at
-    if (at === undefined) return this.#halt()
+    if (at === undefined) return this.#cancelTimer()
     if (this.#handle !== undefined && this.#firesAt <= at) return
-    this.#halt()
+    this.#cancelTimer()
     this.#start(at)
   }
 
   #start(at: Millis): void {
-    const wait = Math.min(Math.max(0, at - steadyNow()), LONGEST_WAIT)
+    const wait = Math.min(Math.max(0, at - steadyNow()), LONGEST_WAIT_MS)
     this.#firesAt = steadyNow() + wait
     this.#handle = setTimeout(() => this.#elapsed(), wait)
   }
@@ -78,12 +78,13 @@ export class Alarm {
     this.#fire()
   }
 
-  #halt(): void {
+  #cancelTimer(): void {
     clearTimeout(this.#handle)
     this.#handle = undefined
   }
 }
 
+/** An iteration of the event loop that lasts longer than this starves timers and sockets. */
 const LATE_MS = 20
 
 /**
@@ -121,7 +122,7 @@ const HEARTBEAT_MS = 500
 const PAUSE_MS = 1_000
 
 /** The longest delay that setTimeout takes. */
-const LONGEST_WAIT = 2 ** 31 - 1
+const LONGEST_WAIT_MS = 2 ** 31 - 1
 
 /**
  * Calls back shortly after the wall clock was set or the machine has slept, because timers of objects may be due.

@@ -106,6 +106,7 @@ export function beginningsOf(
 
 /** A copy of a database may be older than the groups of ordered objects, so its node must not create them again. */
 export async function forgetMaker(storage: Storage, self: string): Promise<void> {
+  // `maker` is the node that generated the cluster id.
   const { maker, ...kept } = read(storage) ?? {}
   if (maker === self)
     await storage.write([{ space: 'meta', key: KEY, value: Buffer.from(JSON.stringify(kept)) }])

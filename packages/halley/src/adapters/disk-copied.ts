@@ -25,10 +25,10 @@ export async function dropLocals(storage: Storage, log: (event: UntimedEvent) =>
   const onCorrupt = ({ key }: { readonly key: Uint8Array }) =>
     changes.push({ space: 'local', key, value: null })
   for (const { key, value } of storage.scan('local', { onCorrupt })) {
-    const rest = withoutState(value)
-    if (rest === value) continue
+    const ticksOnly = withoutState(value)
+    if (ticksOnly === value) continue
     objects++
-    changes.push({ space: 'local', key, value: rest }, ...recounted(storage, key, rest))
+    changes.push({ space: 'local', key, value: ticksOnly }, ...updatedIndexEntry(storage, key, ticksOnly))
     if (changes.length >= BATCH) await storage.write(changes.splice(0))
   }
   await storage.write(changes)
@@ -45,7 +45,7 @@ export async function dropLocals(storage: Storage, log: (event: UntimedEvent) =>
 }
 
 /** The index entry of a copy, with the space that it takes with this `local`. */
-function recounted(storage: Storage, name: Uint8Array, local: Uint8Array): Change[] {
+function updatedIndexEntry(storage: Storage, name: Uint8Array, local: Uint8Array): Change[] {
   try {
     const bytes = storage.read('record', name)
     const { record, mark } = bytes === undefined ? {} : readCopy(bytes)

@@ -58,16 +58,17 @@ export function list(storage: Storage, { id, listing }: List): Input {
 function scanPage(storage: Storage, { n, regions, after, max, goneBy }: List['listing']): Page {
   const resumeAfter = after === undefined ? undefined : indexKey(n, after)
   const keys: IndexEntry[] = []
-  let left = MAX_SCANNED
+  let scansLeft = MAX_SCANNED
   for (const region of regions) {
     let start = indexStart(n, region)
     if (resumeAfter !== undefined && Buffer.compare(resumeAfter, start) > 0) start = resumeAfter
-    const span = { after: start, before: indexEnd(n, region), limit: left, onCorrupt: () => {} }
+    const span = { after: start, before: indexEnd(n, region), limit: scansLeft, onCorrupt: () => {} }
     for (const { key, value } of storage.scan('index', span)) {
       const entry = readIndexEntry(key, value)
       if (entry === undefined) continue
+      // With `goneBy`, only objects that were deleted or had expired by then are listed.
       if (goneBy === undefined || (entry.goneAt > 0 && entry.goneAt <= goneBy)) keys.push(entry)
-      if (keys.length >= max || --left <= 0) return { keys, more: entry.key }
+      if (keys.length >= max || --scansLeft <= 0) return { keys, more: entry.key }
     }
   }
   return { keys }

@@ -36,20 +36,21 @@ class DiskSources implements StoredSources {
   readonly #adding = new Map<string, number>()
   /** Sources that a batch in flight removes. */
   readonly #removing = new Set<string>()
-  #isMarked: boolean
+  /** Whether the database has SHARED_CODE_MARK, which is written with the first source that is stored by its hash. */
+  #hasSharedCode: boolean
 
   constructor(storage: Storage) {
     this.#storage = storage
-    this.#isMarked = this.#hasEntry(keyFromBytes(SHARED_CODE_MARK))
+    this.#hasSharedCode = this.#hasEntry(keyFromBytes(SHARED_CODE_MARK))
   }
 
   has({ source, hash }: Code): boolean {
-    return this.#isMarked && source.length >= SHARED_CODE_CHARACTERS && this.read(hash) !== undefined
+    return this.#hasSharedCode && source.length >= SHARED_CODE_CHARACTERS && this.read(hash) !== undefined
   }
 
   /** Undefined also if it cannot be read: a peer then sends it. */
   read(hash: string): string | undefined {
-    return this.#cache.get(hash) ?? this.#readable(hash)
+    return this.#cache.get(hash) ?? this.#loadIfReadable(hash)
   }
 
   /**
@@ -79,38 +80,38 @@ class DiskSources implements StoredSources {
   ): Promise<void> {
     const stored = withoutSources(
       record,
-      ({ source }) => source.length >= SHARED_CODE_CHARACTERS && (this.#isMarked || this.mayBegin())
+      ({ source }) => source.length >= SHARED_CODE_CHARACTERS && (this.#hasSharedCode || this.mayBegin())
     )
-    const [before, after] = [this.#isMarked ? used() : [], omittedSources(stored)]
+    const [before, after] = [this.#hasSharedCode ? used() : [], omittedSources(stored)]
     // A copy whose source is damaged counts as a new use, so that its repair stores the source again.
     const added = after.filter((hash) => !before.includes(hash) || this.read(hash) === undefined)
     const ended = before.filter((hash) => !after.includes(hash))
     if (added.length + ended.length === 0) return this.#storage.write(batch(stored))
 
     const changes = [...batch(stored)]
-    if (!this.#isMarked) changes.push({ space: 'meta', key: SHARED_CODE_MARK, value: NOTHING })
+    if (!this.#hasSharedCode) changes.push({ space: 'meta', key: SHARED_CODE_MARK, value: NOTHING })
     for (const hash of added) {
       this.#adding.set(hash, (this.#adding.get(hash) ?? 0) + 1)
       changes.push(entry(USE + hash + key, NOTHING))
-      if (this.#removing.has(hash) || this.#readable(hash) === undefined)
+      if (this.#removing.has(hash) || this.#loadIfReadable(hash) === undefined)
         changes.push(entry(SOURCE + hash, Buffer.from(sourceIn(record, hash))))
     }
     for (const hash of ended) changes.push(entry(USE + hash + key, null), entry(CHECK + hash, NOTHING))
     return this.#storage
       .write(changes)
       .then(() => {
-        this.#isMarked = true
+        this.#hasSharedCode = true
       })
       .finally(() => {
-        for (const hash of added) this.#added(hash)
-        for (const hash of [...added, ...ended]) void this.#check(hash)
+        for (const hash of added) this.#endAdding(hash)
+        for (const hash of [...added, ...ended]) void this.#freeIfUnused(hash)
       })
   }
 
   /** Frees the sources whose last use ended just before a crash. */
   async checkAll(): Promise<void> {
-    if (!this.#isMarked) return
-    for (const name of this.#names(CHECK)) await this.#check(name.slice(CHECK.length))
+    if (!this.#hasSharedCode) return
+    for (const name of this.#names(CHECK)) await this.#freeIfUnused(name.slice(CHECK.length))
   }
 
   /** Removes all entries. No copy may name a source any more. */
@@ -123,14 +124,14 @@ class DiskSources implements StoredSources {
     await this.#storage.write([{ space: 'meta', key: SHARED_CODE_MARK, value: null }])
   }
 
-  #added(hash: string): void {
+  #endAdding(hash: string): void {
     const left = (this.#adding.get(hash) ?? 0) - 1
     if (left > 0) this.#adding.set(hash, left)
     else this.#adding.delete(hash)
   }
 
   /** Frees the source if it has no use. A batch in flight that adds one calls this again when it ends. */
-  async #check(hash: string): Promise<void> {
+  async #freeIfUnused(hash: string): Promise<void> {
     if (this.#adding.has(hash) || this.#removing.has(hash)) return
     try {
       const done = entry(CHECK + hash, null)
@@ -157,7 +158,7 @@ class DiskSources implements StoredSources {
     return source
   }
 
-  #readable(hash: string): string | undefined {
+  #loadIfReadable(hash: string): string | undefined {
     try {
       return this.#load(hash)
     } catch (error) {
@@ -196,9 +197,9 @@ function sourceIn({ siblings }: ObjectRecord, hash: string): string {
 
 /** The sources of a storage. */
 export function diskSources(storage: Storage): DiskSources {
-  const known = all.get(storage) ?? new DiskSources(storage)
-  all.set(storage, known)
+  const known = byStorage.get(storage) ?? new DiskSources(storage)
+  byStorage.set(storage, known)
   return known
 }
 
-const all = new WeakMap<Storage, DiskSources>()
+const byStorage = new WeakMap<Storage, DiskSources>()

@@ -40,9 +40,9 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
     // The index has the copy but the records do not: the key of the record is damaged.
     const mark = bytes === undefined ? markOf(storage, key) : undefined
     if (mark !== undefined) return { type: 'storage.unloaded', key, failure: MISSING, damage: { mark } }
-    const held = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
+    const stored = bytes === undefined ? { record: EMPTY_RECORD } : readCopy(bytes)
     const local = hasLocals(storage) ? (storage.read('local', name) ?? null) : null
-    const copy = { ...held, record: diskSources(storage).resolve(held.record, fresh), local }
+    const copy = { ...stored, record: diskSources(storage).resolve(stored.record, fresh), local }
     // Fresh reads are background work, which must not evict the copies that requests use.
     if (!fresh) recent.set(key, copy, bytesOf(copy))
     return { type: 'storage.loaded', key, copy }
@@ -54,14 +54,14 @@ export function load(storage: Storage, key: Key, fresh = false): Input {
 
 // Most databases have no `local` at all. Then no load has to look for it.
 function hasLocals(storage: Storage): boolean {
-  const cached = locals.get(storage)
+  const cached = hasLocalsCache.get(storage)
   if (cached !== undefined) return cached
   const has = storage.count('local') > 0
-  locals.set(storage, has)
+  hasLocalsCache.set(storage, has)
   return has
 }
 
-const locals = new WeakMap<Storage, boolean>()
+const hasLocalsCache = new WeakMap<Storage, boolean>()
 
 const NOTHING = new Uint8Array(0)
 
@@ -88,7 +88,7 @@ function damageOf(storage: Storage, key: Key, error: unknown): { damage?: { mark
 /** Answers `storage.store` when the whole change is durable, or when nothing of it was written. */
 export function store(storage: Storage, id: number, change: Store): Promise<Input> {
   if (change.index !== undefined) noteN(storage, change.index.n)
-  if (change.local) locals.set(storage, true)
+  if (change.local) hasLocalsCache.set(storage, true)
   const recent = recentCopies(storage)
   const before = recent.take(change.key)
   return write(storage, change, before).then(
@@ -118,6 +118,7 @@ function bytesOf({ record, local }: Copy): number {
 /** @param before the stored copy, if it is in the cache */
 function write(storage: Storage, change: Store, before: Copy | undefined): Promise<void> {
   const { key, index, forgotten } = change
+  // Undefined if the change does not replace the record: a record is only written together with its index entry.
   const record = forgotten ? EMPTY_RECORD : index && change.record
   if (record === undefined) return storage.write(changesOf(change))
   return diskSources(storage).write(
@@ -129,7 +130,10 @@ function write(storage: Storage, change: Store, before: Copy | undefined): Promi
   )
 }
 
-/** None if the copy cannot be read. Its source may then stay for good, unless the copy that repairs it has the same. */
+/**
+ * The hashes of the sources that the stored copy uses. None if the copy cannot be read. Its source may then never be freed, unless the copy
+ * that repairs it has the same.
+ */
 function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
   try {
     const bytes = storage.read('record', keyBytes(key))
@@ -141,6 +145,7 @@ function sourcesUsedBy(storage: Storage, key: Key): readonly string[] {
 }
 
 function changesOf(change: Store): Change[] {
+  // The prefix "un" names what is removed. A wake is an entry in the index of timers. `forgotten`: the whole copy is dropped.
   const { key, record, local, hints, unhints, index, unindex, wake, unwake, forgotten, epoch } = change
   const name = keyBytes(key)
   const changes: Change[] = []
@@ -156,28 +161,28 @@ function changesOf(change: Store): Change[] {
     changes.push({ space: 'local', key: name, value: local ?? null })
   for (const home of hints) changes.push({ space: 'hint', key: hintKey(home, key), value: new Uint8Array(0) })
   for (const home of unhints) changes.push({ space: 'hint', key: hintKey(home, key), value: null })
-  if (epoch !== undefined) changes.push({ space: 'meta', key: EPOCH, value: fourBytes(epoch) })
+  if (epoch !== undefined) changes.push({ space: 'meta', key: EPOCH_KEY, value: fourBytes(epoch) })
   return changes
 }
 
 /** The highest epoch (generation number) of any copy that this database had (see model/record/version.ts). */
 export function epochOf(storage: Storage): number {
-  const bytes = storage.read('meta', EPOCH)
+  const bytes = storage.read('meta', EPOCH_KEY)
   return bytes === undefined ? 0 : new DataView(bytes.buffer, bytes.byteOffset).getUint32(0)
 }
 
-const EPOCH = new TextEncoder().encode('epoch')
+const EPOCH_KEY = new TextEncoder().encode('epoch')
 
 /** The uptime record that an earlier run has stored. */
 export function readUptime(storage: Storage): UptimeRecord | undefined {
-  const bytes = storage.read('meta', UPTIME)
+  const bytes = storage.read('meta', UPTIME_KEY)
   if (bytes?.length !== 16) return undefined
   const view = new DataView(bytes.buffer, bytes.byteOffset)
   const uptime = { since: view.getFloat64(0), seenAt: view.getFloat64(8) }
-  const text = storage.read('meta', ABSENCE)
-  const whole = text && (JSON.parse(Buffer.from(text).toString()) as UptimeRecord)
+  const text = storage.read('meta', FULL_UPTIME_KEY)
+  const fullRecord = text && (JSON.parse(Buffer.from(text).toString()) as UptimeRecord)
   // They differ if an earlier version has run since, which writes only the first entry.
-  return whole?.seenAt === uptime.seenAt ? whole : uptime
+  return fullRecord?.seenAt === uptime.seenAt ? fullRecord : uptime
 }
 
 /**
@@ -190,19 +195,19 @@ export function storeUptime(storage: Storage, uptime: UptimeRecord): void {
   view.setFloat64(8, uptime.seenAt)
   storage
     .write([
-      { space: 'meta', key: UPTIME, value },
-      { space: 'meta', key: ABSENCE, value: Buffer.from(JSON.stringify(uptime)) }
+      { space: 'meta', key: UPTIME_KEY, value },
+      { space: 'meta', key: FULL_UPTIME_KEY, value: Buffer.from(JSON.stringify(uptime)) }
     ])
     .catch((error: unknown) => failureOf(error))
 }
 
-const UPTIME = new TextEncoder().encode('attendance')
+const UPTIME_KEY = new TextEncoder().encode('attendance')
 
-/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME`. */
-const ABSENCE = new TextEncoder().encode('absence')
+/** The whole uptime record as JSON. Earlier versions accept only 16 bytes under `UPTIME_KEY`. */
+const FULL_UPTIME_KEY = new TextEncoder().encode('absence')
 
 /** Without these entries a database is refused: it could reuse the ids of writes (dots), or vouch for writes that it has missed. */
-export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH, UPTIME, ABSENCE]
+export const REQUIRED_NOTES: readonly Uint8Array[] = [EPOCH_KEY, UPTIME_KEY, FULL_UPTIME_KEY]
 
 // A stored record has a head: the N of its index entry (1 byte), and its epoch (4 bytes).
 const HEAD_BYTES = 5
@@ -273,7 +278,7 @@ export function* startupInputs({
 }): Iterable<Input> {
   yield* hintsOf(storage, () => counters.add('corruptHints'))
   yield loadDebts(storage, () => counters.add('corruptDebts'))
-  yield upcoming(storage, { max: FIRST_PAGE })
+  yield nextTimers(storage, { max: FIRST_PAGE })
 }
 
 /** Answers effects that read the storage. */
@@ -284,12 +289,12 @@ export function read(storage: Storage, effect: Read): Input {
     case 'storage.list':
       return list(storage, effect)
     case 'storage.wakes':
-      return upcoming(storage, effect)
+      return nextTimers(storage, effect)
   }
 }
 
 // The next timers. Corrupt entries are skipped.
-function upcoming(storage: Storage, { after, max }: Wakes): Input {
+function nextTimers(storage: Storage, { after, max }: Wakes): Input {
   const where = after === undefined ? {} : { after: wakeKey(after) }
   const entries = [...storage.scan('timer', { ...where, limit: max, onCorrupt: () => {} })]
   const wakes = entries.map(({ key }) => readWake(key)).filter((wake) => wake !== undefined)

@@ -47,7 +47,7 @@ export interface NodeFacts {
   readonly coordinates?: Coordinate | undefined
   /** The operators whose signed code may address other keys. Default: none. */
   readonly operators?: Operators | undefined
-  /** The addresses of other nodes. Absent if unknown. */
+  /** Returns the IP addresses of other nodes. Absent if they are unknown. */
   readonly whereabouts?: (() => NodeAddresses) | undefined
   /** Stores what handlers log. If absent, nothing is stored. */
   readonly logs?: Logs | undefined
@@ -56,7 +56,7 @@ export interface NodeFacts {
 }
 
 /** The parts of a node that run handlers. */
-export interface Running {
+export interface HandlerParts {
   /** The operators whose signed code may address other keys. Default: none. */
   readonly operators?: Operators
   readonly sandbox: Sandbox
@@ -70,7 +70,7 @@ export interface Running {
 
 /** Answers `sandbox.invoke` and `sandbox.resume`, at once if the sandbox can. */
 export function run(
-  { sandbox, node, address, counters, operators, logs, getCache }: Running,
+  { sandbox, node, address, counters, operators, logs, getCache }: HandlerParts,
   effect: Extract<Effect, { type: 'sandbox.invoke' | 'sandbox.resume' }>,
   network: Pick<Network, 'self' | 'peers'>
 ): Input | Promise<Input> {
@@ -78,6 +78,7 @@ export function run(
   const coordinates = node.peers.coordinates.own
   const id = network.self
   const whereabouts = (): NodeAddresses => nodeAddressesOf(network.peers(), { id, address })
+  // A "chain" is a handler that is suspended until its network calls are answered.
   const invocation = 'chain' in asked ? asked.invocation : asked
   const { event } = invocation
   const since = steadyMs()
@@ -112,8 +113,8 @@ function begin(
   invocation: Invocation,
   node: NodeFacts
 ): Outcome | Waiting | Promise<Outcome | Waiting> {
-  const known = node.recollections?.of(invocation, node)
-  if (known !== undefined) return known
+  const cached = node.recollections?.of(invocation, node)
+  if (cached !== undefined) return cached
   const { attachments } = invocation
   let rows: RowTransaction | undefined
   const openRows = (stored: Attachments) => (): RowTransaction => {
@@ -128,6 +129,7 @@ function begin(
   }
   const convert = (outcome: SandboxOutcome): Outcome | Waiting =>
     translateOutcome(sandbox, invocation, node, outcome, rows)
+  // `attempt` runs a short handler inline. If it gives up, a worker thread runs the handler.
   const attempted = sandbox.attempt(asked)
   return attempted === undefined ? sandbox.invoke(asked).then(convert) : convert(attempted)
 }
@@ -166,8 +168,8 @@ async function resume(
     if (!(error instanceof RangeError)) return logRefusal(invocation, node, refused(error, NO_USAGE))
     // A result is larger than a handler may receive.
     const tooLarge = { code: 'VALUE_TOO_LARGE', message: error.message }
-    const none = results.map(({ id }) => ({ id, ok: false, error: tooLarge }) as const)
-    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, none))
+    const rejections = results.map(({ id }) => ({ id, ok: false, error: tooLarge }) as const)
+    return translateOutcome(sandbox, invocation, node, await sandbox.resume(chain, rejections))
   }
 }
 
@@ -184,8 +186,8 @@ function translateOutcome(
     // A handler that runs optimistically at the client's node (the `direct` way, with `local` withheld) may not wait for the network. The
     // coordinator runs it again, so this run is not logged.
     if (withholdLocal !== true) node.logs?.heard(key, event, outcome)
-    const waits = waiting(sandbox, outcome, privileged)
-    return 'chain' in waits ? waits : logRefusal(invocation, node, waits)
+    const suspended = toWaiting(sandbox, outcome, privileged)
+    return 'chain' in suspended ? suspended : logRefusal(invocation, node, suspended)
   }
   const translated = withRows(outcomeOf(outcome, invocation), rows)
   if (willBeRerun(invocation, translated)) return translated
@@ -194,10 +196,10 @@ function translateOutcome(
     return logRefusal(invocation, node, { ...translated, failure: NO_LOCAL })
   node.logs?.heard(key, event, outcome)
   if (!translated.ok) return outcome.ok ? logRefusal(invocation, node, translated) : translated
-  const yielded = privileged ? { ...translated, privileged } : translated
+  const result = privileged ? { ...translated, privileged } : translated
   if (outcome.ok && outcome.repeatable && outcome.actions.length === 0)
-    node.recollections?.note(invocation, node, yielded)
-  return yielded
+    node.recollections?.note(invocation, node, result)
+  return result
 }
 
 /** Logs why the outcome of a handler that ended without an error was refused. */
@@ -206,7 +208,7 @@ function logRefusal({ key, event }: Invocation, { logs }: NodeFacts, outcome: Ou
   return outcome
 }
 
-function waiting(
+function toWaiting(
   sandbox: Sandbox,
   { chain, actions, usage: used }: Extract<SandboxOutcome, { chain: string }>,
   privileged: boolean
@@ -231,11 +233,11 @@ function eventOf(
   { event, caller, payload, incoming, siblings, neighbors, timer, time, seed }: Invocation,
   { whereabouts }: NodeFacts
 ): SandboxEvent {
-  const { depth: _, proof: __, attempt: ___, login, ...known } = caller
+  const { depth: _, proof: __, attempt: ___, login, ...cached } = caller
   return {
     type: event,
     caller: {
-      ...known,
+      ...cached,
       ...(login?.claims === undefined ? {} : { claims: decodeValue(login.claims, 'the set of claims') }),
       ...(payload === undefined ? {} : { payload: decodeValue(payload, 'the payload', PAYLOAD_BYTES) })
     },

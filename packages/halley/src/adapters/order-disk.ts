@@ -11,7 +11,7 @@ const PREFIX = 'order/'
 const DAMAGED = new Uint8Array(0)
 
 /** Entries that a scan reads at a time. Most scans want only the first few. */
-const SCANNED = { first: 8, max: 512 }
+const BATCH_SIZE = { first: 8, max: 512 }
 
 export function orderDisk(storage: Storage): OrderDisk {
   return {
@@ -24,18 +24,18 @@ export function orderDisk(storage: Storage): OrderDisk {
       }
     },
     *scan(span) {
-      const rest = { after: keyOf(span.after), before: keyOf(span.before), reverse: span.reverse }
-      for (let limit = SCANNED.first; ; limit = Math.min(4 * limit, SCANNED.max)) {
+      const remaining = { after: keyOf(span.after), before: keyOf(span.before), reverse: span.reverse }
+      for (let limit = BATCH_SIZE.first; ; limit = Math.min(4 * limit, BATCH_SIZE.max)) {
         const damaged: Uint8Array[] = []
         let count = 0
         for (const entry of storage.scan('meta', {
-          ...rest,
+          ...remaining,
           limit,
           onCorrupt: ({ key }) => damaged.push(key)
         })) {
           for (const key of damaged.splice(0)) yield [nameOf(key), DAMAGED]
           yield [nameOf(entry.key), entry.value]
-          rest[span.reverse ? 'before' : 'after'] = entry.key
+          remaining[span.reverse ? 'before' : 'after'] = entry.key
           count++
         }
         if (count === limit) continue

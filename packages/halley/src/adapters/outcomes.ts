@@ -59,7 +59,7 @@ function encodeSuccess(outcome: Finished, usage: Usage, given: Invocation): Succ
     stateChanged,
     local: localChanged
       ? encodeValue(outcome.local, 'the local state', PLAIN_VALUE_BYTES)
-      : (given.local ?? NO_LOCAL),
+      : (given.local ?? EMPTY_LOCAL),
     localChanged,
     ...(reply === undefined ? {} : { reply: encodeValue(reply, 'the reply', replyBytes) }),
     ...repliesOf(actions),
@@ -72,7 +72,7 @@ function encodeSuccess(outcome: Finished, usage: Usage, given: Invocation): Succ
 }
 
 /** The `local` of a handler that was given none. */
-const NO_LOCAL = encodeValue({})
+const EMPTY_LOCAL = encodeValue({})
 
 function repliesOf(actions: readonly Action[]): { replies?: readonly LateReply[] } {
   // With comet.replyAll, many replies have the same data.
@@ -98,13 +98,16 @@ export function usageOf({ instructions, steps, memory }: Usage): Usage {
   return { instructions, steps, memory }
 }
 
+/** The texts of an error come from the handler. They are cut so that they fit into a failure on the wire. */
+const MAX_ERROR_CHARACTERS = 2_000
+
 function failureOf({ code, message, ...rest }: Failed['error']): Failure {
   const details: Record<string, string | number> = {}
   for (const [name, value] of Object.entries(rest)) {
-    if (typeof value === 'string') details[name] = value.slice(0, 2_000)
+    if (typeof value === 'string') details[name] = value.slice(0, MAX_ERROR_CHARACTERS)
     else if (typeof value === 'number') details[name] = value
   }
-  return { code, message: message.slice(0, 2_000), details }
+  return { code, message: message.slice(0, MAX_ERROR_CHARACTERS), details }
 }
 
 /** The outcome of an invocation that failed with this error. @throws `error` itself if it is not a ModelError */
@@ -152,10 +155,10 @@ function timerAction(call: TimerCall): TimerAction {
 
 /** Unlike an interval, the time until the first tick may be 0. */
 function delay(time: number | string): Millis {
-  return time === 0 || (typeof time === 'string' && NO_TIME.test(time)) ? 0 : duration(time)
+  return time === 0 || (typeof time === 'string' && ZERO_DURATION.test(time)) ? 0 : duration(time)
 }
 
-const NO_TIME = /^\s*0+(\.0+)?\s*[a-z]*\s*$/i
+const ZERO_DURATION = /^\s*0+(\.0+)?\s*[a-z]*\s*$/i
 
 function duration(time: number | string): Millis {
   return typeof time === 'string' ? parseDuration(time) : checkDuration(time)

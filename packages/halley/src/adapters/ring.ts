@@ -15,12 +15,12 @@ import { OWN_VERSION, versionOf } from '../versions.ts'
  */
 export function checkRingStatus(
   self: string,
-  known: Membership | undefined,
+  stored: Membership | undefined,
   { placement, partitions }: NodeOptions,
   rejoin: boolean,
   held: number
 ): void {
-  const ringStatus = ringStatusOf(known, self)
+  const ringStatus = ringStatusOf(stored, self)
   if (placement === 'xor') {
     if (ringStatus === 'new' || ringStatus === 'left') return
     throw new HalleyError(
@@ -28,10 +28,10 @@ export function checkRingStatus(
       'this data folder belongs to a member of a ring; start it with placement ring (and let it leave first, if it is to join another network)'
     )
   }
-  if (known !== undefined && known.partitions !== partitions) {
+  if (stored !== undefined && stored.partitions !== partitions) {
     throw new HalleyError(
       'PLACEMENT_MISMATCH',
-      `this data folder belongs to a ring of ${known.partitions} partitions, not ${partitions}; their number cannot be changed`
+      `this data folder belongs to a ring of ${stored.partitions} partitions, not ${partitions}; their number cannot be changed`
     )
   }
   // If copies or seats remain, the node crashed while it was leaving the ring, and resumes leaving.
@@ -44,7 +44,7 @@ export function checkRingStatus(
 
 /** The first input of a node with a ring. */
 export function ringStart(
-  known: Membership | undefined,
+  stored: Membership | undefined,
   { weight = 1, zone, bootstrap = [], rejoin = false }: CreateNodeOptions,
   network: Network
 ): Input {
@@ -56,13 +56,13 @@ export function ringStart(
   const seeds = bootstrap.flatMap((address) => /\/p2p\/([^/]+)$/.exec(address.trim())?.[1] ?? [])
   return {
     type: 'membership.started',
-    start: { profile, seeds, rejoin, ...(known === undefined ? {} : { membership: known }) }
+    start: { profile, seeds, rejoin, ...(stored === undefined ? {} : { membership: stored }) }
   }
 }
 
 /** The port of a member, from its own address in the ring. Earlier versions stored it nowhere else. */
-export function portsInRing(self: string, known: Membership | undefined): number[] {
-  const addresses = known?.members.find(({ id }) => id === self)?.addresses ?? []
+export function portsInRing(self: string, stored: Membership | undefined): number[] {
+  const addresses = stored?.members.find(({ id }) => id === self)?.addresses ?? []
   return addresses.slice(0, 1).flatMap((address) => Number(/\/tcp\/(\d+)/.exec(address)?.[1] ?? 0))
 }
 

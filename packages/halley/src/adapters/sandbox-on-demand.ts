@@ -22,7 +22,7 @@ export class SandboxOnDemand implements Sandbox {
   #starting: Promise<Instance> | undefined
   #number = 0
   /** Invocations and resumptions in progress. */
-  #open = 0
+  #inFlight = 0
   /** Whether the sandbox was used since the last check. */
   #wasUsed = false
   #idleTimer: NodeJS.Timeout | undefined
@@ -36,7 +36,7 @@ export class SandboxOnDemand implements Sandbox {
   async invoke(invocation: Invocation): Promise<Outcome> {
     if (this.#closed) return failed('CLOSED', 'the sandbox is closed')
     this.#wasUsed = true
-    this.#open++
+    this.#inFlight++
     try {
       const wasRunning = this.#instance !== undefined
       const instance = this.#instance ?? (await this.#start())
@@ -45,7 +45,7 @@ export class SandboxOnDemand implements Sandbox {
       const attempted = wasRunning ? undefined : instance.sandbox.attempt(invocation)
       return attempted ?? withChainPrefix(await instance.sandbox.invoke(invocation), instance)
     } finally {
-      this.#open--
+      this.#inFlight--
     }
   }
 
@@ -58,11 +58,11 @@ export class SandboxOnDemand implements Sandbox {
     const instance = this.#holderOf(chain)
     if (instance === undefined) return failed('CHAIN_LOST', 'the sandbox that held the chain has ended')
     this.#wasUsed = true
-    this.#open++
+    this.#inFlight++
     try {
       return withChainPrefix(await instance.sandbox.resume(chainInSandbox(chain), results), instance)
     } finally {
-      this.#open--
+      this.#inFlight--
     }
   }
 
@@ -96,7 +96,7 @@ export class SandboxOnDemand implements Sandbox {
   }
 
   #closeIfIdle(): void {
-    if (!this.#wasUsed && this.#open === 0) void this.#end()
+    if (!this.#wasUsed && this.#inFlight === 0) void this.#end()
     this.#wasUsed = false
   }
 

@@ -44,7 +44,7 @@ interface CachedObject {
 }
 
 /** A busy object is moved to the front of the LRU order only once in this many uses, because that costs more than finding the result. */
-const TOUCHED_USES = 16
+const USES_PER_LRU_UPDATE = 16
 
 /** Exported as `Recollections`, with the methods `of` and `note`. */
 export class GetCache {
@@ -72,11 +72,11 @@ export class GetCache {
     const object = invocation.event === 'get' ? this.#byKey.peek(invocation.key) : undefined
     if (object === undefined) return undefined
     const { gets } = object
-    const at = gets.findIndex((kept) => isSame(kept, invocation, node))
+    const at = gets.findIndex((entry) => isSame(entry, invocation, node))
     const found = gets[at]
     if (found === undefined) return undefined
     if (at > 0) gets.unshift(...gets.splice(at, 1))
-    if (++object.uses % TOUCHED_USES === 0) this.#byKey.get(invocation.key)
+    if (++object.uses % USES_PER_LRU_UPDATE === 0) this.#byKey.get(invocation.key)
     this.#onHit()
     return found.outcome
   }
@@ -86,25 +86,25 @@ export class GetCache {
     if (!isCacheable(invocation, outcome)) return
     const { key } = invocation
     const given = inputsOf(invocation)
-    const { micros: _, ...left } = outcome
-    const kept = {
+    const { micros: _, ...unmeasured } = outcome
+    const entry = {
       given,
       node: { id: node.id, address: node.address },
-      // These bytes are in memory anyway, unlike those of the run's outcome.
+      // The handler changed nothing, so the outcome shares the bytes of the input instead of keeping its own.
       outcome: {
-        ...left,
+        ...unmeasured,
         fromCache: true as const,
         ...(given.state === undefined ? {} : { state: given.state }),
         ...(given.local === undefined ? {} : { local: given.local }),
-        ...(left.reply === undefined ? {} : { reply: unshared(left.reply) })
+        ...(unmeasured.reply === undefined ? {} : { reply: unshared(unmeasured.reply) })
       },
-      bytes: bytesOf(given, left)
+      bytes: bytesOf(given, unmeasured)
     }
     const object = this.#byKey.peek(key) ?? { gets: [], uses: 0 }
     this.#byKey.set(key, object)
     const { gets } = object
-    gets.unshift(kept)
-    this.#bytes += kept.bytes
+    gets.unshift(entry)
+    this.#bytes += entry.bytes
     if (gets.length > MAX_RESULTS_PER_OBJECT) this.#bytes -= (gets.pop() as CachedGet).bytes
     while (this.#bytes > this.#max) this.#evictOldest()
   }
@@ -180,5 +180,6 @@ function inputsOf({
 
 function bytesOf({ source, state, local, payload }: Inputs, { reply }: Omit<Succeeded, 'micros'>): number {
   const lengths = [state, local, payload, reply].map((bytes) => bytes?.length ?? 0)
+  // A character of the source takes up to two bytes.
   return lengths.reduce((sum, length) => sum + length, OVERHEAD_BYTES + 2 * source.length)
 }

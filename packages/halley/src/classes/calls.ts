@@ -28,7 +28,7 @@ const CREATIONS: Rate = { size: 100, gain: 1, everyMs: 1_000 }
 const ADDRESSES = 10_000
 
 /** Errors that waiting cannot cure, so they end a watch. */
-const FINAL = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
+const PERMANENT_ERRORS = /^(METHOD_WRITES|METHOD_UNKNOWN|ARGUMENTS_INVALID|NOT_AN_INSTANCE)$/
 
 export class Calls {
   readonly #parts: ClassParts
@@ -54,7 +54,7 @@ export class Calls {
       })
       return resultOf(await existing)
     } catch (error) {
-      throw error instanceof HalleyError ? ownError(error, method) : error
+      throw error instanceof HalleyError ? methodError(error, method) : error
     }
   }
 
@@ -64,17 +64,17 @@ export class Calls {
   async *#results(
     ...[name, id, method, args = [], options]: Parameters<Classes['watch']>
   ): ReturnType<Classes['watch']> {
-    let shown: { readonly value: Value } | undefined
+    let lastResult: { readonly value: Value } | undefined
     let hasFailed = false
     for await (const change of this.#changes(name, id, method, args, options)) {
       const { value = null, revision } = change
       if (change.error !== undefined) {
-        const error = ownError(change.error, method)
-        if (FINAL.test(error.code)) throw error
+        const error = methodError(change.error, method)
+        if (PERMANENT_ERRORS.test(error.code)) throw error
         hasFailed = true
-        yield { ...shown, error }
-      } else if (hasFailed || shown === undefined || !isSame(shown.value, value)) {
-        shown = { value }
+        yield { ...lastResult, error }
+      } else if (hasFailed || lastResult === undefined || !isSame(lastResult.value, value)) {
+        lastResult = { value }
         hasFailed = false
         yield { value, ...(revision === undefined ? {} : { revision }) }
       }
@@ -168,7 +168,7 @@ function resultOf({ value = null, revision, usage, coordinator }: GetResult): Ca
 }
 
 /** An error that the class threw, with its own code and message. `details.method` distinguishes it from Halley's own errors. */
-function ownError(error: HalleyError, method: string): HalleyError {
+function methodError(error: HalleyError, method: string): HalleyError {
   if (error.code !== 'HANDLER_THREW') return error
   const { thrown = 'METHOD_THREW', thrownMessage = error.message, handler: _, ...details } = error.details
   return new HalleyError(String(thrown), String(thrownMessage), { ...details, method })

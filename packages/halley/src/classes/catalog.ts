@@ -23,16 +23,17 @@ import { type ClassRecord, imported, isClassRecord, takesCalls, targetOf } from 
 export type Records = ReadonlyMap<string, ClassRecord>
 
 export const CATALOG_KEY = `${RESERVED_PREFIX}classes`
-const CACHED = 'catalog'
+const CACHE_KEY = 'catalog'
 
+/** A call refreshes the cached copy if it was last checked this long ago. */
 const CHECK_MS = 10_000
 /** How long calls wait for an announced revision. After that they use the copy, because the majority may be out of reach. */
-const PATIENCE_MS = 1_000
+const ANNOUNCED_WAIT_MS = 1_000
 const RETRY_MS = { first: 250, longest: 5_000 }
 
 export class Catalog {
   readonly #parts: ClassParts
-  readonly #changed: (before: Records) => Promise<void>
+  readonly #onChange: (before: Records) => Promise<void>
   readonly #listeners = new Set<() => void>()
   #records: Records = new Map()
   #revision = 0
@@ -44,13 +45,13 @@ export class Catalog {
   #isRefreshWanted = false
   #hasFailed = false
   /** What calls wait for after an announcement. */
-  #awaited: Promise<unknown> | undefined
+  #announcedRead: Promise<unknown> | undefined
 
   /** @param changed is called with each new revision, before that is written to the disk */
   constructor(parts: ClassParts, changed: (before: Records) => Promise<void>) {
     this.#parts = parts
-    this.#changed = changed
-    const cached = parts.cache.read(CACHED)
+    this.#onChange = changed
+    const cached = parts.cache.read(CACHE_KEY)
     if (cached === undefined) return
     const { revision, records } = JSON.parse(cached) as { revision: number; records: object }
     this.#revision = revision
@@ -72,7 +73,7 @@ export class Catalog {
     const record = this.#records.get(name)
     if (record === undefined || record.state === 'removed' || record.state === 'removing')
       return this.read().then(({ records }) => records.get(name))
-    if (this.#awaited !== undefined) return this.#awaited.then(() => this.#records.get(name))
+    if (this.#announcedRead !== undefined) return this.#announcedRead.then(() => this.#records.get(name))
     if (!this.#isRefreshing && this.#parts.steady() - this.#checkedAt > CHECK_MS) void this.refresh()
     return record
   }
@@ -97,10 +98,10 @@ export class Catalog {
     void this.refresh()
     if (this.#hasFailed) return
     const read = this.read().catch(() => 'refresh reports it')
-    const awaited = Promise.race([read, this.#parts.sleep(PATIENCE_MS)]).then(() => {
-      if (this.#awaited === awaited) this.#awaited = undefined
+    const awaited = Promise.race([read, this.#parts.sleep(ANNOUNCED_WAIT_MS)]).then(() => {
+      if (this.#announcedRead === awaited) this.#announcedRead = undefined
     })
-    this.#awaited = awaited
+    this.#announcedRead = awaited
   }
 
   /** Reads the catalog in the background, until that succeeds. */
@@ -195,9 +196,9 @@ export class Catalog {
     this.#records = recordsOf(records)
     announce(revision)
     for (const listener of this.#listeners) listener()
-    void this.#changed(before).then(async () => {
+    void this.#onChange(before).then(async () => {
       if (this.#revision === revision)
-        await cache.write(CACHED, JSON.stringify({ revision, records: toJson(records as Value) }))
+        await cache.write(CACHE_KEY, JSON.stringify({ revision, records: toJson(records as Value) }))
     })
   }
 }

@@ -46,7 +46,7 @@ export class NodeClasses {
   constructor(parts: ClassParts) {
     this.#parts = parts
     this.sources = new Sources(parts)
-    this.catalog = new Catalog(parts, (before) => this.#changed(before))
+    this.catalog = new Catalog(parts, (before) => this.#catalogChanged(before))
     this.#sweeps = new Sweeps(parts, this.catalog, this.sources)
     const { call, watch } = new Calls(parts, this.catalog)
     this.api = {
@@ -75,14 +75,14 @@ export class NodeClasses {
   }
 
   /** Prefetches the code of current versions, so that the node has it during a partition. */
-  async #changed(before: Records): Promise<void> {
+  async #catalogChanged(before: Records): Promise<void> {
     const { records } = this.catalog
     const { sleep, stopping } = this.#parts
     this.#sweeps.review()
-    const kept = hashesIn(records.values())
-    for (const hash of hashesIn(before.values())) if (!kept.has(hash)) await this.sources.forget(hash)
+    const hashesInUse = hashesIn(records.values())
+    for (const hash of hashesIn(before.values())) if (!hashesInUse.has(hash)) await this.sources.forget(hash)
     const needed = [...records.values()].flatMap((record) =>
-      record.versions.filter(({ version, hash }) => version >= record.stable && kept.has(hash))
+      record.versions.filter(({ version, hash }) => version >= record.stable && hashesInUse.has(hash))
     )
     while (records === this.catalog.records && !stopping.aborted) {
       const fetched = await Promise.allSettled(needed.map(({ hash }) => this.sources.get(hash)))
@@ -115,7 +115,7 @@ export class NodeClasses {
     return viewOf(name, await this.sources.store(code, () => this.catalog.update(name, change)))
   }
 
-  /** Loads the code, and asks the adapter that `readObject` has put around the class. */
+  /** Loads the code, and asks for its kind and its methods. A compiled class answers a get whose payload is an empty array with these. */
   async #describe(name: string, source: string): Promise<Description> {
     if (typeof source !== 'string' || !source.isWellFormed())
       throw new HalleyError('CODE_INVALID', 'the code of a class is well-formed text, as readObject gives it')
@@ -143,7 +143,7 @@ export class NodeClasses {
   }
 
   async #rollback(name: string, version?: number): Promise<ClassView> {
-    const record = await this.#record(name)
+    const record = await this.#findRecord(name)
     const { versions } = record
     const number = version ?? rollbackTarget(record)
     const earlier = versions.find((one) => one.version === number)
@@ -173,12 +173,12 @@ export class NodeClasses {
   }
 
   async #status(name: string): Promise<ClassStatus> {
-    const record = await this.#record(name, true)
+    const record = await this.#findRecord(name, true)
     const counts = new Map<number, number>()
     const failures: FailedUpgrade[] = []
     const silent = new Set<string>()
     let [instances, outdated] = [0, 0]
-    for await (const page of this.#pages(name, record)) {
+    for await (const page of this.#instancePages(name, record)) {
       for (const node of page.silent) silent.add(node)
       for (const { id, version, isOutdated } of page.instances) {
         counts.set(version, (counts.get(version) ?? 0) + 1)
@@ -198,7 +198,7 @@ export class NodeClasses {
   ): Promise<InstancesPage> {
     const instances: { id: string; version: number }[] = []
     let silent: readonly string[] = []
-    for await (const page of this.#pages(name, await this.#record(name, true), from)) {
+    for await (const page of this.#instancePages(name, await this.#findRecord(name, true), from)) {
       for (const { id, version, isOutdated } of page.instances)
         if (isOutdated || !outdated) instances.push({ id, version })
       silent = page.silent
@@ -207,7 +207,7 @@ export class NodeClasses {
     return { instances, silent }
   }
 
-  async *#pages(name: string, record: ClassRecord, from?: string) {
+  async *#instancePages(name: string, record: ClassRecord, from?: string) {
     const versionOf = versionReader(record)
     for await (const { objects, silent, next } of scan(this.#parts, name, record, from)) {
       const instances = objects.flatMap(({ key, codeHashes }) => {
@@ -223,7 +223,7 @@ export class NodeClasses {
     }
   }
 
-  async #record(name: string, mayBeRemoving = false): Promise<ClassRecord> {
+  async #findRecord(name: string, mayBeRemoving = false): Promise<ClassRecord> {
     checked(() => parseClassName(name))
     const { records } = await this.catalog.read()
     const record = records.get(name)

@@ -57,9 +57,10 @@ export function takesCalls(
 /** The version that an instance should have at least. */
 export function targetOf(record: ClassRecord, key: string): ClassVersion {
   const { versions, percent, stable } = record
-  const isInShare = percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
+  // The first 32 bits of the key's hash put each instance into one of 100 buckets.
+  const getsLatest = percent === 100 || Number.parseInt(sha256(key).slice(0, 8), 16) % 100 < percent
   const { version, hash } =
-    (isInShare ? undefined : versions.find((one) => one.version === stable)) ?? latestOf(record)
+    (getsLatest ? undefined : versions.find((one) => one.version === stable)) ?? latestOf(record)
   return { version, hash }
 }
 
@@ -99,10 +100,10 @@ export function deployed(
     const message = `the instances of this class are ${before.ordered ? 'ordered' : 'always-writable'}, and cannot change their kind. Add "static ordered = ${before.ordered}" to the class, or deploy it under another name`
     throw new HalleyError('CODE_INVALID', message)
   }
-  const isKnown = latestOf(before).hash === hash
+  const isKnownVersion = latestOf(before).hash === hash
   // No instance goes back to an earlier version, so a share cannot shrink.
-  if (isKnown && percent <= before.percent) return before
-  const versions = isKnown ? before.versions : [...before.versions, added]
+  if (isKnownVersion && percent <= before.percent) return before
+  const versions = isKnownVersion ? before.versions : [...before.versions, added]
   const stable = percent === 100 ? latestOf({ versions }).version : before.stable
   return { ordered, methods, versions, percent, stable, state: 'upgrading', failures: [] }
 }
@@ -136,18 +137,20 @@ export function imported(
 ): ClassRecord | undefined {
   if (other.state === 'removed' || other.state === 'removing') return own
   if (own === undefined) return other
-  const isGone = own.state === 'removed'
-  if (own.state === 'removing' || (!isGone && own.ordered !== other.ordered)) {
+  const wasRemoved = own.state === 'removed'
+  if (own.state === 'removing' || (!wasRemoved && own.ordered !== other.ordered)) {
     const why = own.state === 'removing' ? 'is being removed' : 'is of the other kind here'
     throw new HalleyError('CONFLICT', `the class ${name} ${why}; import it when it is gone`)
   }
-  const [kept, past] = isGone ? [other, own] : [own, other]
-  const isKnown = ({ version, hash }: VersionView): boolean =>
+  // `kept` is the record whose code stays in use. `past` only contributes version numbers.
+  const [kept, past] = wasRemoved ? [other, own] : [own, other]
+  const isKnownVersion = ({ version, hash }: VersionView): boolean =>
     kept.versions.some((one) => one.version === version && one.hash === hash)
-  const added = isGone ? [] : past.versions.filter((one) => !isKnown(one))
+  const added = wasRemoved ? [] : past.versions.filter((one) => !isKnownVersion(one))
   const versions = [...added, ...kept.versions].sort((a, b) => a.version - b.version)
   const last = latestOf(past)
-  if (last.version < latestOf(kept).version || (!isGone && isKnown(last))) return { ...kept, versions }
+  if (last.version < latestOf(kept).version || (!wasRemoved && isKnownVersion(last)))
+    return { ...kept, versions }
   const version = last.version + 1
   return { ...kept, versions: [...versions, { ...latestOf(kept), version }], percent: 100, stable: version }
 }

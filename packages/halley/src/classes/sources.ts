@@ -8,11 +8,11 @@ import type { ClassParts } from './parts.ts'
 import { unlessUnmet } from './unmet.ts'
 
 /** How many sources are cached in memory. */
-const REMEMBERED = 32
+const CACHED_SOURCES = 32
 
 export class Sources {
   readonly #parts: ClassParts
-  readonly #remembered = new LruMap<string, string>(REMEMBERED)
+  readonly #inMemory = new LruMap<string, string>(CACHED_SOURCES)
   readonly #fetching = new Map<string, Promise<string>>()
 
   constructor(parts: ClassParts) {
@@ -30,11 +30,11 @@ export class Sources {
 
   /** @throws HalleyError, in the promise */
   get(hash: string): string | Promise<string> {
-    const known = this.#remembered.get(hash) ?? this.#fetching.get(hash)
+    const known = this.#inMemory.get(hash) ?? this.#fetching.get(hash)
     if (known !== undefined) return known
     const cached = this.#parts.cache.read(hash)
     if (cached !== undefined) {
-      this.#remembered.set(hash, cached)
+      this.#inMemory.set(hash, cached)
       return cached
     }
     const fetching = this.#fetch(hash).finally(() => this.#fetching.delete(hash))
@@ -64,7 +64,7 @@ export class Sources {
 
   /** Deletes this node's copy. */
   forget(hash: string): Promise<void> {
-    this.#remembered.delete(hash)
+    this.#inMemory.delete(hash)
     return this.#parts.cache.write(hash, null)
   }
 
@@ -76,7 +76,7 @@ export class Sources {
         'CLASS_UNKNOWN',
         `the cluster has no source with the hash ${hash}; deploy the class again`
       )
-    this.#remembered.set(hash, value)
+    this.#inMemory.set(hash, value)
     await cache.write(hash, value)
     return value
   }

@@ -13,10 +13,10 @@ import { unlessUnmet } from './unmet.ts'
 
 const LEASE_MS = 15_000
 /** Instances that are upgraded at a time. The limit leaves most of a node's capacity to its clients. */
-const AT_ONCE = 16
+const CONCURRENCY = 16
 /** Between the passes of a sweep that met a failure. A pass over always-writable objects is expensive, so the pause grows. */
 const PAUSE_MS = { first: 2_000, longest: 300_000 }
-const NAMED_FAILURES = 20
+const MAX_REPORTED_FAILURES = 20
 
 /** The objects under the keys of a class's instances. */
 export async function* scan(
@@ -50,10 +50,10 @@ export class Sweeps {
   review(): void {
     for (const wake of this.#running.values()) wake()
     for (const name of this.#catalog.records.keys())
-      if (this.#unswept(name) !== undefined && !this.#running.has(name)) void this.#run(name)
+      if (this.#recordToSweep(name) !== undefined && !this.#running.has(name)) void this.#run(name)
   }
 
-  #unswept(name: string): ClassRecord | undefined {
+  #recordToSweep(name: string): ClassRecord | undefined {
     const record = this.#catalog.records.get(name)
     const isDue = record?.state === 'upgrading' || record?.state === 'removing'
     return isDue && !this.#parts.stopping.aborted ? record : undefined
@@ -62,7 +62,7 @@ export class Sweeps {
   async #run(name: string): Promise<void> {
     const lease = new Lease(this.#parts, `${RESERVED_PREFIX}sweep/${name}`)
     let pauseMs = PAUSE_MS.first
-    for (let record = this.#unswept(name); record !== undefined; record = this.#unswept(name)) {
+    for (let record = this.#recordToSweep(name); record !== undefined; record = this.#recordToSweep(name)) {
       const woken = new Promise<void>((resolve) => this.#running.set(name, resolve))
       let waitMs = LEASE_MS
       try {
@@ -70,7 +70,7 @@ export class Sweeps {
         else await this.#catalog.read()
       } catch (error) {
         if (!(error instanceof CodedError)) throw error
-        if (this.#unswept(name) === undefined) break
+        if (this.#recordToSweep(name) === undefined) break
         waitMs = pauseMs
         pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
         this.#parts.warn(`the sweep of the class ${name} continues in ${waitMs / 1_000} s: ${error.message}`)
@@ -87,7 +87,7 @@ export class Sweeps {
     const mode = record.state === 'removing' ? 'remove' : 'upgrade'
     const inUse = new Set<number>()
     const failures: FailedUpgrade[] = []
-    let obstacle: CodedError | undefined
+    let retryableError: CodedError | undefined
 
     const visit = async ({ key, codeHashes }: ScannedPage['objects'][number]): Promise<void> => {
       const version = versionOf(codeHashes) ?? 0
@@ -100,8 +100,8 @@ export class Sweeps {
         const { code, message } = error
         if (code === 'NOT_AN_INSTANCE') return
         inUse.add(version)
-        if (FAILURES[code as FailureCode]?.retry) obstacle = error
-        else if (failures.length < NAMED_FAILURES)
+        if (FAILURES[code as FailureCode]?.retry) retryableError = error
+        else if (failures.length < MAX_REPORTED_FAILURES)
           failures.push({
             id: key.slice(name.length + 1),
             code,
@@ -111,20 +111,22 @@ export class Sweeps {
     }
 
     for await (const { objects, silent } of scan(this.#parts, name, record)) {
-      if (silent.length > 0) obstacle = new HalleyError('NO_REPLICA', `${silent.join(', ')} did not answer`)
-      for (let at = 0; at < objects.length; at += AT_ONCE) {
-        if (!isSameRollout(record, this.#unswept(name)) || !(await lease.hold())) return
-        await Promise.all(objects.slice(at, at + AT_ONCE).map(visit))
+      if (silent.length > 0)
+        retryableError = new HalleyError('NO_REPLICA', `${silent.join(', ')} did not answer`)
+      for (let at = 0; at < objects.length; at += CONCURRENCY) {
+        if (!isSameRollout(record, this.#recordToSweep(name)) || !(await lease.hold())) return
+        await Promise.all(objects.slice(at, at + CONCURRENCY).map(visit))
       }
     }
-    if (obstacle !== undefined) throw obstacle
+    if (retryableError !== undefined) throw retryableError
     await this.#catalog.update(name, (now) =>
       now && isSameRollout(record, now) ? swept(now, inUse, failures) : now
     )
-    const kept = hashesIn(this.#catalog.records.values())
+    const hashesInUse = hashesIn(this.#catalog.records.values())
     const isNeeded = async (hash: string): Promise<boolean> =>
       hashesIn((await this.#catalog.read()).records.values()).has(hash)
-    for (const hash of hashesIn([record])) if (!kept.has(hash)) await this.#sources.delete(hash, isNeeded)
+    for (const hash of hashesIn([record]))
+      if (!hashesInUse.has(hash)) await this.#sources.delete(hash, isNeeded)
   }
 }
 
@@ -155,6 +157,7 @@ class Lease {
       clients.ordered.put(this.#key, { value: self, ttl: LEASE_MS, ...condition })
     )
     this.#held = written && { context: written.context, since }
+    // If the renewal failed, the lease may merely have expired, so try to take it afresh.
     return written !== undefined || (held !== undefined && this.hold())
   }
 

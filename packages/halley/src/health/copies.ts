@@ -20,7 +20,7 @@ export class Copies {
   readonly #feed: (input: Input) => void
   #counting: Promise<CopiesView> | undefined
   /** Recent counts of missing copies. */
-  #seen: { readonly at: Millis; readonly missing: number }[] = []
+  #history: { readonly at: Millis; readonly missing: number }[] = []
   /** The result of the last count. Undefined if there has been none yet. */
   last: CopiesView | undefined
 
@@ -62,15 +62,18 @@ export class Copies {
   /** @param isStuck the repair cannot finish, so its pace so far predicts nothing */
   #recordMissing({ short }: CopyCount, isStuck: boolean): void {
     const at = steadyNow()
-    const missing = short.reduce((sum, objects, lack) => sum + objects * (lack + 1), 0)
-    this.#seen = isStuck ? [] : [...this.#seen.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
+    // `short[0]` objects lack one copy, `short[1]` lack two, and so on.
+    const missing = short.reduce((sum, objects, index) => sum + objects * (index + 1), 0)
+    this.#history = isStuck
+      ? []
+      : [...this.#history.filter((seen) => at - seen.at < RATE_MS), { at, missing }]
   }
 
   /** Undefined if the number of missing copies is not falling. */
   #timeLeft(): Millis | undefined {
-    const max = Math.max(...this.#seen.map(({ missing }) => missing))
-    const first = this.#seen.findLast(({ missing }) => missing === max)
-    const last = this.#seen.at(-1)
+    const max = Math.max(...this.#history.map(({ missing }) => missing))
+    const first = this.#history.findLast(({ missing }) => missing === max)
+    const last = this.#history.at(-1)
     if (first === undefined || last === undefined || last === first) return undefined
     return Math.round((last.missing * (last.at - first.at)) / (first.missing - last.missing))
   }
@@ -133,27 +136,31 @@ const MAX_NAMED = 3
 export function copiesText(copies: CopiesView): string {
   const { refusing = [] } = copies
   const named = refusing.slice(0, MAX_NAMED).map(({ node, cause }) => `${node} refuses writes: ${cause}`)
-  const more = refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
-  return [countText(copies), ...named, ...more].join('; ')
+  const beyondOne =
+    refusing.length > MAX_NAMED ? [`${refusing.length - MAX_NAMED} more nodes refuse writes`] : []
+  return [countText(copies), ...named, ...beyondOne].join('; ')
 }
 
 /** `12 objects have one copy less than they should; repaired in about 40 s` */
 function countText({ objects, short, unknown, repairedInMs }: CopiesView): string {
   const lacking = short.reduce((sum, count) => sum + count, 0)
   if (unknown === 1) return 'the copies could not be counted, because other nodes do not answer yet'
-  const doubt = unknown === 0 ? '' : ', according to the nodes that answered'
+  const caveat = unknown === 0 ? '' : ', according to the nodes that answered'
   if (lacking === 0)
     return objects === 0
-      ? `there are no objects yet${doubt}`
-      : `${show(objects, 'has', 'have')} as many copies as ${objects === 1 ? 'it' : 'they'} should${doubt}`
-  const more = lacking - (short[0] ?? 0)
-  const what = more === 0 ? 'one copy less' : more === lacking ? 'at least two copies less' : 'fewer copies'
+      ? `there are no objects yet${caveat}`
+      : `${objectsHave(objects, 'has', 'have')} as many copies as ${objects === 1 ? 'it' : 'they'} should${caveat}`
+  const beyondOne = lacking - (short[0] ?? 0)
+  const what =
+    beyondOne === 0 ? 'one copy less' : beyondOne === lacking ? 'at least two copies less' : 'fewer copies'
   const worse =
-    more === 0 || more === lacking ? '' : `, and ${more.toLocaleString('en-US')} of them lack two or more`
+    beyondOne === 0 || beyondOne === lacking
+      ? ''
+      : `, and ${beyondOne.toLocaleString('en-US')} of them lack two or more`
   const end = repairedInMs === undefined ? '' : `; repaired in about ${showDuration(repairedInMs)}`
-  return `${show(lacking, 'has', 'have')} ${what} than ${lacking === 1 ? 'it' : 'they'} should${worse}${doubt}${end}`
+  return `${objectsHave(lacking, 'has', 'have')} ${what} than ${lacking === 1 ? 'it' : 'they'} should${worse}${caveat}${end}`
 }
 
-function show(objects: number, has: string, have: string): string {
+function objectsHave(objects: number, has: string, have: string): string {
   return objects === 1 ? `1 object ${has}` : `${objects.toLocaleString('en-US')} objects ${have}`
 }

@@ -106,7 +106,7 @@ export class EventMonitor {
   get warnings(): ReadonlyMap<string, string> {
     const down = [...this.#peers].flatMap(([id, condition]) => (condition.isReported ? [id] : []))
     return new Map([
-      ...(down.length === 0 ? [] : [['nodes', `${nodes(down)} down`] as const]),
+      ...(down.length === 0 ? [] : [['nodes', `${nodesAre(down)} down`] as const]),
       ...this.#warnings
     ])
   }
@@ -144,8 +144,9 @@ export class EventMonitor {
       awayMs = Math.max(awayMs, condition.lastedMs)
     }
     const known = new Set(peers.map(({ id }) => id))
-    const left = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
-    for (const id of [...left, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
+    const departed = isRing ? [...this.#peers.keys()].filter((id) => !known.has(id)) : []
+    // Forget the members that have left, and the oldest peers beyond the limit.
+    for (const id of [...departed, ...[...this.#peers.keys()].slice(0, -PEERS)]) this.#peers.delete(id)
 
     const up = countUp(peers)
     const log = (
@@ -155,12 +156,12 @@ export class EventMonitor {
       rest: Partial<UntimedEvent> = {}
     ): void => {
       if (ids.length === 0) return
-      const message = `${nodes(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
+      const message = `${nodesAre(ids)} ${what}; ${up} ${up === 1 ? 'node is' : 'nodes are'} up`
       this.#log({ level: 'info', event, message, details: { nodes: ids, up }, ...rest })
     }
     // Nodes that are present at the first check are not reported as new.
     if (this.#counters !== undefined) log('node-joined', joined, isRing ? 'new in the ring' : 'connected')
-    log('node-left', left, 'out of the ring for good')
+    log('node-left', departed, 'out of the ring for good')
     log(
       'node-down',
       down.map(({ id }) => id),
@@ -392,7 +393,7 @@ function countUp(peers: Snapshot['peers']): number {
 }
 
 /** `12D3KooWA is`, `12D3KooWA, 12D3KooWB are`, `12D3KooWA, 12D3KooWB, 12D3KooWC and 14 more are` */
-function nodes(ids: readonly string[]): string {
+function nodesAre(ids: readonly string[]): string {
   const more = ids.length > MAX_NAMED ? ` and ${ids.length - MAX_NAMED} more` : ''
   return `${ids.slice(0, MAX_NAMED).join(', ')}${more} ${ids.length === 1 ? 'is' : 'are'}`
 }

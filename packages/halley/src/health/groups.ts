@@ -15,38 +15,39 @@ const MAX_NAMED = 3
 
 /** @param isDown this node may have noticed a stop sooner than a group's leader */
 export function judgeGroups(groups: readonly GroupView[], isDown: (node: string) => boolean): GroupsVerdict {
-  const counts = ({ node, state }: GroupMember): boolean => state === 'current' && !isDown(node)
-  const spare = (members: readonly GroupMember[]): number =>
-    members.filter(counts).length - (Math.floor(members.length / 2) + 1)
-  const some = (found: readonly GroupView[], one: string, many: string): string =>
+  const isHealthy = ({ node, state }: GroupMember): boolean => state === 'current' && !isDown(node)
+  const spareMembers = (members: readonly GroupMember[]): number =>
+    members.filter(isHealthy).length - (Math.floor(members.length / 2) + 1)
+  const phrase = (found: readonly GroupView[], one: string, many: string): string =>
     `${found.length} of the ${groups.length} groups of ordered objects ${found.length === 1 ? one : many}`
 
   const absent = new Set(
-    groups.flatMap(({ members }) => members.filter((one) => !counts(one)).map(({ node }) => node))
+    groups.flatMap(({ members }) => members.filter((one) => !isHealthy(one)).map(({ node }) => node))
   )
-  const who = absent.size === 0 ? '' : ` (down or behind: ${named([...absent])})`
+  const absentText = absent.size === 0 ? '' : ` (down or behind: ${named([...absent])})`
   const lost = groups.filter(({ state }) => state === 'lost')
   const waiting = groups.filter(({ state }) => state === 'electing' || state === 'forming')
-  const short = groups.filter(({ members }) => !members.every(counts))
-  const tight = groups.filter(
-    ({ members, outgoing = members }) => Math.min(spare(members), spare(outgoing)) < 1
+  const incomplete = groups.filter(({ members }) => !members.every(isHealthy))
+  // While its membership changes, a group needs a majority of its former members (`outgoing`) as well.
+  const withoutSpare = groups.filter(
+    ({ members, outgoing = members }) => Math.min(spareMembers(members), spareMembers(outgoing)) < 1
   )
 
   let warning: string | undefined
   if (lost.length > 0)
-    warning = `${some(lost, 'has', 'have')} no majority${who}. If those nodes are gone for good, see "halley recover"`
+    warning = `${phrase(lost, 'has', 'have')} no majority${absentText}. If those nodes are gone for good, see "halley recover"`
   else if (waiting.length > 0)
-    warning = `${some(waiting, 'is', 'are')} still electing a leader or gathering members${who}`
-  else if (short.length > 0) warning = `${some(short, 'lacks', 'lack')} a member${who}`
-  const isServed = lost.length + waiting.length === 0
+    warning = `${phrase(waiting, 'is', 'are')} still electing a leader or gathering members${absentText}`
+  else if (incomplete.length > 0) warning = `${phrase(incomplete, 'lacks', 'lack')} a member${absentText}`
+  const haveLeaders = lost.length + waiting.length === 0
   const wouldLose =
-    tight.length === 0
+    withoutSpare.length === 0
       ? undefined
-      : `${some(tight, 'would lose its', 'would lose their')} majority if a member stopped${who}`
+      : `${phrase(withoutSpare, 'would lose its', 'would lose their')} majority if a member stopped${absentText}`
   return {
     summary: warning ?? `all ${groups.length} groups of ordered objects have all their members`,
     warning,
-    beforeStop: isServed ? wouldLose : warning
+    beforeStop: haveLeaders ? wouldLose : warning
   }
 }
 

@@ -29,7 +29,7 @@ const CHECK_MS = 2_000
  * A load balancer that has asked in the last minute will ask again, and needs several failed checks before it takes the node out of
  * rotation.
  */
-const ASKED_MS = 60_000
+const PROBED_WITHIN_MS = 60_000
 const DRAIN_MS = 10_000
 
 /** The maximum number of keys in a warning. */
@@ -52,14 +52,14 @@ export class Health {
   readonly log: (event: UntimedEvent) => void
   /** The identity provider, whose problem with its keys is a warning. */
   provider: { readonly problem: string | undefined } | undefined
-  readonly #watch: EventMonitor
+  readonly #monitor: EventMonitor
   /** Objects whose only copy was damaged, since the start. */
   readonly #lost = new Set<string>()
   #monitored: MonitoredNode | undefined
-  readonly #counts = new CountTimes()
+  readonly #countSchedule = new CountTimes()
   #isDraining = false
   /** When readiness was last checked. */
-  #askedAt = Number.NEGATIVE_INFINITY
+  #probedAt = Number.NEGATIVE_INFINITY
 
   /** @param log gets each event */
   constructor(disk: DiskHealth, log: (event: LogEvent) => void) {
@@ -69,8 +69,8 @@ export class Health {
       if (entry.event === 'object-lost') this.#lost.add(String(entry.details?.key))
       log({ at: wallMs(), ...entry })
     }
-    this.#watch = new EventMonitor((entry) => {
-      if (entry.event.startsWith('node-')) this.#counts.changed(steadyNow())
+    this.#monitor = new EventMonitor((entry) => {
+      if (entry.event.startsWith('node-')) this.#countSchedule.changed(steadyNow())
       this.log(entry)
     })
   }
@@ -78,7 +78,7 @@ export class Health {
   /** Checks the node every two seconds. Returns a function that stops this. */
   begin(monitored: MonitoredNode): () => Promise<void> {
     this.#monitored = monitored
-    this.#counts.changed(steadyNow())
+    this.#countSchedule.changed(steadyNow())
     const end = every(CHECK_MS, () => this.#check(monitored))
     return async () => end()
   }
@@ -87,16 +87,16 @@ export class Health {
 
   /** Current warnings for the operator, a sentence each. */
   get warnings(): string[] {
-    return [...this.#watch.warnings.values(), ...this.#others()]
+    return [...this.#monitor.warnings.values(), ...this.#otherWarnings()]
   }
 
   /** The warnings that do not come from the checks. */
-  #others(): string[] {
+  #otherWarnings(): string[] {
     const problem = this.provider?.problem
-    return [...this.#losses(), ...(problem === undefined ? [] : [problem])]
+    return [...this.#lossWarnings(), ...(problem === undefined ? [] : [problem])]
   }
 
-  #losses(): string[] {
+  #lossWarnings(): string[] {
     if (this.#lost.size === 0) return []
     const keys = [...this.#lost].slice(0, MAX_NAMED).map((key) => JSON.stringify(key))
     const more = this.#lost.size > MAX_NAMED ? ` and ${this.#lost.size - MAX_NAMED} more` : ''
@@ -121,10 +121,10 @@ export class Health {
       quorumShortage(snapshot) ?? quorumShortageWithoutOne(snapshot),
       verdict?.beforeStop,
       snapshot.isLeaving ? 'this node is leaving the ring' : undefined,
-      refusedBy(snapshot)
+      diskRefusal(snapshot)
     ]
-    // The warnings about copies and groups are older than the texts.
-    const warnings = [...this.#watch.warnings].flatMap(([name, warning]) =>
+    // The monitor's warnings about copies and groups are left out, because the results above are newer.
+    const warnings = [...this.#monitor.warnings].flatMap(([name, warning]) =>
       name === 'copies' || name === 'groups' ? [] : [warning]
     )
     return {
@@ -135,7 +135,11 @@ export class Health {
       copies,
       ...(verdict === undefined ? {} : { groups }),
       beforeStop: reasons.filter((reason) => reason !== undefined),
-      warnings: [...warnings, ...(verdict?.warning === undefined ? [] : [verdict.warning]), ...this.#others()]
+      warnings: [
+        ...warnings,
+        ...(verdict?.warning === undefined ? [] : [verdict.warning]),
+        ...this.#otherWarnings()
+      ]
     }
   }
 
@@ -143,16 +147,16 @@ export class Health {
 
   /** Whether a load balancer should send requests to this node. */
   readiness(): Readiness {
-    this.#askedAt = steadyNow()
+    this.#probedAt = steadyNow()
     const monitored = this.#monitored as MonitoredNode
     const snapshot = this.#snapshotOf(monitored)
-    const misfit = monitored.network.cluster?.().misfit
+    const mismatch = monitored.network.cluster?.().misfit
     const reasons = [
       this.#isDraining ? 'the node is about to stop' : undefined,
       snapshot.isLeaving ? 'the node is leaving the ring' : undefined,
       quorumShortage(snapshot),
-      misfit === undefined ? undefined : `the node does not fit into its cluster: ${misfit}`,
-      refusedBy(snapshot)
+      mismatch === undefined ? undefined : `the node does not fit into its cluster: ${mismatch}`,
+      diskRefusal(snapshot)
     ].filter((reason) => reason !== undefined)
     return { ready: reasons.length === 0, reasons }
   }
@@ -160,23 +164,23 @@ export class Health {
   /** From now on the node is not ready. Resolves when load balancers have had time to notice. */
   async drain(ms: Millis | undefined): Promise<void> {
     this.#isDraining = true
-    const isAsked = steadyNow() - this.#askedAt < ASKED_MS
-    await setTimeout(ms ?? (isAsked ? DRAIN_MS : 0))
+    const isProbed = steadyNow() - this.#probedAt < PROBED_WITHIN_MS
+    await setTimeout(ms ?? (isProbed ? DRAIN_MS : 0))
   }
 
   // ── checks ──
 
   #check(monitored: MonitoredNode): void {
     const now = steadyNow()
-    this.#watch.check(this.#snapshotOf(monitored), now)
+    this.#monitor.check(this.#snapshotOf(monitored), now)
     void this.disk.tryAgain(now)
-    if (this.#counts.isDue(now, this.disk.copiesWritten)) void this.#count(monitored.copies)
+    if (this.#countSchedule.isDue(now, this.disk.copiesWritten)) void this.#count(monitored.copies)
   }
 
   async #count(copies: Copies): Promise<void> {
-    this.#counts.begun(this.disk.copiesWritten)
+    this.#countSchedule.begun(this.disk.copiesWritten)
     try {
-      this.#counts.ended(await copies.check(), steadyNow())
+      this.#countSchedule.ended(await copies.check(), steadyNow())
     } catch (error) {
       // The node is stopping.
       if (!(error instanceof HalleyError)) throw error
@@ -198,6 +202,7 @@ export class Health {
       isLeaving: membership?.leaving !== undefined,
       quorum,
       disk: this.disk.refusal,
+      // The core says how far the other nodes are ahead of this one, so the sign is reversed.
       clockAheadMs: -node.clockAhead(steadyNow(), wallMs()),
       counters: { ...counters.all(), ...node.counts },
       copies: copies.last,
@@ -213,6 +218,6 @@ function isOpen(network: Network): boolean {
   return cluster !== undefined && cluster.secret !== 'required' && !network.addresses().every(isLoopback)
 }
 
-function refusedBy({ disk }: Snapshot): string | undefined {
+function diskRefusal({ disk }: Snapshot): string | undefined {
   return disk === undefined ? undefined : `the disk refuses writes: ${disk.message}`
 }

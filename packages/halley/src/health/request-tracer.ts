@@ -37,9 +37,9 @@ const MAX_TRACKED_RPCS = 1_000
  * Rate limits for the log: the burst size, and the interval after which one more request may be logged. Proxies can ask for all requests to
  * be traced, and when nodes are down, all requests may fail.
  */
-const TRACED: Rate = { size: 100, gain: 1, everyMs: 10_000 }
-const FAILED: Rate = { size: 20, gain: 1, everyMs: 60_000 }
-const TRACED_BY_PEERS: Rate = { size: 200, gain: 1, everyMs: 2_000 }
+const TRACED_RATE: Rate = { size: 100, gain: 1, everyMs: 10_000 }
+const FAILED_RATE: Rate = { size: 20, gain: 1, everyMs: 60_000 }
+const TRACED_BY_PEERS_RATE: Rate = { size: 200, gain: 1, everyMs: 2_000 }
 
 /** Failures of the network, which are logged. All others concern only the client. */
 const NETWORK_FAILURES: ReadonlySet<string> = new Set([
@@ -65,12 +65,12 @@ export class RequestTracer {
   /** Inputs that belong to traced requests, until the node takes them. */
   readonly #inputs = new Map<Input, string>()
   /** RPCs that this node has sent for such requests, by node and id. */
-  readonly #asked = new LruMap<string, string>(MAX_TRACKED_RPCS)
+  readonly #sentRpcs = new LruMap<string, string>(MAX_TRACKED_RPCS)
   /** RPCs that it has received for them. */
-  readonly #served = new LruMap<string, TracedRpc>(MAX_TRACKED_RPCS)
-  readonly #traced = new TokenBucket(TRACED)
-  readonly #failed = new TokenBucket(FAILED)
-  readonly #tracedByPeers = new TokenBucket(TRACED_BY_PEERS)
+  readonly #receivedRpcs = new LruMap<string, TracedRpc>(MAX_TRACKED_RPCS)
+  readonly #traced = new TokenBucket(TRACED_RATE)
+  readonly #failed = new TokenBucket(FAILED_RATE)
+  readonly #tracedByPeers = new TokenBucket(TRACED_BY_PEERS_RATE)
 
   constructor(log: (event: UntimedEvent) => void) {
     this.#log = log
@@ -83,17 +83,17 @@ export class RequestTracer {
     return isTraced && this.#traced.take(steadyNow())
   }
 
-  /** The client's request is answered. @param isFollowed the result of `begins` */
+  /** The client's request is answered. @param wasTraced the result of `begins` */
   ended(
     { id }: RequestName,
-    isFollowed: boolean,
+    wasTraced: boolean,
     request: ClientRequest,
     response: ClientResponse,
     since: Millis
   ): void {
     const failure = response.ok ? undefined : response.failure
     const isNetworkFailure = failure !== undefined && NETWORK_FAILURES.has(failure.code)
-    if (isFollowed || (isNetworkFailure && this.#failed.take(steadyNow())))
+    if (wasTraced || (isNetworkFailure && this.#failed.take(steadyNow())))
       this.#logStep(id, operationOf(request), since, failure)
   }
 
@@ -119,12 +119,12 @@ export class RequestTracer {
     if (message.type === 'traced') {
       const since = steadyNow()
       if (this.#tracedByPeers.take(since))
-        this.#served.set(nameOf(from, message), { request: message.request, since })
+        this.#receivedRpcs.set(nameOf(from, message), { request: message.request, since })
       return undefined
     }
-    if (this.#served.size === 0 && this.#asked.size === 0) return undefined
-    if (!isWaitedFor(message)) return this.#asked.take(nameOf(from, message))
-    const served = this.#served.peek(nameOf(from, message))
+    if (this.#receivedRpcs.size === 0 && this.#sentRpcs.size === 0) return undefined
+    if (!isWaitedFor(message)) return this.#sentRpcs.take(nameOf(from, message))
+    const served = this.#receivedRpcs.peek(nameOf(from, message))
     if (served !== undefined) served.what = textOf(message)
     return served?.request
   }
@@ -137,15 +137,15 @@ export class RequestTracer {
    * @returns the message that has to go before it, if any
    */
   sent(to: NodeId, message: Message, request: string | undefined, forms: () => number): Message | undefined {
-    if (this.#served.size > 0) this.#answered(to, message)
+    if (this.#receivedRpcs.size > 0) this.#answered(to, message)
     if (request === undefined || !isWaitedFor(message) || forms() < FORMS.traced) return undefined
-    this.#asked.set(nameOf(to, message), request)
+    this.#sentRpcs.set(nameOf(to, message), request)
     return { type: 'traced', id: message.id, request }
   }
 
   #answered(to: NodeId, message: Message): void {
     if (isWaitedFor(message)) return
-    const served = this.#served.take(nameOf(to, message))
+    const served = this.#receivedRpcs.take(nameOf(to, message))
     if (served?.what === undefined) return
     this.#logStep(served.request, `${served.what} for ${to}`, served.since, failureIn(message))
   }

@@ -7,8 +7,8 @@
 //   now 0   +5 s, +1 s      [5000]              [1000]
 //   now 7   +5 s, +1 s      [5000 5007]         [1000 1007]
 //
-// The next deadline is the first one of some run. If a deadline fits nowhere and there are RUNS runs already, it is inserted into the first
-// run. Cancelled deadlines are removed lazily.
+// The next deadline is the first one of some run. If a deadline fits nowhere and there are MAX_RUNS runs already, it is inserted into the
+// first run. Cancelled deadlines are removed lazily.
 import type { Deadline, Millis } from '../time.ts'
 
 interface Entry<T> {
@@ -23,7 +23,10 @@ interface Entry<T> {
 export type Cancel = () => void
 
 /** With more runs, looking through them would take longer than inserting a deadline into a run. */
-const RUNS = 8
+const MAX_RUNS = 8
+
+/** Fewer cancelled or removed entries than this are not worth compacting an array. */
+const MIN_GARBAGE = 64
 
 export class Deadlines<T> {
   #runs: Run<T>[] = []
@@ -41,7 +44,7 @@ export class Deadlines<T> {
       if (entry.cancelled) return
       entry.cancelled = true
       this.#next = null
-      if (++this.#cancelled > 64) this.#sweep()
+      if (++this.#cancelled > MIN_GARBAGE) this.#sweep()
     }
   }
 
@@ -74,7 +77,7 @@ export class Deadlines<T> {
       if (run.last <= entry.at && (best === undefined || run.last > best.last)) best = run
     }
     if (best !== undefined) best.push(entry)
-    else if (this.#runs.length < RUNS) this.#runs.push(new Run(entry))
+    else if (this.#runs.length < MAX_RUNS) this.#runs.push(new Run(entry))
     else (this.#runs[0] as Run<T>).insert(entry)
   }
 
@@ -85,7 +88,7 @@ export class Deadlines<T> {
       const run = this.#runs[at] as Run<T>
       this.#cancelled -= run.dropCancelled()
       if (run.first === undefined) this.#runs.splice(at--, 1)
-      else if (earliest === undefined || before(run.first, earliest.first as Entry<T>)) earliest = run
+      else if (earliest === undefined || isEarlier(run.first, earliest.first as Entry<T>)) earliest = run
     }
     return earliest
   }
@@ -131,7 +134,7 @@ class Run<T> {
     let [from, to] = [this.#from, this.#entries.length]
     while (from < to) {
       const middle = (from + to) >> 1
-      if (before(entry, this.#entries[middle] as Entry<T>)) to = middle
+      if (isEarlier(entry, this.#entries[middle] as Entry<T>)) to = middle
       else from = middle + 1
     }
     this.#entries.splice(from, 0, entry)
@@ -140,7 +143,7 @@ class Run<T> {
 
   shift(): void {
     this.#from++
-    if (this.#from < 64 || this.#from < this.#entries.length / 2) return
+    if (this.#from < MIN_GARBAGE || this.#from < this.#entries.length / 2) return
     this.#entries.splice(0, this.#from)
     this.#from = 0
   }
@@ -159,6 +162,6 @@ class Run<T> {
   }
 }
 
-function before<T>(a: Entry<T>, b: Entry<T>): boolean {
+function isEarlier<T>(a: Entry<T>, b: Entry<T>): boolean {
   return a.at !== b.at ? a.at < b.at : a.order < b.order
 }

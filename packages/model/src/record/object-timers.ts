@@ -14,14 +14,14 @@ import { dueAtReplica, type Timer } from './timer.ts'
 
 /** The timers of the object, in the order of their names. @param versions in the order of their dots */
 export function mergeTimers(versions: readonly Pick<Sibling, 'timers'>[]): readonly Timer[] {
-  const united = new Map<string, Timer>()
+  const byName = new Map<string, Timer>()
   for (const { timers = [] } of versions)
     for (const timer of timers) {
-      const earlier = united.get(timer.name)?.due ?? timer.due
+      const earlier = byName.get(timer.name)?.due ?? timer.due
       const due = timer.every === undefined ? Math.min(earlier, timer.due) : Math.max(earlier, timer.due)
-      united.set(timer.name, { ...timer, due })
+      byName.set(timer.name, { ...timer, due })
     }
-  return [...united.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
+  return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 /** The tolerated clock skew between coordinators. */
@@ -38,11 +38,15 @@ export function correctForClockRollback(versions: readonly Sibling[], now: Milli
   return versions.map((version) => {
     const { writtenAt, timers } = version
     if (timers === undefined || writtenAt <= now + MAX_CLOCK_SKEW_MS) return version
-    const isLate = ({ due, every = 0, on }: Timer): boolean => {
+    const isTooFarAway = ({ due, every = 0, on }: Timer): boolean => {
+      // The interval, plus the largest jitter (timer.ts).
       const longest = every + every / 10
       return on === 'primary' && due - now > longest && due - writtenAt <= longest
     }
-    return { ...version, timers: timers.map((timer) => (isLate(timer) ? { ...timer, due: now } : timer)) }
+    return {
+      ...version,
+      timers: timers.map((timer) => (isTooFarAway(timer) ? { ...timer, due: now } : timer))
+    }
   })
 }
 
@@ -60,7 +64,7 @@ export function wakesOf(
 ): Wakes {
   if (!siblings.some(({ timers }) => timers !== undefined)) return NONE
   const values = siblings.filter(({ kind }) => kind === 'value')
-  const done = unpackTicks(
+  const ticksRun = unpackTicks(
     values.map(({ born }) => born),
     local
   )
@@ -70,7 +74,7 @@ export function wakesOf(
     else
       replica = Math.min(
         replica,
-        dueAtReplica(`${node}\n${key}`, timer, done.get(timer.name)) ?? Number.POSITIVE_INFINITY
+        dueAtReplica(`${node}\n${key}`, timer, ticksRun.get(timer.name)) ?? Number.POSITIVE_INFINITY
       )
   }
   return {

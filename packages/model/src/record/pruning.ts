@@ -49,20 +49,20 @@ export function prune<Record extends Prunable>(record: Record, { keep, graceMs }
   const { times = {} } = record
   const timeOf = (actor: Actor): number => times[actor] ?? 0
   const latestFirst = actors.toSorted((a, b) => timeOf(b) - timeOf(a) || (a < b ? -1 : 1))
-  const oldest = timeOf(latestFirst[0] as Actor) - graceMs / 1_000
-  const present = new Set(record.siblings.map(({ dot }) => dot.actor))
-  const gone = latestFirst.filter((actor, rank) => {
-    if (rank < keep || present.has(actor)) return false
-    return rank >= VECTOR_LATEST || timeOf(actor) < oldest
+  const cutoff = timeOf(latestFirst[0] as Actor) - graceMs / 1_000
+  const withVersions = new Set(record.siblings.map(({ dot }) => dot.actor))
+  const removed = latestFirst.filter((actor, rank) => {
+    if (rank < keep || withVersions.has(actor)) return false
+    return rank >= VECTOR_LATEST || timeOf(actor) < cutoff
   })
-  if (gone.length === 0) return record
+  if (removed.length === 0) return record
   const context = { ...record.context }
-  const rest = { ...times }
-  for (const actor of gone) {
+  const keptTimes = { ...times }
+  for (const actor of removed) {
     delete context[actor]
-    delete rest[actor]
+    delete keptTimes[actor]
   }
-  return { ...record, context, times: rest }
+  return { ...record, context, times: keptTimes }
 }
 
 /** The times after an event at `now` in which the actors wrote versions, or had versions superseded. */

@@ -39,7 +39,7 @@ export interface Code {
 /** One version of an object: a value, or a tombstone, which marks that the object was deleted. With code it is an active object. */
 export interface Content {
   readonly kind: 'value' | 'tombstone'
-  /** Absent for a passive value. */
+  /** Absent for a plain value. */
   readonly code?: Code
   /** The encoded state; see values/value.ts. Empty for a tombstone. */
   readonly state: Uint8Array
@@ -100,16 +100,18 @@ export interface Edit {
 
 /** Merges two records: the result knows every write that either of them knows. */
 export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
-  if (a === b || outdates(a, b)) return a
-  if (outdates(b, a)) return b
-  const kept = new Map<string, Sibling>()
+  if (a === b || subsumes(a, b)) return a
+  if (subsumes(b, a)) return b
+  const survivors = new Map<string, Sibling>()
   for (const sibling of a.siblings) {
-    if (!covers(b.context, sibling.dot) || holds(b, sibling.dot)) kept.set(dotKey(sibling.dot), sibling)
+    if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))
+      survivors.set(dotKey(sibling.dot), sibling)
   }
   for (const sibling of b.siblings) {
-    if (!covers(a.context, sibling.dot) || holds(a, sibling.dot)) kept.set(dotKey(sibling.dot), sibling)
+    if (!covers(a.context, sibling.dot) || hasSibling(a, sibling.dot))
+      survivors.set(dotKey(sibling.dot), sibling)
   }
-  const siblings = [...kept.values()].sort(bySiblingDot)
+  const siblings = [...survivors.values()].sort(bySiblingDot)
   const times = joinTimes(a.times, b.times)
   return prune({ ...withTimes(times), context: join(a.context, b.context), siblings }, SIZE_PRUNING)
 }
@@ -117,11 +119,12 @@ export function merge(a: ObjectRecord, b: ObjectRecord): ObjectRecord {
 /** Keeps a merged vector small enough to be stored and sent. */
 const SIZE_PRUNING = { keep: VECTOR_LATEST, graceMs: 0 }
 
-function outdates(a: ObjectRecord, b: ObjectRecord): boolean {
+function subsumes(a: ObjectRecord, b: ObjectRecord): boolean {
   return includes(a, b) && isLater(a.times, b.times)
 }
 
 function withTimes(times: EntryTimes): { times?: EntryTimes } {
+  // The loop tests for emptiness without allocating an array of keys.
   for (const _ in times) return { times }
   return {}
 }
@@ -130,17 +133,18 @@ function withTimes(times: EntryTimes): { times?: EntryTimes } {
 export function includes(a: CausalHistory, b: CausalHistory): boolean {
   if (!descends(a.context, b.context)) return false
   // If `b` knows the dot of a sibling but lacks the sibling, it was superseded, and `a` does not know that.
-  for (const sibling of a.siblings) if (covers(b.context, sibling.dot) && !holds(b, sibling.dot)) return false
+  for (const sibling of a.siblings)
+    if (covers(b.context, sibling.dot) && !hasSibling(b, sibling.dot)) return false
   return true
 }
 
-/** Whether the record knows no event: nobody has ever written the key, as far as this replica knows. */
+/** Whether the record knows no write: nobody has ever written the key, as far as this replica knows. */
 export function isEmptyRecord({ context }: CausalHistory): boolean {
   for (const _ in context) return false
   return true
 }
 
-/** Whether both records have the same versions and know the same events. */
+/** Whether both records have the same versions and know the same writes. */
 export function sameRecord(a: ObjectRecord, b: ObjectRecord): boolean {
   return a === b || (includes(a, b) && includes(b, a))
 }
@@ -192,13 +196,13 @@ export function liveSiblings(record: ObjectRecord, now: number): readonly Siblin
  * a version never expires, or if there are no versions.
  */
 export function endOfLife({ siblings }: ObjectRecord): number | undefined {
-  let since: number | undefined
+  let latest: number | undefined
   for (const { kind, writtenAt, expiresAt } of siblings) {
     const at = kind === 'tombstone' ? writtenAt : expiresAt
     if (at === undefined) return undefined
-    since = Math.max(since ?? at, at)
+    latest = Math.max(latest ?? at, at)
   }
-  return since
+  return latest
 }
 
 /**
@@ -258,7 +262,7 @@ function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a === b || Buffer.compare(a, b) === 0
 }
 
-function holds(record: CausalHistory, dot: Dot): boolean {
+function hasSibling(record: CausalHistory, dot: Dot): boolean {
   for (const sibling of record.siblings) if (sameDot(sibling.dot, dot)) return true
   return false
 }

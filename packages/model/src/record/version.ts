@@ -1,9 +1,9 @@
 // Version vectors with dots (Preguiça et al., "Dotted Version Vectors", 2010; in the compact form of Riak). They tell which versions of an
 // object supersede others, and which are concurrent.
 //
-// Each write is an event. Its name is a dot: the actor that wrote it, and a counter. A version vector has a counter for each actor, and
-// knows all events of the actor up to that counter. A record consists of a vector and of siblings: the versions that nothing has
-// superseded, each with its dot.
+// Each write is an event, in the paper's sense. Its name is a dot: the actor that wrote it, and a counter. A version vector has a counter
+// for each actor, and knows all events of the actor up to that counter. A record consists of a vector and of siblings: the versions that
+// nothing has superseded, each with its dot.
 //
 //   copy A: {a:1} [a1: x]        copy B, put without knowing x: {b:1} [b1: y]
 //   merged: {a:1, b:1} [a1: x, b1: y]        two siblings; a put with this context supersedes both

@@ -3,7 +3,7 @@
 //
 //   stored key     n (1 byte) · first 8 bytes of the position · the bytes of the object's key
 //   stored value   digest (8 bytes) · epoch (4 bytes) · when the last version was deleted or expires, in seconds (4 bytes), or 0
-//                  · 1 if versions wait for the object's onMerge (1 byte) · for each owner: its mark (8 bytes), and the bytes it holds (4
+//                  · 1 if versions wait for the object's onMerge (1 byte) · for each owner: its hash (8 bytes), and the bytes it holds (4
 //                  bytes)
 //
 // `n`, the object's number of replicas, comes first. Objects with different N are on different sets of nodes, so anti-entropy compares them
@@ -34,7 +34,7 @@ export interface IndexEntry extends IndexMark {
 
 const HEAD_BYTES = 9
 const VALUE_BYTES = 17
-const HOLDING_BYTES = 12
+const PER_OWNER_BYTES = 12
 /** In the year 2106. A peer or an import can name a later expiry, which four bytes cannot hold. */
 const LAST_SECOND = 2 ** 32 - 1
 
@@ -70,7 +70,7 @@ export function indexEnd(n: number, region: Region): Uint8Array {
 }
 
 export function indexValue({ digest, epoch, goneAt, apart, held }: IndexMark): Uint8Array {
-  const value = Buffer.allocUnsafe(VALUE_BYTES + HOLDING_BYTES * held.length)
+  const value = Buffer.allocUnsafe(VALUE_BYTES + PER_OWNER_BYTES * held.length)
   value.writeUInt32BE(digest.high, 0)
   value.writeUInt32BE(digest.low, 4)
   value.writeUInt32BE(epoch, 8)
@@ -102,12 +102,12 @@ export function readIndexEntry(key: Uint8Array, value: Uint8Array): IndexEntry |
 }
 
 function isValueLength(length: number): boolean {
-  return length >= VALUE_BYTES && (length - VALUE_BYTES) % HOLDING_BYTES === 0
+  return length >= VALUE_BYTES && (length - VALUE_BYTES) % PER_OWNER_BYTES === 0
 }
 
 function readHeld(mark: DataView): readonly OwnerBytes[] {
   const held: OwnerBytes[] = []
-  for (let at = VALUE_BYTES; at < mark.byteLength; at += HOLDING_BYTES)
+  for (let at = VALUE_BYTES; at < mark.byteLength; at += PER_OWNER_BYTES)
     held.push({ owner: mark.getFloat64(at), bytes: mark.getUint32(at + 8) })
   return held
 }

@@ -9,8 +9,12 @@ import type { EncodedValue } from '../values/value.ts'
 /** For each timer, by name: when the last tick that has run was due. */
 export type Ticks = ReadonlyMap<string, Millis>
 
-export function packLocal(born: string, local: EncodedValue | null, ticks: Ticks = NO_TICKS): Uint8Array {
-  const parts: Uint8Array[] = [Buffer.from(born, 'latin1'), Uint8Array.of(ticks.size)]
+export function packLocal(
+  incarnation: string,
+  local: EncodedValue | null,
+  ticks: Ticks = NO_TICKS
+): Uint8Array {
+  const parts: Uint8Array[] = [Buffer.from(incarnation, 'latin1'), Uint8Array.of(ticks.size)]
   for (const [name, done] of ticks) {
     const text = Buffer.from(name)
     const due = Buffer.alloc(8)
@@ -40,24 +44,24 @@ export function withoutState(packed: Uint8Array): Uint8Array {
 
 const NO_TICKS: Ticks = new Map()
 
-const BORN_DIGITS = 16
+const INCARNATION_DIGITS = 16
 
 function belongs(incarnations: readonly string[], packed: Uint8Array): boolean {
-  return incarnations.includes(Buffer.from(packed.subarray(0, BORN_DIGITS)).toString('latin1'))
+  return incarnations.includes(Buffer.from(packed.subarray(0, INCARNATION_DIGITS)).toString('latin1'))
 }
 
 function readTicks(packed: Uint8Array): { ticks: Ticks; end: number } {
   const bytes = Buffer.from(packed.buffer, packed.byteOffset, packed.byteLength)
-  let count = bytes[BORN_DIGITS] ?? 0
-  let end = BORN_DIGITS + 1
+  let count = bytes[INCARNATION_DIGITS] ?? 0
+  let end = INCARNATION_DIGITS + 1
   if (count === 0) return { ticks: NO_TICKS, end }
   const ticks = new Map<string, Millis>()
   for (; count > 0; count--) {
-    const at = end + 1
-    const behind = at + (bytes[end] ?? 0)
-    if (behind + 8 > bytes.length) return { ticks: NO_TICKS, end: bytes.length }
-    ticks.set(bytes.toString('utf8', at, behind), bytes.readDoubleBE(behind))
-    end = behind + 8
+    const nameStart = end + 1
+    const nameEnd = nameStart + (bytes[end] ?? 0)
+    if (nameEnd + 8 > bytes.length) return { ticks: NO_TICKS, end: bytes.length }
+    ticks.set(bytes.toString('utf8', nameStart, nameEnd), bytes.readDoubleBE(nameEnd))
+    end = nameEnd + 8
   }
   return { ticks, end }
 }

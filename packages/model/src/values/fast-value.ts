@@ -5,22 +5,27 @@
 // The encoded bytes are the same as those of the general encoder (CBOR, RFC 8949). Everything else is left to the general encoder and
 // decoder (value.ts), which also explain what is wrong with a value.
 
+// Each CBOR item begins with a head. The top 3 bits of its first byte are the major type. The low 5 bits are its argument (a number or a
+// length) if that is below 24; 24, 25, 26 and 27 say that the argument follows in 1, 2, 4 or 8 bytes.
 const [UNSIGNED, NEGATIVE, BYTES, TEXT, ARRAY, MAP] = [0, 1, 2, 3, 4, 5]
 const [FALSE, TRUE, NULL] = [0xf4, 0xf5, 0xf6]
 
 /** The longest encoded form of a small value, in bytes. */
 const MAX_BYTES = 1_024
 
-/** The maximum number of items of an array, properties of an object, and levels of nesting in a small value. */
+/**
+ * The maximum number of items of an array, properties of an object, and levels of nesting in a small value. A count of up to 23 fits into
+ * the head's first byte.
+ */
 const MAX_ITEMS = 23
 const MAX_LEVELS = 8
 
 /** A CBOR head with an argument below this takes at most five bytes; other heads take nine. */
-const MAX_SHORT = 2 ** 32
+const TWO_TO_32 = 2 ** 32
 
 // A value is written into SCRATCH first. If a getter of that value encodes another one, the other one is left to the general encoder.
 const SCRATCH = new Uint8Array(MAX_BYTES)
-let at = 0
+let writeAt = 0
 let isWriting = false
 
 /** The encoded value in its own memory. Undefined if the general encoder has to do it. */
@@ -28,9 +33,9 @@ export function encodeFast(value: unknown): Uint8Array | undefined {
   if (value instanceof Uint8Array) return encodeBytes(value)
   if (isWriting) return undefined
   isWriting = true
-  at = 0
+  writeAt = 0
   try {
-    return write(value, 0) ? SCRATCH.slice(0, at) : undefined
+    return write(value, 0) ? SCRATCH.slice(0, writeAt) : undefined
   } finally {
     isWriting = false
   }
@@ -38,7 +43,7 @@ export function encodeFast(value: unknown): Uint8Array | undefined {
 
 function encodeBytes(value: Uint8Array): Uint8Array | undefined {
   const { length } = value
-  if (length >= MAX_SHORT) return undefined
+  if (length >= TWO_TO_32) return undefined
   const head = length < 24 ? 1 : length < 0x100 ? 2 : length < 0x10000 ? 3 : 5
   const bytes = new Uint8Array(head + length)
   bytes[0] = (BYTES << 5) | (head === 1 ? length : head === 2 ? 24 : head === 3 ? 25 : 26)
@@ -66,39 +71,39 @@ function write(value: unknown, level: number): boolean {
 }
 
 function writeByte(byte: number): boolean {
-  if (at >= MAX_BYTES) return false
-  SCRATCH[at++] = byte
+  if (writeAt >= MAX_BYTES) return false
+  SCRATCH[writeAt++] = byte
   return true
 }
 
 function writeHead(major: number, argument: number): boolean {
-  if (at + (argument < MAX_SHORT ? 5 : 9) > MAX_BYTES) return false
+  if (writeAt + (argument < TWO_TO_32 ? 5 : 9) > MAX_BYTES) return false
   const first = major << 5
-  if (argument < 24) SCRATCH[at++] = first | argument
+  if (argument < 24) SCRATCH[writeAt++] = first | argument
   else if (argument < 0x100) {
-    SCRATCH[at++] = first | 24
-    SCRATCH[at++] = argument
+    SCRATCH[writeAt++] = first | 24
+    SCRATCH[writeAt++] = argument
   } else if (argument < 0x10000) {
-    SCRATCH[at++] = first | 25
-    SCRATCH[at++] = argument >>> 8
-    SCRATCH[at++] = argument
-  } else if (argument < MAX_SHORT) {
-    SCRATCH[at++] = first | 26
-    writeWord(argument)
+    SCRATCH[writeAt++] = first | 25
+    SCRATCH[writeAt++] = argument >>> 8
+    SCRATCH[writeAt++] = argument
+  } else if (argument < TWO_TO_32) {
+    SCRATCH[writeAt++] = first | 26
+    writeUint32(argument)
   } else {
-    SCRATCH[at++] = first | 27
-    writeWord(argument / MAX_SHORT)
-    writeWord(argument)
+    SCRATCH[writeAt++] = first | 27
+    writeUint32(argument / TWO_TO_32)
+    writeUint32(argument)
   }
   return true
 }
 
 /** Writes the last 32 bits of an integer. */
-function writeWord(word: number): void {
-  SCRATCH[at++] = word >>> 24
-  SCRATCH[at++] = word >>> 16
-  SCRATCH[at++] = word >>> 8
-  SCRATCH[at++] = word
+function writeUint32(word: number): void {
+  SCRATCH[writeAt++] = word >>> 24
+  SCRATCH[writeAt++] = word >>> 16
+  SCRATCH[writeAt++] = word >>> 8
+  SCRATCH[writeAt++] = word
 }
 
 function writeNumber(value: number): boolean {
@@ -108,21 +113,21 @@ function writeNumber(value: number): boolean {
 
 function writeText(text: string): boolean {
   const { length } = text
-  if (at + 5 + length > MAX_BYTES) return false
+  if (writeAt + 5 + length > MAX_BYTES) return false
   writeHead(TEXT, length)
   for (let index = 0; index < length; index++) {
     const unit = text.charCodeAt(index)
     if (unit >= 0x80) return false
-    SCRATCH[at++] = unit
+    SCRATCH[writeAt++] = unit
   }
   return true
 }
 
 function writeBytes(bytes: Uint8Array): boolean {
-  if (at + 5 + bytes.length > MAX_BYTES) return false
+  if (writeAt + 5 + bytes.length > MAX_BYTES) return false
   writeHead(BYTES, bytes.length)
-  SCRATCH.set(bytes, at)
-  at += bytes.length
+  SCRATCH.set(bytes, writeAt)
+  writeAt += bytes.length
   return true
 }
 
@@ -137,7 +142,7 @@ function writeObject(value: object, level: number): boolean {
   if (prototype !== Object.prototype && prototype !== null)
     return value instanceof Uint8Array && writeBytes(value)
   const names = Object.keys(value)
-  const head = at
+  const head = writeAt
   if (names.length > MAX_ITEMS || !writeByte(0)) return false
   let count = 0
   for (const name of names) {
@@ -152,7 +157,7 @@ function writeObject(value: object, level: number): boolean {
 }
 
 /** The result for bytes that the general decoder has to read. */
-const OTHER = Symbol('other')
+const UNSUPPORTED = Symbol('other')
 
 type Fast =
   | null
@@ -177,36 +182,40 @@ export function decodeFast(bytes: Uint8Array): Fast | undefined {
   const value = read(0)
   // These bytes may be a part of a large message, which must not stay in memory.
   source = NOTHING
-  return value === OTHER || readAt !== bytes.length ? undefined : value
+  return value === UNSUPPORTED || readAt !== bytes.length ? undefined : value
 }
 
 function decodeBytes(bytes: Uint8Array): Uint8Array | undefined {
   const additional = bytes[0]! & 0x1f
   if (additional > 26) return undefined
-  const head = additional < 24 ? 1 : additional === 26 ? 5 : additional - 22
+  const head = additional < 24 ? 1 : 1 + 2 ** (additional - 24)
   let length = additional < 24 ? additional : 0
   for (let index = 1; index < head; index++) length = length * 256 + bytes[index]!
   return bytes.length === head + length ? new Uint8Array(bytes.subarray(head)) : undefined
 }
 
-// If the bytes end too early, `source[readAt]` is undefined. Then the result is OTHER, or `readAt` lies past the end, which `decodeFast`
-// notices.
-function read(level: number): Fast | typeof OTHER {
+// If the bytes end too early, `source[readAt]` is undefined. Then the result is UNSUPPORTED, or `readAt` lies past the end, which
+// `decodeFast` notices.
+function read(level: number): Fast | typeof UNSUPPORTED {
   const first = source[readAt++] as number
   const major = first >> 5
-  if (major === 7) return first === NULL ? null : first === TRUE ? true : first === FALSE ? false : OTHER
-  if (!(major <= MAP)) return OTHER
+  // Major type 7 has the simple values and the floats.
+  if (major === 7)
+    return first === NULL ? null : first === TRUE ? true : first === FALSE ? false : UNSUPPORTED
+  if (!(major <= MAP)) return UNSUPPORTED
   const argument = readArgument(first & 0x1f)
   switch (major) {
     case UNSIGNED:
-      return argument < 0 ? OTHER : argument
+      return argument < 0 ? UNSUPPORTED : argument
     case NEGATIVE:
-      return argument < 0 ? OTHER : -1 - argument
+      return argument < 0 ? UNSUPPORTED : -1 - argument
     case BYTES:
     case TEXT:
-      return argument < 0 || readAt + argument > source.length ? OTHER : readRun(major, argument)
+      return argument < 0 || readAt + argument > source.length
+        ? UNSUPPORTED
+        : readBytesOrText(major, argument)
     default:
-      if (argument < 0 || argument > MAX_ITEMS || level >= MAX_LEVELS) return OTHER
+      if (argument < 0 || argument > MAX_ITEMS || level >= MAX_LEVELS) return UNSUPPORTED
       return major === ARRAY ? readItems(argument, level + 1) : readObject(argument, level + 1)
   }
 }
@@ -221,18 +230,19 @@ function readArgument(additional: number): number {
   return argument < Number.MAX_SAFE_INTEGER ? argument : -1
 }
 
-function readRun(major: number, length: number): Fast | typeof OTHER {
+function readBytesOrText(major: number, length: number): Fast | typeof UNSUPPORTED {
   const start = readAt
   readAt += length
   if (major === BYTES) return new Uint8Array(source.subarray(start, readAt))
-  let mixed = length
+  let hash = length
   for (let index = start; index < readAt; index++) {
     const unit = source[index] as number
-    if (unit >= 0x80) return OTHER
-    mixed = Math.imul(mixed ^ unit, 0x01000193)
+    if (unit >= 0x80) return UNSUPPORTED
+    // FNV-1a, for the slot in the cache.
+    hash = Math.imul(hash ^ unit, 0x01000193)
   }
   if (length > CACHED_CHARACTERS) return textFrom(start)
-  const slot = (mixed >>> 8) % CACHE_SLOTS
+  const slot = (hash >>> 8) % CACHE_SLOTS
   const known = textCache[slot] as string
   if (isText(known, start)) return known
   const text = textFrom(start)
@@ -256,24 +266,24 @@ function textFrom(start: number): string {
   return Buffer.from(source.buffer, source.byteOffset + start, readAt - start).toString('latin1')
 }
 
-function readItems(count: number, level: number): Fast | typeof OTHER {
+function readItems(count: number, level: number): Fast | typeof UNSUPPORTED {
   const items: Fast[] = []
   for (let index = 0; index < count; index++) {
     const item = read(level)
-    if (item === OTHER) return OTHER
+    if (item === UNSUPPORTED) return UNSUPPORTED
     items.push(item)
   }
   return items
 }
 
-function readObject(count: number, level: number): Fast | typeof OTHER {
+function readObject(count: number, level: number): Fast | typeof UNSUPPORTED {
   const found: Record<string, Fast> = {}
   for (let index = 0; index < count; index++) {
     const name = read(MAX_LEVELS)
     // If a name occurs twice, the general decoder reports it.
-    if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name)) return OTHER
+    if (typeof name !== 'string' || name === '__proto__' || Object.hasOwn(found, name)) return UNSUPPORTED
     const property = read(level)
-    if (property === OTHER) return OTHER
+    if (property === UNSUPPORTED) return UNSUPPORTED
     found[name] = property
   }
   return found

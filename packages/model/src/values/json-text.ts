@@ -33,11 +33,11 @@ interface Level {
 }
 
 /** A number that a double cannot hold exactly has 16 digits in a row, or an exponent. */
-const SUSPICIOUS = /\d{16}|\d[eE]/
+const MAY_LOSE_PRECISION = /\d{16}|\d[eE]/
 
 // The text is valid JSON, so only strings, brackets and numbers need to be checked.
 function checkLosses(text: string, what: string): void {
-  const hasSuspicious = SUSPICIOUS.test(text)
+  const mayLosePrecision = MAY_LOSE_PRECISION.test(text)
   const levels: Level[] = []
   for (let at = 0; at < text.length; at++) {
     const top = levels.at(-1)
@@ -66,7 +66,7 @@ function checkLosses(text: string, what: string): void {
         break
       }
       default:
-        if (hasSuspicious && /[-\d]/.test(character)) {
+        if (mayLosePrecision && /[-\d]/.test(character)) {
           const number = numberAt(text, at)
           checkNumber(number, what)
           at += number.length - 1
@@ -89,17 +89,18 @@ function checkName(name: string, names: Set<string>, what: string): void {
 
 function checkNumber(written: string, what: string): void {
   const number = Number(written)
-  const has = `${what} has the number ${written.length > 100 ? `${written.slice(0, 100)}…` : written}, which`
+  const prefix = `${what} has the number ${written.length > 100 ? `${written.slice(0, 100)}…` : written}, which`
   if (!Number.isFinite(number))
     throw invalid(
-      `${has} is larger than JSON numbers can be here; write {"$bigint": "…"} with all its digits`
+      `${prefix} is larger than JSON numbers can be here; write {"$bigint": "…"} with all its digits`
     )
   if (/^-?\d{16,}$/.test(written)) {
     // An id of 64 bits, for example, would change.
     if (digitsOf(written) === digitsOf(number.toExponential().replace(/\.|e.*/g, ''))) return
-    throw invalid(`${has} would become ${number}; write {"$bigint": "${written}"}`)
+    throw invalid(`${prefix} would become ${number}; write {"$bigint": "${written}"}`)
   }
-  if (number === 0 && /^[^e]*[1-9]/i.test(written)) throw invalid(`${has} would become 0; write it as text`)
+  if (number === 0 && /^[^e]*[1-9]/i.test(written))
+    throw invalid(`${prefix} would become 0; write it as text`)
 }
 
 /** The digits without the sign and without zeros at the end. */

@@ -15,6 +15,7 @@ export function decodeText(bytes: Uint8Array, label = 'utf-8'): string | undefin
 
 /** The encoding of a text, from its first three bytes. @param label the encoding of text without a mark */
 export function encodingOf([first = 0, second = 0, third]: Uint8Array, label = 'utf-8'): string {
+  // A byte-order mark counts only if text follows it.
   const mark = third === undefined ? 0 : 256 * first + second
   return mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : label
 }

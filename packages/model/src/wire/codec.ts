@@ -20,21 +20,21 @@ import { writer } from './writer.ts'
 
 /** The bytes of a record. They share memory with other encoded bytes, so the caller must copy them to keep them. */
 export function encodeRecord(record: ObjectRecord): Uint8Array {
-  if (last?.record === record) return last.bytes
+  if (lastEncoded?.record === record) return lastEncoded.bytes
   writeRecord(writer.begin(), record)
-  last = { record, bytes: writer.shared() }
-  return last.bytes
+  lastEncoded = { record, bytes: writer.shared() }
+  return lastEncoded.bytes
 }
 
 /** Cache of the last record that was encoded or received in a write. A write sends the same record to several nodes and to the disk. */
-let last: { readonly record: ObjectRecord; readonly bytes: Uint8Array } | undefined
+let lastEncoded: { readonly record: ObjectRecord; readonly bytes: Uint8Array } | undefined
 
 /**
  * @param mayOmit whether sources may be omitted (record/sources.ts)
  * @throws ModelError RECORD_INVALID
  */
 export function decodeRecord(bytes: Uint8Array, mayOmit = false): ObjectRecord {
-  return decoding(bytes, LARGE_RECORD_BYTES, 'RECORD_INVALID', 'the record', (from) =>
+  return decodeChecked(bytes, LARGE_RECORD_BYTES, 'RECORD_INVALID', 'the record', (from) =>
     readRecord(from, mayOmit)
   )
 }
@@ -48,10 +48,10 @@ export function encodeMessage(message: Message): Uint8Array {
   const { record } = message
   writeMessage(writer.begin(), message, () => {})
   const from = writer.length
-  if (last?.record === record) writer.raw(last.bytes)
+  if (lastEncoded?.record === record) writer.raw(lastEncoded.bytes)
   else writeRecord(writer, record)
   const bytes = writer.shared()
-  last = { record, bytes: bytes.subarray(from) }
+  lastEncoded = { record, bytes: bytes.subarray(from) }
   return bytes
 }
 
@@ -70,11 +70,12 @@ export function decodeMessage(bytes: Uint8Array): Message {
     from = reader.at
     return readRecord(reader, mayOmit)
   }
-  const message = decoding(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', (reader) =>
+  const message = decodeChecked(bytes, FRAME_BYTES, 'MESSAGE_INVALID', 'the message', (reader) =>
     readMessage(reader, record)
   )
   // If the record is stored unchanged, the disk gets a copy of these bytes.
-  if (message.type === 'write') last = { record: message.record, bytes: new Uint8Array(bytes.subarray(from)) }
+  if (message.type === 'write')
+    lastEncoded = { record: message.record, bytes: new Uint8Array(bytes.subarray(from)) }
   return message
 }
 
@@ -86,7 +87,7 @@ export function encodeMembership(membership: Membership): Uint8Array {
 
 /** @throws ModelError MEMBERSHIP_INVALID */
 export function decodeMembership(bytes: Uint8Array): Membership {
-  return decoding(bytes, MEMBERSHIP_BYTES, 'MEMBERSHIP_INVALID', 'the membership', readMembership)
+  return decodeChecked(bytes, MEMBERSHIP_BYTES, 'MEMBERSHIP_INVALID', 'the membership', readMembership)
 }
 
 /**
@@ -110,7 +111,7 @@ export function decodeContext(key: Key, token: string): VersionVector {
       'the context is not one that a get or put of this key answered; pass it on as it was'
     )
   }
-  return decoding(
+  return decodeChecked(
     Buffer.from(body, 'base64url'),
     CONTEXT_CHARACTERS,
     'CONTEXT_INVALID',
@@ -121,7 +122,7 @@ export function decodeContext(key: Key, token: string): VersionVector {
 
 const CONTEXT_CHARACTERS = 16_384
 
-function decoding<T>(
+function decodeChecked<T>(
   bytes: Uint8Array,
   max: number,
   code: ModelErrorCode,
@@ -132,9 +133,9 @@ function decoding<T>(
     throw new ModelError(code, `${what} takes ${bytes.length} bytes; at most ${max} are allowed`)
   try {
     const reader = new Reader(bytes)
-    const thing = read(reader)
+    const result = read(reader)
     reader.end()
-    return thing
+    return result
   } catch (error) {
     // A WireError of the reader and a ModelError of a part both mean that the bytes are malformed.
     throw new ModelError(code, `${what} is malformed: ${(error as Error).message}`)

@@ -28,7 +28,7 @@ export function writeCompare(to: Writer, { n, regions, sums }: Of<'compare'>): v
 }
 
 export function readCompare(from: Reader, id: number): Of<'compare'> {
-  const n = readCopies(from)
+  const n = readN(from)
   const regions = readRegions(from)
   return { type: 'compare', id, n, regions, sums: from.raw(SUM_BYTES * regions.length) }
 }
@@ -62,7 +62,7 @@ export function writeList(to: Writer, { n, regions, after }: Of<'list'>): void {
 
 export function readList(from: Reader, id: number): Of<'list'> {
   const flags = from.flags('the list', AFTER)
-  const list = { type: 'list' as const, id, n: readCopies(from), regions: readRegions(from) }
+  const list = { type: 'list' as const, id, n: readN(from), regions: readRegions(from) }
   return flags & AFTER ? { ...list, after: readKey(from) } : list
 }
 
@@ -89,7 +89,7 @@ export function writeVersions(to: Writer, { n, key }: Of<'versions'>): void {
 }
 
 export function readVersions(from: Reader, id: number): Of<'versions'> {
-  return { type: 'versions', id, n: readCopies(from), key: readKey(from) }
+  return { type: 'versions', id, n: readN(from), key: readKey(from) }
 }
 
 const HOME = 1
@@ -166,7 +166,7 @@ export function readCopySummary(from: Reader, id: number): Of<'present'> {
   return { type: 'present', id, key, context, versions, ...expires, ...copied }
 }
 
-function readCopies(from: Reader): number {
+function readN(from: Reader): number {
   return from.varint('n', 1, REPLICAS)
 }
 

@@ -89,7 +89,7 @@ export function writeMessage(to: Writer, message: Message, record = writeRecord)
     case 'request':
       writeRequest(to, message)
       writeCaller(to, message.caller, message.knows !== undefined)
-      if (message.knows !== undefined) writeKnowledge(to, message.knows)
+      if (message.knows !== undefined) writeCausalHistory(to, message.knows)
       return
     case 'response':
       return writeResponse(to, message.response)
@@ -172,7 +172,13 @@ export function readMessage(from: Reader, record = readRecord): Message {
     case TYPES.request: {
       const delivered = readRequest(from)
       const { caller, hasMore } = readCaller(from)
-      return { type: 'request', id, ...delivered, caller, ...(hasMore ? { knows: readKnowledge(from) } : {}) }
+      return {
+        type: 'request',
+        id,
+        ...delivered,
+        caller,
+        ...(hasMore ? { knows: readCausalHistory(from) } : {})
+      }
     }
     case TYPES.response:
       return { type: 'response', id, response: readResponse(from) }
@@ -247,18 +253,19 @@ export function readMessage(from: Reader, record = readRecord): Message {
 }
 
 /** context · number of dots · the dots of the versions */
-function writeKnowledge(to: Writer, { context, siblings }: CausalHistory): void {
+function writeCausalHistory(to: Writer, { context, siblings }: CausalHistory): void {
   writeVector(to, context)
   to.varint(siblings.length)
   for (const { dot } of siblings) writeDot(to, dot)
 }
 
-function readKnowledge(from: Reader): CausalHistory {
+function readCausalHistory(from: Reader): CausalHistory {
   const context = readVector(from)
   return { context, siblings: from.list('versions', RECORD_SIBLINGS, () => ({ dot: readDot(from) })) }
 }
 
 function readReply(from: Reader, id: number): Message {
+  // The key of an ordered object has one more byte, which marks its key space.
   const key = from.utf8('the key', KEY_BYTES + 1)
   parseKey(bareKey(key))
   const capability = readCapability(from)

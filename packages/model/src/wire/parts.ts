@@ -90,7 +90,8 @@ const PLACES = ['primary', 'replica'] as const
 /**
  * number of timers · for each: flags (every, failures) · name · due · place (1 byte) · every · failures
  *
- * Only timers that run once have failures. On a repeating timer, one failure encodes `given`. The first release keeps this mark, too.
+ * Only timers that run once have failures. On a repeating timer, `failures: 1` stands for `given`, which marks the default timer. The first
+ * release passes that on unchanged.
  */
 export function writeTimers(to: Writer, timers: readonly Timer[]): void {
   to.varint(timers.length)

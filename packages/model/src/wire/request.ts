@@ -39,10 +39,10 @@ import { Writer } from './writer.ts'
 const OPERATIONS = ['get', 'put', 'delete', 'inspect'] as const
 
 /** A request, and its way (`via`), which is encoded in the flags of a get. */
-type Delivered = Pick<Message & { type: 'request' }, 'request' | 'via'>
+type RequestWithWay = Pick<Message & { type: 'request' }, 'request' | 'via'>
 
 /** operation (1 byte) · key · the parts of this operation */
-export function writeRequest(to: Writer, { request, via }: Delivered): void {
+export function writeRequest(to: Writer, { request, via }: RequestWithWay): void {
   if ('conditions' in request && request.conditions !== undefined)
     return writeConditional(to, request, request.conditions)
   to.byte(OPERATIONS.indexOf(request.op))
@@ -59,7 +59,7 @@ export function writeRequest(to: Writer, { request, via }: Delivered): void {
   }
 }
 
-export function readRequest(from: Reader): Delivered {
+export function readRequest(from: Reader): RequestWithWay {
   const op = from.oneOf('the operation', OPERATIONS)
   const key = readKey(from)
   switch (op) {
@@ -78,36 +78,37 @@ export function readRequest(from: Reader): Delivered {
 
 /**
  * A request with conditions is sent as the value of a put, with a pin that no object's code has. An older node, which does not know
- * conditions, therefore answers PIN_MISMATCH and writes nothing. Otherwise it would carry out the request and ignore the conditions.
+ * conditions, therefore answers PIN_MISMATCH and writes nothing. Otherwise it would carry out the request and ignore the conditions. The
+ * pin is "if" in ASCII, repeated.
  */
 export const CONDITIONAL_PIN = '6966'.repeat(16)
 
-const wrapped = new Writer()
+const wrappedWriter = new Writer()
 
 /**
  * The operations that a wrapped request can have. `restore` is a put with versions from an export, the next three are of `put.over`, and
  * `keep` is a `set` that keeps the lifetime.
  */
-const WRAPPED = [...OPERATIONS, 'restore', 'set', 'deploy', 'rehearse', 'keep'] as const
+const WRAPPED_OPERATIONS = [...OPERATIONS, 'restore', 'set', 'deploy', 'rehearse', 'keep'] as const
 
 /** The value of that put: operation (1 byte) · conditions · the parts of this operation, or the record to restore */
 function writeConditional(to: Writer, request: PutRequest | DeleteRequest, conditions: Conditions): void {
   const { restored, over, keeps } = request.op === 'put' ? request : {}
   const op = restored !== undefined ? 'restore' : keeps !== undefined ? 'keep' : (over ?? request.op)
-  wrapped.begin().byte(WRAPPED.indexOf(op))
-  writeConditions(wrapped, conditions)
-  if (restored !== undefined) writeRecord(wrapped, restored)
-  else if (request.op === 'put') writePut(wrapped, request)
-  else writeDelete(wrapped, request)
+  wrappedWriter.begin().byte(WRAPPED_OPERATIONS.indexOf(op))
+  writeConditions(wrappedWriter, conditions)
+  if (restored !== undefined) writeRecord(wrappedWriter, restored)
+  else if (request.op === 'put') writePut(wrappedWriter, request)
+  else writeDelete(wrappedWriter, request)
   const { key } = request
-  writeRequest(to, { request: { op: 'put', key, value: wrapped.copied(), pin: CONDITIONAL_PIN } })
+  writeRequest(to, { request: { op: 'put', key, value: wrappedWriter.copied(), pin: CONDITIONAL_PIN } })
 }
 
-const KEEPING = { over: 'set', keeps: 'lifetime' } as const
+const KEEP_LIFETIME = { over: 'set', keeps: 'lifetime' } as const
 
 function readConditional({ key, value = new Uint8Array(0) }: PutRequest): PutRequest | DeleteRequest {
   const from = new Reader(value)
-  const op = from.oneOf('the operation', WRAPPED)
+  const op = from.oneOf('the operation', WRAPPED_OPERATIONS)
   if (op === 'get' || op === 'inspect') throw new WireError(`a ${op} has no conditions`)
   const conditions = readConditions(from)
   const request =
@@ -115,7 +116,11 @@ function readConditional({ key, value = new Uint8Array(0) }: PutRequest): PutReq
       ? restoreRequest(key, readRecord(from))
       : op === 'delete'
         ? readDelete(from, { op, key })
-        : readPut(from, { op: 'put', key, ...(op === 'put' ? {} : op === 'keep' ? KEEPING : { over: op }) })
+        : readPut(from, {
+            op: 'put',
+            key,
+            ...(op === 'put' ? {} : op === 'keep' ? KEEP_LIFETIME : { over: op })
+          })
   from.end()
   return { ...request, conditions }
 }
@@ -148,7 +153,7 @@ function writeConditions(to: Writer, { match, noneMatch }: Conditions): void {
 }
 
 function readConditions(from: Reader): Conditions {
-  const flags = from.flags('the conditions', 15)
+  const flags = from.flags('the conditions', 0b1111)
   const conditions: Draft<Conditions> = {}
   if (flags & CONDITIONS.match) conditions.match = from.list('contexts', CONDITION_CONTEXTS, readVector)
   if (flags & CONDITIONS.noneMatch)
@@ -158,10 +163,11 @@ function readConditions(from: Reader): Conditions {
   return conditions
 }
 
+/** `hedged` is the way `old-hedge`, and `seconded` the way `checked` (packages/node/src/request/plan.ts). */
 const GET = { payload: 1, alone: 2, pin: 4, source: 8, hedged: 16, watching: 32, seconded: 64, instance: 128 }
 
 /** flags (payload, alone, pin, source, hedged, watching, seconded, instance) · payload · pin (32 bytes) · instance */
-function writeGet(to: Writer, get: GetRequest, via: Delivered['via']): void {
+function writeGet(to: Writer, get: GetRequest, via: RequestWithWay['via']): void {
   const { payload, alone, pin, source, watching, instance } = get
   to.byte(
     (payload === undefined ? 0 : GET.payload) |
@@ -190,7 +196,7 @@ function readInstance(from: Reader): InstanceTerms {
   return { mode, version: from.varint('the version', 1, VECTOR_COUNTER), hash: from.hex(PIN_DIGITS / 2) }
 }
 
-function readGet(from: Reader, get: Draft<GetRequest>): Delivered {
+function readGet(from: Reader, get: Draft<GetRequest>): RequestWithWay {
   const flags = from.byte()
   if (flags & GET.payload) get.payload = from.bytes('the payload', PAYLOAD_BYTES)
   if (flags & GET.alone) get.alone = true
@@ -258,7 +264,7 @@ function writeDelete(to: Writer, { payload, context }: DeleteRequest): void {
 }
 
 function readDelete(from: Reader, request: Draft<DeleteRequest>): DeleteRequest {
-  const flags = from.flags('the delete', 3)
+  const flags = from.flags('the delete', DELETE.payload | DELETE.context)
   if (flags & DELETE.payload) request.payload = from.bytes('the payload', PAYLOAD_BYTES)
   if (flags & DELETE.context) request.context = readVector(from)
   return request
@@ -332,7 +338,7 @@ function writeLogin(to: Writer, { user, claims }: Login): void {
 }
 
 function readLogin(from: Reader): Login {
-  const flags = from.flags('the login', 1)
+  const flags = from.flags('the login', LOGIN.claims)
   const user = from.utf8('the user', USER_BYTES)
   if (!isLoginName(user)) throw new WireError('the name of the user is empty, or looks like a public key')
   return flags & LOGIN.claims ? { user, claims: from.bytes('the claims', CLAIMS_BYTES) } : { user }
@@ -350,7 +356,7 @@ function writeAttempt(to: Writer, { id, scope, elapsedMs, ttlMs }: Attempt): voi
 }
 
 function readAttempt(from: Reader): Attempt {
-  const flags = from.flags('the attempt', 3)
+  const flags = from.flags('the attempt', ATTEMPT.elapsedMs | ATTEMPT.ttlMs)
   const attempt: Draft<Attempt> = {
     id: from.utf8('the id', IDEMPOTENCY_KEY_CHARACTERS),
     scope: from.text('the scope', IDEMPOTENCY_KEY_CHARACTERS)

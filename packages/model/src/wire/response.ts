@@ -46,7 +46,7 @@ export function writeResponse(to: Writer, response: ClientResponse): void {
       return writeReplies(to, response.replies)
     case 'put':
     case 'delete':
-      return writeWritten(to, response)
+      return writeWriteResponse(to, response)
     case 'inspect':
       return writeInspected(to, response)
   }
@@ -66,7 +66,7 @@ export function readResponse(from: Reader): ClientResponse {
       return { ok, coordinator, context, usage, op: 'get', replies: readReplies(from), alone: true }
     case 'put':
     case 'delete':
-      return readWritten(from, { ok, coordinator, context, usage, op, dots: [] })
+      return readWriteResponse(from, { ok, coordinator, context, usage, op, dots: [] })
     case 'inspect':
       return { ok, coordinator, context, usage, op, ...readInspected(from) }
   }
@@ -114,7 +114,7 @@ const WRITTEN = { signed: 1, unsigned: 2, value: 4, code: 8, codeKept: 16, concu
  * flags (signed, unsigned; neither if there was no signature; value, code, codeKept, concurrent) · number of dots · the dots · value · code
  * (32 bytes) · number of concurrent versions · their dots
  */
-function writeWritten(to: Writer, response: WriteResponse): void {
+function writeWriteResponse(to: Writer, response: WriteResponse): void {
   const { dots, signed, value, code, codeKept, concurrent } = response
   to.byte(
     (signed === undefined ? 0 : signed ? WRITTEN.signed : WRITTEN.unsigned) |
@@ -129,8 +129,8 @@ function writeWritten(to: Writer, response: WriteResponse): void {
   if (concurrent !== undefined) writeDots(to, concurrent)
 }
 
-function readWritten(from: Reader, response: Draft<WriteResponse>): WriteResponse {
-  const flags = from.flags('the answer', 63)
+function readWriteResponse(from: Reader, response: Draft<WriteResponse>): WriteResponse {
+  const flags = from.flags('the answer', 0b11_1111)
   response.dots = from.list('dots', RECORD_SIBLINGS, readDot)
   if (flags & (WRITTEN.signed | WRITTEN.unsigned)) response.signed = (flags & WRITTEN.signed) !== 0
   if (flags & WRITTEN.value) response.value = from.bytes('the value', VALUE_BYTES)
@@ -158,7 +158,7 @@ function writeInspected(to: Writer, { versions, replicas, quorum, spent }: Inspe
   to.varint(replicas.length)
   for (const replica of replicas) writeReplica(to, replica)
   writeQuorum(to, quorum)
-  writeSpent(to, spent)
+  writeBudgetUsage(to, spent)
 }
 
 function readInspected(from: Reader): Inspected {
@@ -166,7 +166,7 @@ function readInspected(from: Reader): Inspected {
     versions: from.list('versions', RECORD_SIBLINGS, readVersion),
     replicas: from.list('replicas', 2 * REPLICAS, readReplica),
     quorum: readQuorum(from),
-    spent: readSpent(from)
+    spent: readBudgetUsage(from)
   }
 }
 
@@ -201,7 +201,7 @@ function writeVersion(to: Writer, version: VersionSummary): void {
 
 function readVersion(from: Reader): VersionSummary {
   const kind = from.oneOf('the kind', VERSION_KINDS)
-  const flags = from.flags('the version', 31)
+  const flags = from.flags('the version', 0b1_1111)
   const version: Draft<VersionSummary> = {
     kind,
     dot: readDot(from),
@@ -238,7 +238,7 @@ function readReplica(from: Reader): ReplicaSummary {
 }
 
 /** The four budgets · the operations of the object and of its owner · the storage, in the order of their fields. */
-function writeSpent(to: Writer, spent: BudgetUsage): void {
+function writeBudgetUsage(to: Writer, spent: BudgetUsage): void {
   const { cpuMicros, bytes, ownerCpuMicros, ownerBytes, operations, ownerOperations, storage } = spent
   for (const { spent, allowed, penalty, waitMs } of [cpuMicros, bytes, ownerCpuMicros, ownerBytes])
     for (const number of [spent, allowed, penalty, waitMs]) to.varint(number)
@@ -247,7 +247,7 @@ function writeSpent(to: Writer, spent: BudgetUsage): void {
   for (const number of [storage.objectBytes, storage.ownerBytes, storage.allowed]) to.varint(number)
 }
 
-function readSpent(from: Reader): BudgetUsage {
+function readBudgetUsage(from: Reader): BudgetUsage {
   return {
     cpuMicros: readBudget(from),
     bytes: readBudget(from),
@@ -279,7 +279,7 @@ function readOperations(from: Reader): BudgetUsage['operations'] {
 // ── failures ──
 
 const CODE_CHARACTERS = 64
-const SENTENCE_CHARACTERS = 4_096
+const MESSAGE_CHARACTERS = 4_096
 const DETAILS = 16
 
 const DETAIL_KINDS = ['text', 'number'] as const
@@ -302,7 +302,7 @@ export function writeFailure(to: Writer, { code, message, details }: Failure): v
 export function readFailure(from: Reader): Failure {
   const failure: Draft<Failure> = {
     code: from.text('the code', CODE_CHARACTERS),
-    message: from.text('the message', SENTENCE_CHARACTERS)
+    message: from.text('the message', MESSAGE_CHARACTERS)
   }
   const count = from.varint('the details', 0, DETAILS + 1)
   if (count > 0) failure.details = readDetails(from, count - 1)
@@ -312,7 +312,7 @@ export function readFailure(from: Reader): Failure {
 function readDetails(from: Reader, count: number): Readonly<Record<string, string | number>> {
   const details = new Map<string, string | number>()
   for (let left = count; left > 0; left--) {
-    const name = from.text('the name of a detail', SENTENCE_CHARACTERS)
+    const name = from.text('the name of a detail', MESSAGE_CHARACTERS)
     if (name === '__proto__' || details.has(name))
       throw new WireError(`a detail is named ${name.slice(0, 40)}`)
     details.set(name, readDetail(from))
@@ -322,7 +322,7 @@ function readDetails(from: Reader, count: number): Readonly<Record<string, strin
 
 function readDetail(from: Reader): string | number {
   if (from.oneOf('the kind of a detail', DETAIL_KINDS) === 'text')
-    return from.text('a detail', SENTENCE_CHARACTERS)
+    return from.text('a detail', MESSAGE_CHARACTERS)
   const number = from.float64()
   if (Number.isFinite(number)) return number
   throw new WireError(`a detail is ${number}`)

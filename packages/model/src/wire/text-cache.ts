@@ -21,11 +21,11 @@ export class TextCache {
   at(bytes: Uint8Array, from: number, length: number): string {
     if (length > MAX_CACHED_BYTES || length === 0) return this.#check(decoded(bytes, from, length))
     let hash = length
-    for (let at = from + length - 1, min = Math.max(from, at - HASHED + 1); at >= min; at--)
+    for (let at = from + length - 1, min = Math.max(from, at - HASHED_BYTES + 1); at >= min; at--)
       hash = (Math.imul(hash, 31) + (bytes[at] as number)) | 0
     const slot = (hash ^ (hash >>> 10)) & (this.#slots.length - 1)
     const known = this.#slots[slot] as string
-    if (known.length === length && isAscii(known, bytes, from)) return known
+    if (known.length === length && equalsAscii(known, bytes, from)) return known
     const text = this.#check(decoded(bytes, from, length))
     this.#slots[slot] = text
     return text
@@ -33,10 +33,10 @@ export class TextCache {
 }
 
 /** The slot depends on this many bytes at the end of the text. Similar texts usually differ there, and not at the beginning. */
-const HASHED = 16
+const HASHED_BYTES = 16
 
 /** Whether the text consists of exactly these bytes. This is only true for ASCII. */
-function isAscii(text: string, bytes: Uint8Array, from: number): boolean {
+function equalsAscii(text: string, bytes: Uint8Array, from: number): boolean {
   for (let at = 0; at < text.length; at++) {
     const byte = bytes[from + at] as number
     if (byte >= 0x80 || text.charCodeAt(at) !== byte) return false

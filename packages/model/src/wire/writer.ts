@@ -50,6 +50,7 @@ export class Writer {
       throw new TypeError(`${value} is not a whole number of at least 0`)
     this.#reserve(MAX_VARINT_BYTES)
     let rest = value
+    // Bit operators work on 32 bits only, so larger numbers are divided.
     for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80)) this.#slab[this.#at++] = (rest % 0x80) | 0x80
     for (; rest >= 0x80; rest >>>= 7) this.#slab[this.#at++] = (rest & 0x7f) | 0x80
     this.#slab[this.#at++] = rest
@@ -71,6 +72,7 @@ export class Writer {
   /** The length of the text in UTF-8 bytes, then these bytes. */
   text(text: string): void {
     const { length } = text
+    // A UTF-16 unit takes at most three bytes.
     this.#reserve(MAX_VARINT_BYTES + 3 * length)
     if (length <= MAX_LOOPED_LENGTH && this.#ascii(text)) return
     this.varint(Buffer.byteLength(text))
@@ -84,6 +86,7 @@ export class Writer {
     for (let at = 0; at < digits; at += 2) {
       const high = DIGITS[text.charCodeAt(at)] as number
       const low = DIGITS[text.charCodeAt(at + 1)] as number
+      // A character that is no digit gives 255, or undefined beyond ASCII.
       if (!(high + low < 32)) throw new TypeError(`"${text.slice(0, 80)}" is not in hexadecimal`)
       this.#slab[this.#at++] = (high << 4) | low
     }

@@ -41,7 +41,7 @@ const ADJUST_MS = 100
 const ADJUST_REQUESTS = 16
 
 /** Between two adjustments, the times of this many requests are kept. */
-const MAX_TIMES = 256
+const MAX_LATENCIES = 256
 
 /**
  * A request is uncontended if fewer than UNCONTENDED others are in flight when it begins. The latest UNCONTENDED_SAMPLES times are kept.
@@ -62,14 +62,14 @@ interface InFlight {
 
 export class Admission {
   readonly #options: AdmissionOptions
-  readonly #share: number
+  readonly #maxShare: number
   readonly #inFlight = new TransitMap<number, InFlight>()
   /** Requests in flight from each origin. */
   readonly #byOrigin = new Map<string, number>()
   #allowed: number
   /** How long requests took since the last adjustment. */
-  #times: Millis[] = []
-  readonly #uncontendedTimes: Millis[] = []
+  #latencies: Millis[] = []
+  readonly #uncontendedLatencies: Millis[] = []
   #uncontendedRequests = 0
   /** Most requests in flight at a time since the last adjustment. */
   #peak = 0
@@ -78,22 +78,23 @@ export class Admission {
   /** @param share the share of the limit that one origin may use, so that there is room for others */
   constructor(options: AdmissionOptions, share: number) {
     this.#options = options
-    this.#share = share
+    this.#maxShare = share
+    // The limit starts at a quarter of its maximum, and adapts from there.
     this.#allowed = Math.max(options.requestsAtLeast, Math.ceil(options.requestsAtMost / 4))
   }
 
   /** A request arrives. Returns the failure to refuse it with; otherwise it is in flight, and `ended` has to follow. */
   begin(id: number, from: string, now: Millis): Failure | undefined {
-    const own = this.#byOrigin.get(from) ?? 0
-    const origins = this.#byOrigin.size + (own === 0 ? 1 : 0)
-    const limit = own + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
-    if (this.#inFlight.size >= limit || own >= Math.ceil(this.#share * this.#allowed)) {
+    const ofOrigin = this.#byOrigin.get(from) ?? 0
+    const origins = this.#byOrigin.size + (ofOrigin === 0 ? 1 : 0)
+    const limit = ofOrigin + 1 <= this.#allowed / origins ? OVERDRAFT * this.#allowed : this.#allowed
+    if (this.#inFlight.size >= limit || ofOrigin >= Math.ceil(this.#maxShare * this.#allowed)) {
       const used = this.#inFlight.size
       const message = `this node has ${used} requests in flight, and no room for more at the moment; try again`
       return { code: 'BUSY', message, details: { used, allowed: this.#allowed } }
     }
     this.#inFlight.set(id, { from, since: now, isUncontended: this.#inFlight.size < UNCONTENDED })
-    this.#byOrigin.set(from, own + 1)
+    this.#byOrigin.set(from, ofOrigin + 1)
     this.#peak = Math.max(this.#peak, this.#inFlight.size)
     return undefined
   }
@@ -111,7 +112,7 @@ export class Admission {
     if (left === 0) this.#byOrigin.delete(request.from)
     else this.#byOrigin.set(request.from, left)
     if (!refused) this.#recordLatency(now - request.since, request.isUncontended)
-    if (this.#times.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
+    if (this.#latencies.length >= ADJUST_REQUESTS && now - this.#adjustedAt >= ADJUST_MS) this.#adjust(now)
   }
 
   /** The limit: this many requests may be in flight now. */
@@ -120,23 +121,23 @@ export class Admission {
   }
 
   #recordLatency(ms: Millis, isUncontended: boolean): void {
-    if (this.#times.length < MAX_TIMES) this.#times.push(ms)
-    if (isUncontended) this.#uncontendedTimes[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
+    if (this.#latencies.length < MAX_LATENCIES) this.#latencies.push(ms)
+    if (isUncontended) this.#uncontendedLatencies[this.#uncontendedRequests++ % UNCONTENDED_SAMPLES] = ms
   }
 
   #adjust(now: Millis): void {
     const { requestsAtMost, requestsAtLeast, requestPatienceMs } = this.#options
     const distantTargetMs = Math.min(
       LONGEST_FACTOR * requestPatienceMs,
-      UNCONTENDED_FACTOR * medianOf(this.#uncontendedTimes)
+      UNCONTENDED_FACTOR * medianOf(this.#uncontendedLatencies)
     )
     const targetMs = Math.max(requestPatienceMs, distantTargetMs)
-    const median = medianOf(this.#times)
+    const median = medianOf(this.#latencies)
     const isUsed = this.#peak >= 0.75 * this.#allowed
     if (median > targetMs) this.#allowed = Math.max(requestsAtLeast, Math.floor(this.#allowed * 0.75))
     else if (isUsed && median < targetMs / 2)
       this.#allowed = Math.min(requestsAtMost, Math.ceil(this.#allowed * 1.25))
-    this.#times = []
+    this.#latencies = []
     this.#peak = this.#inFlight.size
     this.#adjustedAt = now
   }

@@ -56,7 +56,7 @@ export interface CoordinatorInit extends PermissionLink {
 const SHARE_OF_ONE_PEER = 0.75
 
 /** Writes that are remembered, so that a duplicated message is noticed. */
-const REQUESTS_REMEMBERED = 1_000
+const WRITES_REMEMBERED = 1_000
 
 export class Coordinator {
   readonly counts = new Counts({ busyPeers: ADMISSION_COUNTS.busyPeers })
@@ -67,7 +67,7 @@ export class Coordinator {
   /** Checked gets that try this node's own copy first. */
   readonly #checked = new TransitMap<number, { readonly request: ClientRequest; readonly caller: Caller }>()
   readonly #admission: Admission
-  readonly #writes = new LruMap<string, true>(REQUESTS_REMEMBERED)
+  readonly #recentWrites = new LruMap<string, true>(WRITES_REMEMBERED)
 
   constructor(init: CoordinatorInit) {
     const { self, options, objects, hints, wall } = init
@@ -109,7 +109,7 @@ export class Coordinator {
     if ('code' in caller) return this.#reply(from, id, { ok: false, failure: caller })
     if (request.op !== 'get' && this.#isDuplicate(from, id)) return
     const turn = nextTurn()
-    const failure = unproven(caller, from) ?? declines() ?? this.#admit(turn, from)
+    const failure = callerMismatch(caller, from) ?? declines() ?? this.#admit(turn, from)
     if (failure !== undefined) return this.#reply(from, id, { ok: false, failure })
     this.#requesters.set(turn, { peer: from, rpc: id, knows })
     if (request.op !== 'get' || via === undefined) {
@@ -134,8 +134,8 @@ export class Coordinator {
   // If a write arrived twice, one turn could refuse it or find nothing to do, and answer while the other has yet to write.
   #isDuplicate(from: NodeId, id: MessageId): boolean {
     const name = `${from} ${id}`
-    const isDuplicate = this.#writes.get(name) === true
-    this.#writes.set(name, true)
+    const isDuplicate = this.#recentWrites.get(name) === true
+    this.#recentWrites.set(name, true)
     return isDuplicate
   }
 
@@ -158,7 +158,7 @@ export class Coordinator {
     replication.nodesOf(request.key, now, (list) => {
       const first = firstUp(list)
       if (first === self) objects.arrive(turn, request, caller, now)
-      else this.respond(turn, { ok: false, failure: decidedBy(first) })
+      else this.respond(turn, { ok: false, failure: redirectTo(first) })
     })
   }
 
@@ -214,8 +214,8 @@ export class Coordinator {
     this.#checked.delete(turn)
     if (checked !== undefined && !outcome.ok) return this.#beginForPeer(turn, checked.request, checked.caller)
     const now = this.#init.now()
-    const isAlone = checked !== undefined && outcome.ok && outcome.op === 'get'
-    const response: ClientResponse = isAlone
+    const isFromOwnCopy = checked !== undefined && outcome.ok && outcome.op === 'get'
+    const response: ClientResponse = isFromOwnCopy
       ? { ...outcome, alone: true }
       : this.repeats.ended(turn, outcome, now)
     this.#requesters.delete(turn)
@@ -231,13 +231,13 @@ export class Coordinator {
 }
 
 /** The origin reads `decides`, and redirects the request there. */
-function decidedBy(first = 'another node'): Failure {
+function redirectTo(first = 'another node'): Failure {
   const message = `the nodes do not agree at the moment on who decides about the object, and ${first} does; try again`
   return { code: 'NO_REPLICA', message, details: { decides: first } }
 }
 
 /** The channel proves who `from` is. A request that names another caller is refused. */
-function unproven(caller: Caller, from: NodeId): Failure | undefined {
+function callerMismatch(caller: Caller, from: NodeId): Failure | undefined {
   if (caller.id === from) return undefined
   const message = `the request names the caller ${caller.id}, but came over the channel of ${from}`
   return { code: 'CALLER_UNPROVEN', message }

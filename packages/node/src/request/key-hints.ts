@@ -1,6 +1,6 @@
 // A cache of what earlier requests have shown about a key's handlers, such as that they have side effects. plan.ts uses it to choose a
-// request's way. A hint only saves a wasted attempt or a round trip: if it is wrong or has been evicted, the request is slower, and its
-// result is the same.
+// request's way. These hints are unrelated to hinted handoff. One only saves a wasted attempt or a round trip: if it is wrong or has been
+// evicted, the request is slower, and its result is the same.
 import { type ClientRequest, type Key, LruMap } from '@halley/model'
 
 /** A bit for each hint. */

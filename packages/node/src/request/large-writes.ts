@@ -3,6 +3,7 @@
 import { type ClientRequest, type Failure, VALUE_BYTES } from '@halley/model'
 
 const MIB = 1024 * 1024
+/** The total size of the large values that are being written, and of those that wait. */
 const RUNNING_BYTES = 4 * MIB
 const QUEUED_BYTES = 64 * MIB
 

@@ -55,7 +55,7 @@ interface Route extends Progress {
   state: 'locating' | 'direct' | 'asking' | 'permitted' | 'answered'
   /** The only node whose answer counts now. */
   asked: NodeId | undefined
-  /** Present while a checked get waits for its two answers. */
+  /** Present while a checked get waits for its two answers (checked-read.ts). */
   check: Check | undefined
   list: PreferenceList
   triedDirect: boolean
@@ -96,7 +96,7 @@ export class Origin {
   readonly #routes = new TransitMap<number, Route>()
   readonly #deadlines = new Deadlines<Due>()
   readonly #checks: CheckedReads
-  readonly #around: OriginView & { checkable: number }
+  readonly #view: OriginView & { checkable: number }
   /** Coordinators with a ping in flight. */
   readonly #pinged = new Set<NodeId>()
   /** Requests that started before this time may have waited through a pause of this node. */
@@ -106,7 +106,7 @@ export class Origin {
     const { self, options, hints, reads, replication } = init
     this.#init = init
     this.#checks = new CheckedReads(init)
-    this.#around = {
+    this.#view = {
       self,
       quorum: options.quorum,
       hints,
@@ -158,7 +158,7 @@ export class Origin {
   #tryNext(route: Route, after?: { readonly failure?: Failure; readonly redirect?: NodeId }): void {
     const { id, request } = route
     const { self, replication, serve, took } = this.#init
-    const delivery = plan(route, this.#around, after?.redirect)
+    const delivery = plan(route, this.#view, after?.redirect)
     if (delivery === undefined) return this.#fail(route, after?.failure ?? this.#unreachable(route))
     if (route.grants > 0) this.#init.broken('a coordinator was asked although another one has permission')
     took(delivery.via)
@@ -178,7 +178,7 @@ export class Origin {
       case 'local':
         return serve(id, request, this.#callerOf(route), delivery.via)
       case 'checked':
-        this.#around.checkable++
+        this.#view.checkable++
         this.#readSecondHome(route, delivery.second)
         return this.#forward(route, delivery.to)
       case 'with-copy':
@@ -187,7 +187,7 @@ export class Origin {
           refused: () => this.#forward(route, delivery.to)
         })
       case 'forwarded':
-        if (delivery.isCheckable) this.#around.checkable++
+        if (delivery.isCheckable) this.#view.checkable++
         return this.#forward(route, delivery.to)
     }
   }
@@ -229,8 +229,8 @@ export class Origin {
 
   // The coordinator judges a retry by its age (repeats.ts). Nothing tells how long a request has waited for the end of a pause.
   #callerOf({ caller, startedAt }: Route): Caller {
-    const isBacklog = startedAt < this.#backlogUntil
-    return aged(caller, isBacklog ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
+    const mayHaveWaited = startedAt < this.#backlogUntil
+    return aged(caller, mayHaveWaited ? Number.POSITIVE_INFINITY : this.#init.now() - startedAt)
   }
 
   // If the ping times out, the node is suspected, and every request that waits for it moves on (Rpcs.silent).
@@ -279,6 +279,7 @@ export class Origin {
     const isValid = isCurrent(check)
     if (isValid === undefined || asked === undefined || route.check !== check) return
     route.check = undefined
+    // The counter of checked gets that held is `getsSeconded`.
     this.#init.replication.counts.add(isValid ? 'getsSeconded' : 'getsRepeated')
     if (isValid) this.answered(id, asked, check.answer as GetResponse)
     else this.#forward(route, asked)
@@ -311,10 +312,11 @@ export class Origin {
     }
     // Only one node decides about a request with conditions, and any other names it. The request goes there even if this node considers
     // it down, but only once: the other node may be wrong.
-    const named = failure.code === 'NO_REPLICA' && !route.wasRedirected ? failure.details?.decides : undefined
-    if (typeof named === 'string' && route.list.includes(named)) {
+    const decider =
+      failure.code === 'NO_REPLICA' && !route.wasRedirected ? failure.details?.decides : undefined
+    if (typeof decider === 'string' && route.list.includes(decider)) {
       route.wasRedirected = true
-      return this.#tryNext(route, { failure, redirect: named })
+      return this.#tryNext(route, { failure, redirect: decider })
     }
     if (NODE_FAILURES.has(failure.code)) this.#tryNext(route, { failure })
     else this.#finish(route, response)

@@ -84,8 +84,8 @@ export class Proofs {
       return { code: 'PROOF_INVALID', message: 'the user has not signed this request as it is' }
     const { sub: user, jti, aud, ttl } = claims
     if (aud !== undefined && ![aud].flat().some((name) => this.#verifier?.isOwnCluster(String(name))))
-      return FOREIGN
-    const expired = expiry(claims, this.#wall())
+      return OTHER_CLUSTER
+    const expired = expiryFailure(claims, this.#wall())
     if (expired !== undefined) return expired
     // The call of a method is a get, but it stands for a write: whoever replays its proof must not run it again.
     const isCall = request.op === 'get' && request.instance !== undefined && !request.watching
@@ -99,12 +99,12 @@ export class Proofs {
   #claimsOf(request: ClientRequest, proof: string): Claims | undefined {
     const [header = '', text = '', signature = '', ...more] = proof.split('.')
     try {
-      const claims = parsed(text) as Claims
+      const claims = decodePart(text) as Claims
       const isWellFormedProof = more.length === 0 && isHeader(header) && isWellFormed(claims)
       const isSame =
         isWellFormedProof &&
         claims.req === sha256(signedPart(request)) &&
-        hasTerms(request, claims, this.#quorum)
+        hasSignedOptions(request, claims, this.#quorum)
       return isSame && this.#verifier?.isSigned(claims.sub, `${header}.${text}`, signature)
         ? claims
         : undefined
@@ -115,19 +115,19 @@ export class Proofs {
   }
 }
 
-const FOREIGN: Failure = {
+const OTHER_CLUSTER: Failure = {
   code: 'PROOF_INVALID',
   message: 'the user has signed this request for another cluster',
   details: { claim: 'aud' }
 }
 
-function parsed(part: string): unknown {
+function decodePart(part: string): unknown {
   return JSON.parse(Buffer.from(part, 'base64url').toString())
 }
 
 /** Other members, such as `kid`, are ignored, unless `crit` forbids that (RFC 7515, section 4). */
 function isHeader(header: string): boolean {
-  const { alg, typ = 'JWT', crit } = parsed(header) as Record<string, unknown>
+  const { alg, typ = 'JWT', crit } = decodePart(header) as Record<string, unknown>
   return ALGORITHMS.includes(alg) && /^(application\/)?jwt$/i.test(String(typ)) && crit === undefined
 }
 
@@ -142,7 +142,7 @@ function isId(jti: unknown): boolean {
 }
 
 /** A failure if the proof has expired or is not valid yet. */
-function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
+function expiryFailure({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number): Failure | undefined {
   const now = nowMs / 1_000
   const seconds = Math.round(iat - now)
   const details = { seconds, allowed: PROOF_MS / 1_000 }
@@ -166,7 +166,7 @@ function expiry({ iat, nbf = -Infinity, exp = Infinity }: Claims, nowMs: number)
 export function signedPart(request: ClientRequest): string {
   const { op, key, value, code, signature, payload, context, pin, update, conditions, over, ...rest } =
     request as Partial<PutRequest & Pick<GetRequest, 'payload' | 'watching' | 'instance'>>
-  // Nodes add these. `hasTerms` checks the first three. `watching` never lets a get change more.
+  // Nodes add these. `hasSignedOptions` checks the first three. `watching` never lets a get change more.
   const { quorum: _quorum, expiresAt: _end, keeps: _keeps, watching: _watching, instance, ...others } = rest
   // A client does not know which key space a class uses.
   const signedKey = instance === undefined ? key : bareKey(request.key)
@@ -182,7 +182,7 @@ export function signedPart(request: ClientRequest): string {
 }
 
 /** Whether the request has the lifetime and the numbers of copies that the user wants. @param base the nodes' defaults */
-function hasTerms(request: ClientRequest, { iat, ttl, n, r, w }: Claims, base: Quorum): boolean {
+function hasSignedOptions(request: ClientRequest, { iat, ttl, n, r, w }: Claims, base: Quorum): boolean {
   if (request.op !== 'put') return true
   const { quorum, expiresAt, keeps } = request
   const wanted = (n ?? r ?? w) === undefined ? undefined : parseQuorum({ n, r, w }, base)

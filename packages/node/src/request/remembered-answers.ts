@@ -86,8 +86,8 @@ export class RememberedAnswers {
     while (this.#bytes > target) {
       let largest = 0
       for (const { bytes } of this.#sources.values()) largest = Math.max(largest, bytes)
-      const share = (1 - EVICTED_SHARE) * largest
-      this.#drop('full', (_, source) => source.bytes > share && this.#bytes > target)
+      const keptPerSource = (1 - EVICTED_SHARE) * largest
+      this.#drop('full', (_, source) => source.bytes > keptPerSource && this.#bytes > target)
     }
   }
 

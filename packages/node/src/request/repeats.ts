@@ -60,11 +60,13 @@ interface OpenRequest {
   readonly request: ClientRequest
   readonly caller: Caller
   readonly attempt: Attempt
+  /** The names by which another attempt at the same request is recognized. */
   readonly names: readonly string[]
   /** For a retry: when its first attempt was sent. */
   readonly firstSentAt: Millis | undefined
   /** Later attempts that wait for this one. */
   readonly waiting: OpenRequest[]
+  /** The first side effect that it has begun. */
   effect?: 'write' | 'call'
   /** For a get in doubt: whether its handler has tried to do more than answer. */
   doubt?: 'reads' | 'acts'
@@ -79,7 +81,7 @@ type Read = Pick<ReadObject, 'record'> & Partial<Pick<ReadObject, 'list'>>
 const TRANSIT_MS = 10_000
 
 /** Clocks of nodes may differ by this much before the nodes notice it. */
-const SKEW_MS = 60_000
+const CLOCK_SKEW_MS = 60_000
 
 /** After a pause, the node receives its whole backlog within this time. */
 export const BACKLOG_MS = 5_000
@@ -88,7 +90,7 @@ export const BACKLOG_MS = 5_000
 const OWN_ACTORS = 1_024
 
 /** Failures of a write that has stored nothing. */
-const UNSTORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
+const NOTHING_STORED: ReadonlySet<string> = new Set(['STORAGE_FAILED', 'STORAGE_EXCEEDED'])
 
 export class Repeats {
   readonly counts = new Counts(REPEAT_COUNTS)
@@ -128,36 +130,36 @@ export class Repeats {
     this.#admit({ turn, request, caller, attempt, names, firstSentAt, waiting: [] }, now)
   }
 
-  #admit(open: OpenRequest, now: Millis): void {
-    const { turn, request, caller, names } = open
+  #admit(entry: OpenRequest, now: Millis): void {
+    const { turn, request, caller, names } = entry
     const { run, answer, hold } = this.#init
     for (const name of names) {
       const first = this.#answers.find(name, now)
       if (first !== undefined) {
-        if (first.digest !== digestOfRequest(open.request, open.attempt))
+        if (first.digest !== digestOfRequest(entry.request, entry.attempt))
           return answer(turn, idReused(caller))
         this.counts.add('repeatsAnswered')
         return answer(turn, first.response)
       }
       const inFlight = this.#byName.get(name)
       if (inFlight !== undefined) {
-        inFlight.waiting.push(open)
+        inFlight.waiting.push(entry)
         return hold(turn)
       }
     }
-    this.#byTurn.set(turn, open)
-    for (const name of names) this.#byName.set(name, open)
+    this.#byTurn.set(turn, entry)
+    for (const name of names) this.#byName.set(name, entry)
     run(turn, request, caller)
   }
 
   /** The turn has read its object. Returns the failure to end it with, if it is a write that may have been made already. */
   read(turn: number, object: Read, now: Millis): Failure | undefined {
-    const open = this.#byTurn.get(turn)
-    if (open !== undefined && 'conditions' in open.request)
-      open.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
-    if (open?.firstSentAt === undefined || !this.#isInDoubt(open.firstSentAt, object, now)) return undefined
-    if (open.request.op === 'get') open.doubt = 'reads'
-    else if (!isIdempotent(open.request, object.record)) return this.#unknown()
+    const entry = this.#byTurn.get(turn)
+    if (entry !== undefined && 'conditions' in entry.request)
+      entry.sawOtherWriter = this.#hasOtherWriter(object.record, now, now)
+    if (entry?.firstSentAt === undefined || !this.#isInDoubt(entry.firstSentAt, object, now)) return undefined
+    if (entry.request.op === 'get') entry.doubt = 'reads'
+    else if (!isIdempotent(entry.request, object.record)) return this.#outcomeUnknown()
     return undefined
   }
 
@@ -168,7 +170,7 @@ export class Repeats {
 
   /** Whether another node may have written the object after `time`. */
   #hasOtherWriter(record: ObjectRecord, time: Millis, now: Millis): boolean {
-    const since = this.#init.wall() - (now - time) - SKEW_MS
+    const since = this.#init.wall() - (now - time) - CLOCK_SKEW_MS
     return Object.entries(record.times ?? {}).some(
       ([actor, second]) => second * 1_000 >= since && this.#ownActors.peek(actor) === undefined
     )
@@ -176,16 +178,16 @@ export class Repeats {
 
   /** The turn needs permission to write or to call. Returns false if it must not get it. */
   mayAct(turn: number): boolean {
-    const open = this.#byTurn.get(turn)
-    if (open?.doubt === undefined) return true
-    open.doubt = 'acts'
+    const entry = this.#byTurn.get(turn)
+    if (entry?.doubt === undefined) return true
+    entry.doubt = 'acts'
     return false
   }
 
   /** The turn begins a write, or its handler calls another node. */
   acts(turn: number, effect: 'write' | 'call'): void {
-    const open = this.#byTurn.get(turn)
-    if (open !== undefined) open.effect ??= effect
+    const entry = this.#byTurn.get(turn)
+    if (entry !== undefined) entry.effect ??= effect
   }
 
   /** This node has written these versions. */
@@ -195,23 +197,23 @@ export class Repeats {
 
   /** A turn is over. Returns the response for its client. */
   ended(turn: number, response: ClientResponse, now: Millis): ClientResponse {
-    const open = this.#byTurn.get(turn)
-    if (open === undefined) return response
-    const { names, caller, attempt, waiting } = open
+    const entry = this.#byTurn.get(turn)
+    if (entry === undefined) return response
+    const { names, caller, attempt, waiting } = entry
     this.#byTurn.delete(turn)
     for (const name of names) this.#byName.delete(name)
-    if (isFinal(open, response)) {
+    if (isFinal(entry, response)) {
       const answer = {
-        digest: digestOfRequest(open.request, open.attempt),
+        digest: digestOfRequest(entry.request, entry.attempt),
         response: awaitsLateReply(response) ? REPLY_LOST : response
       }
       this.#answers.add(`${attempt.scope} ${sourceOf(caller.address)}`, names, answer, now)
     }
     for (const later of waiting) this.#admit(later, now)
-    return open.doubt === 'acts' ? { ok: false, failure: this.#unknown() } : response
+    return entry.doubt === 'acts' ? { ok: false, failure: this.#outcomeUnknown() } : response
   }
 
-  #unknown(): Failure {
+  #outcomeUnknown(): Failure {
     this.counts.add('repeatsInDoubt')
     return OUTCOME_UNKNOWN
   }
@@ -237,7 +239,7 @@ function isFinal(
   if (code === 'STORAGE_EXCEEDED' && isRetry) return true
   // The origin may have moved on, and the next coordinator may have made the write. A retry has to consider that.
   if (code === 'PRECONDITION_FAILED' && !isRetry && sawOtherWriter) return false
-  if (UNSTORED.has(code)) return false
+  if (NOTHING_STORED.has(code)) return false
   if (effect === 'write') return true
   if (request.op === 'get') return false
   return response.ok || FAILURES[code as FailureCode]?.retry === false

@@ -59,7 +59,7 @@ interface WaitingClient {
   readonly source: Source
   readonly key: Key
   readonly capability: string
-  /** The response to the get, which was silent. */
+  /** The response to the get, whose handler returned nothing. */
   response?: ClientResponse
   /** The reply, if it came before the response. */
   data?: EncodedValue
@@ -99,21 +99,21 @@ export class Replies {
       return { code: 'BUSY', message, details: { allowed: waitingClients } }
     }
     const cancel = this.#deadlines.set(until, 'a client waits for a reply', client)
-    const expected: WaitingClient = { client, source, key, capability, isOver: false, cancel }
+    const waiter: WaitingClient = { client, source, key, capability, isOver: false, cancel }
     this.#quota.add(source, 1)
-    this.#byClient.set(client, expected)
-    this.#byCapability.set(capability, expected)
+    this.#byClient.set(client, waiter)
+    this.#byCapability.set(capability, waiter)
     return undefined
   }
 
   /** The response to a request. Returns what to answer the client; undefined if it waits for a later reply. */
   responded(client: number, response: ClientResponse): ClientResponse | undefined {
-    const expected = this.#byClient.get(client)
-    if (expected === undefined) return response
-    if (!awaitsLateReply(response)) return this.#end(expected, response)
-    if (expected.data !== undefined) return this.#end(expected, withReply(response, expected.data))
-    if (expected.isOver) return this.#endWithoutReply(expected)
-    expected.response = response
+    const waiter = this.#byClient.get(client)
+    if (waiter === undefined) return response
+    if (!awaitsLateReply(response)) return this.#end(waiter, response)
+    if (waiter.data !== undefined) return this.#end(waiter, withReply(response, waiter.data))
+    if (waiter.isOver) return this.#endWithoutReply(waiter)
+    waiter.response = response
     return undefined
   }
 
@@ -145,37 +145,37 @@ export class Replies {
 
   tick(now: Millis): void {
     for (const client of this.#deadlines.due(now)) {
-      const expected = this.#byClient.get(client)
-      if (expected === undefined) continue
-      expected.isOver = true
-      if (expected.response !== undefined) this.#init.answer(client, this.#endWithoutReply(expected))
+      const waiter = this.#byClient.get(client)
+      if (waiter === undefined) continue
+      waiter.isOver = true
+      if (waiter.response !== undefined) this.#init.answer(client, this.#endWithoutReply(waiter))
     }
   }
 
   #accept(key: Key, capability: string, data: EncodedValue): void {
     const { counts, answer } = this.#init
-    const expected = this.#byCapability.get(capability)
-    if (expected === undefined) {
+    const waiter = this.#byCapability.get(capability)
+    if (waiter === undefined) {
       const isUsed = this.#used.get(capability) === true
       return counts.add(isUsed ? 'repliesRepeated' : 'repliesUnknown')
     }
-    if (expected.key !== key) return counts.add('repliesForeign')
-    if (expected.data !== undefined) return counts.add('repliesRepeated')
+    if (waiter.key !== key) return counts.add('repliesForeign')
+    if (waiter.data !== undefined) return counts.add('repliesRepeated')
     counts.add('repliesTaken')
-    expected.data = data
-    const { response, client } = expected
-    if (response !== undefined) answer(client, this.#end(expected, withReply(response, data)))
+    waiter.data = data
+    const { response, client } = waiter
+    if (response !== undefined) answer(client, this.#end(waiter, withReply(response, data)))
   }
 
-  #endWithoutReply(expected: WaitingClient): ClientResponse {
+  #endWithoutReply(waiter: WaitingClient): ClientResponse {
     this.#init.counts.add('repliesMissed')
-    return this.#end(expected, NO_REPLY)
+    return this.#end(waiter, NO_REPLY)
   }
 
-  #end(expected: WaitingClient, response: ClientResponse): ClientResponse {
-    const { client, capability, cancel } = expected
+  #end(waiter: WaitingClient, response: ClientResponse): ClientResponse {
+    const { client, capability, cancel } = waiter
     cancel()
-    if (this.#byClient.delete(client)) this.#quota.add(expected.source, -1)
+    if (this.#byClient.delete(client)) this.#quota.add(waiter.source, -1)
     this.#byCapability.delete(capability)
     this.#used.set(capability, true)
     return response
