@@ -311,7 +311,8 @@ export type FailureCode = keyof typeof FAILURES
 
 /**
  * A node that is not the coordinator, or not the only one, answers a get with this code if handlers would have to run or to change the
- * object. Two coordinators that run handlers at the same time would not see each other's changes. Clients never get this code.
+ * object. Two coordinators that run handlers at the same time would not see each other's changes. Clients never get this code. It is named
+ * after the hedged gets of version 0.1, and is kept because nodes send it.
  */
 export const HEDGE_DECLINED = 'HEDGE_DECLINED'
 

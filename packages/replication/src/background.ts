@@ -80,6 +80,7 @@ export interface ComparisonState {
 
 export interface BackgroundInit {
   readonly self: NodeId
+  /** A number that is random at each start. It seeds the jitter. */
   readonly boot: number
   readonly uptime: UptimeRecord | undefined
   readonly options: ReplicationOptions
@@ -269,6 +270,7 @@ export class Background {
   vacate(): number {
     this.#serving.leave()
     this.#leftovers.sweepNow()
+    // Until the index has been read, the number of copies is unknown, so the result must not be 0.
     const uncounted = this.#init.trees.ready ? 0 : 1
     return (
       this.#leftovers.count + uncounted + this.handoff.size + this.#init.inFlight() + this.#throttle.running

@@ -145,7 +145,7 @@ export interface AllRepair {
 export interface Collection {
   /** The other nodes to ask. */
   readonly nodes: readonly NodeId[]
-  /** Objects with these N. */
+  /** Only objects whose N (number of copies) is one of these. Nodes index their objects by N. */
   readonly ns: readonly number[]
   /** The last key of the page before. */
   readonly after?: Key

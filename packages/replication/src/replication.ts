@@ -117,7 +117,7 @@ export class Replication {
     const { counts } = this
     const now = (): Millis => this.#now
     const send = (to: NodeId, message: Message): void => emit({ type: 'message.send', to, message })
-    // The caller needs the node, and has to do without it. Membership is told, so that it probes whether the node is back.
+    // Asking about a node that is down has a side effect: membership is told that the node is needed, and probes whether it is back.
     const isDown = (node: NodeId): boolean => {
       const isMissing = this.#down.has(node)
       if (isMissing) emit({ type: 'missed', peer: node })
@@ -165,7 +165,7 @@ export class Replication {
       send,
       emit
     }
-    const background = {
+    const backgroundParts = {
       ...parts,
       boot,
       uptime,
@@ -175,7 +175,7 @@ export class Replication {
       remote: new RemoteCopies(rpcs, rpcDeadline, true),
       inFlight: () => this.#reads.size + this.#writes.size
     }
-    const requests = {
+    const requestParts = {
       ...parts,
       quorum: options.quorum,
       strict: options.strict,
@@ -187,17 +187,17 @@ export class Replication {
     this.#preferences = preferences
     this.#rpcs = rpcs
     this.shared = { rpcs, replica, isDown }
-    this.#background = new Background(background)
-    this.#extraCopies = new ExtraCopies(background)
+    this.#background = new Background(backgroundParts)
+    this.#extraCopies = new ExtraCopies(backgroundParts)
     this.#subscribers = new Subscribers(parts)
     this.#watchedKeys = new WatchedKeys({
-      ...background,
+      ...backgroundParts,
       isDown: (node) => this.#down.has(node),
       onChange: (key) => emit({ type: 'news', key })
     })
     this.#sharedReads = new SharedReads(emit)
     this.#reads = new Reads({
-      ...requests,
+      ...requestParts,
       emit: (effect) => {
         if (effect.type === 'reconciled' || effect.type === 'unread') this.#sharedReads.answered(effect)
         else emit(effect)
@@ -206,7 +206,7 @@ export class Replication {
       holders: (key) => this.#extraCopies.holders(key)
     })
     this.#writes = new Writes({
-      ...requests,
+      ...requestParts,
       lacks,
       handoff: this.#background.handoff,
       stored: (key, record) => this.#extraCopies.stored(key, record)
@@ -238,8 +238,8 @@ export class Replication {
    */
   read(turn: number, key: Key, scope: ReadScope, now: Millis, origin?: OriginKnowledge): void {
     this.#now = now
-    const copied = scope.shared ? this.#watchedKeys.copyOf(key) : undefined
-    if (copied !== undefined) return this.#reads.know(turn, key, copied)
+    const notified = scope.shared ? this.#watchedKeys.copyOf(key) : undefined
+    if (notified !== undefined) return this.#reads.know(turn, key, notified)
     if (scope.shared && this.#sharedReads.joins(turn, key, now)) return
     this.#background.requestBegan()
     this.#reads.read(turn, key, scope, now + this.#options.requestTimeoutMs, origin)
@@ -410,7 +410,7 @@ export class Replication {
 
   // ── for operators ──
 
-  /** What is in progress: for metrics, and for the simulator to see that nothing is left behind. */
+  /** What is in progress (`questions` are pending RPCs): for metrics, and for the simulator to see that nothing is left behind. */
   get load(): Record<'reads' | 'writes' | 'questions' | 'hints', number> {
     return {
       reads: this.#reads.size,

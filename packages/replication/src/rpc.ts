@@ -155,7 +155,7 @@ export class Rpcs {
 
 /** The callbacks of a remote read. One of the two is called, once. */
 export interface RemoteReader {
-  copied(record: ObjectRecord): void
+  onCopy(record: ObjectRecord): void
   /** The node cannot read the copy, was lost, or is too slow. */
   failed(): void
 }
@@ -194,7 +194,7 @@ export class RemoteCopies {
   read(from: NodeId, key: Key, until: Millis, reader: RemoteReader): void {
     this.#rpcs.ask(from, this.#rpcDeadline(until), (id) => ({ type: 'read', id, key, ...this.#flags }), {
       ...this.#flags,
-      answered: (answer) => (answer.type === 'record' ? reader.copied(answer.record) : reader.failed()),
+      answered: (answer) => (answer.type === 'record' ? reader.onCopy(answer.record) : reader.failed()),
       unanswered: () => reader.failed()
     })
   }

@@ -64,6 +64,7 @@ export class Throttle {
   /** A request has begun, here or at another node that needs this one. */
   requestBegan(): void {
     const now = this.#init.now()
+    // Each request adds 1 / RATE_WINDOW_MS, converted to a rate per second.
     this.#requestRate = this.#rate(now) + 1_000 / RATE_WINDOW_MS
     this.#requestAt = now
   }

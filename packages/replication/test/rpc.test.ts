@@ -160,7 +160,7 @@ function setUpCopies() {
   const remote = new RemoteCopies(rpcs, (until) => until / 2)
   const failed = (): void => void heard.push('failed')
   const read = (): void =>
-    remote.read('B', 'k', 10, { copied: (copy) => void heard.push(show(copy)), failed })
+    remote.read('B', 'k', 10, { onCopy: (copy) => void heard.push(show(copy)), failed })
   const write = (hint?: string): void =>
     remote.write(
       'B',

@@ -93,7 +93,7 @@ class Stage {
 
   #read(key: Key, reader: Reader): void {
     const found = this.#copies.get(key)
-    reader.copied({ record: found ?? { context: {}, siblings: [] }, local: null })
+    reader.onCopy({ record: found ?? { context: {}, siblings: [] }, local: null })
   }
 
   #heard(effect: TimersEffect): void {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { type Bits64, compareBits64, EVERYWHERE, type IndexEntry, positionOf } from '@halley/model'
 import fc from 'fast-check'
-import type { Row } from '../src/replica/trees.ts'
+import type { IndexRow } from '../src/replica/trees.ts'
 import { createTrees } from './replica-set-up.ts'
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
@@ -21,9 +21,9 @@ const steps = fc.array(
 
 /** A disk whose scan and whose stores may come in any order. */
 class Disk {
-  readonly rows = new Map<string, Row>()
+  readonly rows = new Map<string, IndexRow>()
   readonly trees = createTrees()
-  readonly #under = new Map<string, { before: Row | undefined; after: Row | undefined }>()
+  readonly #under = new Map<string, { before: IndexRow | undefined; after: IndexRow | undefined }>()
   #last: IndexEntry | undefined
 
   /** One more row of the index, or the end of it. */
@@ -34,7 +34,7 @@ class Disk {
     this.#last = next ?? this.#last
   }
 
-  begin(key: string, after: Row | undefined): void {
+  begin(key: string, after: IndexRow | undefined): void {
     if (this.#under.has(key)) return
     const before = this.rows.get(key)
     this.trees.storing(key, before)
@@ -78,7 +78,7 @@ it('trees count every copy once, whatever happens while the index is read', () =
   )
 })
 
-function rowOf(key: string, n: number, digest: number): Row {
+function rowOf(key: string, n: number, digest: number): IndexRow {
   const held = digest % 3 === 0 ? [{ owner: 1, bytes: digest }] : [1, 2].map((owner) => ({ owner, bytes: 7 }))
   return { n, position: positionOf(key), digest: { high: digest, low: ~digest >>> 0 }, held }
 }
@@ -87,12 +87,12 @@ function isAfter(a: IndexEntry, b: IndexEntry): boolean {
   return a.n !== b.n ? a.n > b.n : compareBits64(a.position, b.position) > 0
 }
 
-function bytesOf(rows: ReadonlyMap<string, Row>, owner?: number): number {
+function bytesOf(rows: ReadonlyMap<string, IndexRow>, owner?: number): number {
   const held = [...rows.values()].flatMap((row) => row.held)
   return held.reduce((sum, one) => sum + (owner === undefined || one.owner === owner ? one.bytes : 0), 0)
 }
 
-function sumOf(rows: ReadonlyMap<string, Row>, n: number): Bits64 & { count: number } {
+function sumOf(rows: ReadonlyMap<string, IndexRow>, n: number): Bits64 & { count: number } {
   const mine = [...rows.values()].filter((row) => row.n === n)
   const xor = (half: 'high' | 'low'): number => mine.reduce((sum, { digest }) => sum ^ digest[half], 0) >>> 0
   return { high: xor('high'), low: xor('low'), count: mine.length }

@@ -50,7 +50,7 @@ export class Log {
 
   reader(name: string, then: () => void = () => {}): Reader {
     return {
-      copied: ({ record, local }) => {
+      onCopy: ({ record, local }) => {
         this.say(`${name} reads ${show(record)}${local === null ? '' : ` local=${Buffer.from(local)}`}`)
         then()
       },

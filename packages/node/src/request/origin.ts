@@ -183,7 +183,7 @@ export class Origin {
         return this.#forward(route, delivery.to)
       case 'with-copy':
         return replication.shared.replica.read(request.key, {
-          copied: ({ record }) => this.#forward(route, delivery.to, record),
+          onCopy: ({ record }) => this.#forward(route, delivery.to, record),
           refused: () => this.#forward(route, delivery.to)
         })
       case 'forwarded':

@@ -63,15 +63,15 @@ export class LateCopies {
 
   /** The version is durable at enough homes, and is still owed to `homes`. */
   owe(key: Key, record: ObjectRecord, homes: readonly NodeId[]): void {
-    const behind = this.#lagging.get(key)
+    const lagging = this.#lagging.get(key)
     this.#init.counts.add('copiesPostponed', homes.length)
-    if (behind === undefined) {
+    if (lagging === undefined) {
       this.#lagging.set(key, { record, homes })
       const now = this.#init.now()
       this.#deadlines.set(now + LATE_MS - (now % BATCH_MS), 'homes get the latest version', key)
     } else {
-      behind.record = record
-      behind.homes = homes
+      lagging.record = record
+      lagging.homes = homes
     }
   }
 
@@ -96,10 +96,10 @@ export class LateCopies {
 
   tick(now: Millis): void {
     for (const key of this.#deadlines.due(now)) {
-      const behind = this.#lagging.get(key)
-      if (behind === undefined) continue
+      const lagging = this.#lagging.get(key)
+      if (lagging === undefined) continue
       this.#lagging.delete(key)
-      for (const home of behind.homes) this.#send(home, key, behind.record)
+      for (const home of lagging.homes) this.#send(home, key, lagging.record)
     }
   }
 

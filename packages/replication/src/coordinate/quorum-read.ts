@@ -52,7 +52,7 @@ export class QuorumRead {
   readonly #asked = new Set<NodeId>()
   readonly #failed = new Set<NodeId>()
   /** In a narrow read: homes that are up and were not asked so far. */
-  #spare: NodeId[] = []
+  #spareHomes: NodeId[] = []
   #widened = false
   readonly #answers = new Map<NodeId, ObjectRecord>()
   /** Whether all answers are equal. They nearly always are, and then nothing has to be merged or compared. */
@@ -69,9 +69,9 @@ export class QuorumRead {
   // ── inputs; each returns the nodes to ask next ──
 
   start(): NodeId[] {
-    const asks = this.#askHomes()
-    this.#updatePhase(asks)
-    return asks
+    const toAsk = this.#askHomes()
+    this.#updatePhase(toAsk)
+    return toAsk
   }
 
   answered(node: NodeId, record: ObjectRecord): NodeId[] {
@@ -99,7 +99,7 @@ export class QuorumRead {
 
   /** The request's time is up: no further node is asked, but those that were may still answer. */
   stopAsking(): void {
-    this.#spare = []
+    this.#spareHomes = []
     this.#fallbacks.drop()
   }
 
@@ -208,7 +208,8 @@ export class QuorumRead {
 
   // Once answers differ, all homes are read, so that each that is stale can be repaired.
   #askSparesIfStale(): NodeId[] {
-    if (this.#spare.length === 0 || this.#answers.size < this.#quorum.r || this.stale.length === 0) return []
+    if (this.#spareHomes.length === 0 || this.#answers.size < this.#quorum.r || this.stale.length === 0)
+      return []
     return this.#askSpares()
   }
 
@@ -220,56 +221,56 @@ export class QuorumRead {
   }
 
   #askAll(homes: readonly NodeId[]): NodeId[] {
-    const asks: NodeId[] = []
+    const toAsk: NodeId[] = []
     for (const home of homes) {
       if (this.#covered.has(home)) continue
       this.#covered.add(home)
       // If this home was asked already, it was a fallback for another home, which now needs a different one.
-      if (this.#asked.has(home) || this.#plan.isDown(home)) asks.push(...this.#askAnother())
+      if (this.#asked.has(home) || this.#plan.isDown(home)) toAsk.push(...this.#askAnother())
       else {
         this.#asked.add(home)
-        asks.push(home)
+        toAsk.push(home)
       }
     }
-    return asks
+    return toAsk
   }
 
   // R of the homes that are up, and fallbacks if there are fewer.
   #askSome(homes: readonly NodeId[]): NodeId[] {
-    this.#spare = homes.filter((home) => !this.#asked.has(home) && !this.#plan.isDown(home))
+    this.#spareHomes = homes.filter((home) => !this.#asked.has(home) && !this.#plan.isDown(home))
     const asked = this.#plan.strict ? homes.filter((home) => this.#asked.has(home)).length : this.#asked.size
     return this.#askMore(this.#quorum.r - asked)
   }
 
   #askMore(count: number): NodeId[] {
-    const asks: NodeId[] = []
-    for (let left = count; left > 0; left--) asks.push(...this.#askAnother())
-    return asks
+    const toAsk: NodeId[] = []
+    for (let left = count; left > 0; left--) toAsk.push(...this.#askAnother())
+    return toAsk
   }
 
   #askSpares(): NodeId[] {
-    const spare = this.#spare
-    this.#spare = []
+    const spare = this.#spareHomes
+    this.#spareHomes = []
     for (const home of spare) this.#asked.add(home)
     return spare
   }
 
   /** One more node: a spare home if there is one, otherwise a fallback. */
   #askAnother(): NodeId[] {
-    const node = this.#spare.shift() ?? this.#fallbacks.next()
+    const node = this.#spareHomes.shift() ?? this.#fallbacks.next()
     if (node === undefined) return []
     this.#asked.add(node)
     return [node]
   }
 
   #updatePhase(asking: readonly NodeId[]): void {
-    const isQuiet = asking.length === 0 && !this.#isWaiting
+    const isNonePending = asking.length === 0 && !this.#isWaiting
     if (this.phase === 'reading') {
       const everyone = this.#plan.everyone || (this.#widened && this.#isUnknown)
-      const enough = this.#counted >= this.#quorum.r && (!everyone || isQuiet)
+      const enough = this.#counted >= this.#quorum.r && (!everyone || isNonePending)
       if (enough && !this.isUnsure) this.phase = 'settling'
-      else if (isQuiet) this.phase = 'failed'
+      else if (isNonePending) this.phase = 'failed'
     }
-    if (this.phase === 'settling' && isQuiet) this.phase = 'settled'
+    if (this.phase === 'settling' && isNonePending) this.phase = 'settled'
   }
 }

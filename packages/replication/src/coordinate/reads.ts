@@ -79,14 +79,14 @@ interface Read {
 const ALL_HOMES_EVERY = 16
 
 /** A replica is late after this many milliseconds, until there are enough answers to estimate its latency. */
-const LATE_MS = 100
+const DEFAULT_LATE_MS = 100
 
 export class Reads {
   readonly #init: ReadsInit
   readonly #deadlines = new Deadlines<Read>()
   readonly #responseTimes = new ResponseTimes()
   readonly #hedging: Hedging
-  #begun = 0
+  #readsBegun = 0
   #inFlight = 0
 
   constructor(init: ReadsInit) {
@@ -98,8 +98,8 @@ export class Reads {
   read(turn: number, key: Key, scope: ReadScope, until: Millis, origin?: OriginKnowledge): void {
     const { replica, preferences, now } = this.#init
     this.#inFlight++
-    this.#begun++
-    const isNarrow = scope.narrow === true && !scope.everyone && this.#begun % ALL_HOMES_EVERY !== 0
+    this.#readsBegun++
+    const isNarrow = scope.narrow === true && !scope.everyone && this.#readsBegun % ALL_HOMES_EVERY !== 0
     const read: Read = {
       turn,
       key,
@@ -113,7 +113,7 @@ export class Reads {
     }
     const locate = (): void => preferences.find(key, now(), (list) => this.#located(read, list, isNarrow))
     replica.read(key, {
-      copied: (copy) => {
+      onCopy: (copy) => {
         this.#loaded(read, copy)
         if (read.origin !== undefined) locate()
       },
@@ -126,13 +126,13 @@ export class Reads {
   /** Answers like `read`, but asks no other node: `known` is already what a quorum read would find. */
   know(turn: number, key: Key, known: ObjectRecord): void {
     const { replica, preferences, now, emit } = this.#init
-    const copied = ({ record: own, local }: Copy, list: PreferenceList): void => {
+    const onCopy = ({ record: own, local }: Copy, list: PreferenceList): void => {
       const record = mergeToFit(known, own)
       const quorum = ownQuorum(record) ?? this.#init.quorum
       emit({ type: 'reconciled', turn, reconciled: { record, local, quorum, list, answers: NO_ANSWERS } })
     }
     replica.read(key, {
-      copied: (copy) => preferences.find(key, now(), (list) => copied(copy, list)),
+      onCopy: (copy) => preferences.find(key, now(), (list) => onCopy(copy, list)),
       refused: (failure) => emit({ type: 'unread', turn, failure })
     })
   }
@@ -141,7 +141,7 @@ export class Reads {
   refresh(turn: number, key: Key): void {
     const { replica, emit } = this.#init
     replica.read(key, {
-      copied: (copy) => emit({ type: 'refreshed', turn, copy }),
+      onCopy: (copy) => emit({ type: 'refreshed', turn, copy }),
       refused: (failure) => emit({ type: 'unread', turn, failure })
     })
   }
@@ -206,7 +206,7 @@ export class Reads {
     this.#answerFromOwnCopy(read)
     this.#advance(read)
     if (!isNarrow || read.isOver) return
-    const lateAt = now() + (this.#hedging.begin() ?? LATE_MS)
+    const lateAt = now() + (this.#hedging.begin() ?? DEFAULT_LATE_MS)
     read.cancelHedge = this.#deadlines.set(lateAt, 'a replica is late', read)
   }
 
@@ -225,7 +225,7 @@ export class Reads {
       }
       const since = now()
       remote.read(node, read.key, read.until, {
-        copied: (record) => {
+        onCopy: (record) => {
           const ms = now() - since
           this.#responseTimes.answered(node, ms)
           this.#hedging.answered(ms)

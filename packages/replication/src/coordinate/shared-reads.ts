@@ -18,6 +18,7 @@ interface SharedRead {
   hasFailed?: true
 }
 
+/** How long after its start a read may be joined. */
 const SHARED_MS = 25
 
 /** Objects whose last read is kept. */

@@ -80,7 +80,7 @@ interface Write {
 }
 
 /** A home is late after this many milliseconds, until there are enough answers to estimate its latency. */
-const LATE_MS = 100
+const DEFAULT_LATE_MS = 100
 
 export class Writes {
   readonly #init: WritesInit
@@ -129,7 +129,9 @@ export class Writes {
   #storeHere(turn: number, commit: Commit, until: Millis, list: PreferenceList): void {
     const { self, strict, isDown, handoff, replica, counts, emit } = this.#init
     const { key, base, edits, local, quorum } = commit
-    const failure = this.#isOutdated(commit) ? OUTDATED : this.#tooLargeForOlderNodes(commit, list)
+    const failure = this.#wasPausedTooLong(commit)
+      ? PAUSED_TOO_LONG
+      : this.#tooLargeForOlderNodes(commit, list)
     if (failure !== undefined) {
       this.#inFlight--
       return emit({ type: 'uncommitted', turn, failure })
@@ -185,8 +187,11 @@ export class Writes {
     })
   }
 
-  /** Uses the wall clock, because the monotonic clock may stop while the node is paused. */
-  #isOutdated({ at, edits }: Commit): boolean {
+  /**
+   * Whether a quarter of the grace time has passed since the read, which leaves the rest for the copies to spread. Uses the wall clock,
+   * because the monotonic clock may stop while the node is paused.
+   */
+  #wasPausedTooLong({ at, edits }: Commit): boolean {
     const { graceMs, wall } = this.#init
     return edits.length > 0 && wall() - at > graceMs / 4
   }
@@ -196,25 +201,28 @@ export class Writes {
     for (const { content } of edits) {
       if (content === undefined || !hasLargeValue({ siblings: [content] })) continue
       const form = content.code === undefined ? FORMS.largeValues : FORMS.largeObjects
-      const earlier = list.filter((node) => this.#init.lacks(node, form))
-      if (earlier.length > 0) return tooLargeFor(content, earlier)
+      const olderNodes = list.filter((node) => this.#init.lacks(node, form))
+      if (olderNodes.length > 0) return tooLargeFor(content, olderNodes)
     }
     return undefined
   }
 
   #begin(write: Write, recipients: readonly Recipient[]): void {
+    // This node's own copy is one of the W.
     const atOnce = this.#mayPostpone(write, recipients)
       ? Math.max(1, write.commit.quorum.w - 1)
       : ALL_RECIPIENTS
     write.postponed = recipients.slice(atOnce)
     if (write.postponed.length > 0) {
-      const lateAt = this.#init.now() + (this.#hedging.begin() ?? LATE_MS)
+      const lateAt = this.#init.now() + (this.#hedging.begin() ?? DEFAULT_LATE_MS)
       write.cancelLateness = this.#deadlines.set(lateAt, 'a home is late', write)
     }
     this.#send(write, recipients.slice(0, atOnce))
   }
 
-  /** Only if all homes are up, and this node is one of them. */
+  /**
+   * Whether some copies may be sent later (late-copies.ts): gets change the object often, all homes are up, and this node is one of them.
+   */
   #mayPostpone({ commit, list }: Write, recipients: readonly Recipient[]): boolean {
     const { key, byGet, edits, quorum } = commit
     if (byGet !== true || edits.some(({ content }) => content?.kind !== 'value')) return false
@@ -263,16 +271,16 @@ export class Writes {
       write.cancelLateness()
       if (quorumWrite.phase === 'unmet') {
         counts.add('writeQuorumsUnmet')
-        emit({ type: 'uncommitted', turn, failure: unmet(quorumWrite.count) })
+        emit({ type: 'uncommitted', turn, failure: quorumUnmet(quorumWrite.count) })
       } else if (write.durable < commit.quorum.w) {
         const count = { need: commit.quorum.w, got: write.durable }
         emit({
           type: 'invariant.broken',
           message: `a write was to be acknowledged with ${count.got} of ${count.need} durable copies`
         })
-        emit({ type: 'uncommitted', turn, failure: unmet(count) })
-      } else if (this.#isOutdated(commit)) {
-        emit({ type: 'uncommitted', turn, failure: OUTDATED })
+        emit({ type: 'uncommitted', turn, failure: quorumUnmet(count) })
+      } else if (this.#wasPausedTooLong(commit)) {
+        emit({ type: 'uncommitted', turn, failure: PAUSED_TOO_LONG })
       } else {
         this.#scheduleLateCopies(write)
         emit({ type: 'committed', turn, record, dots })
@@ -308,15 +316,15 @@ export class Writes {
 /** All homes get their copies at once. */
 const ALL_RECIPIENTS = Number.POSITIVE_INFINITY
 
-const OUTDATED: Failure = {
+const PAUSED_TOO_LONG: Failure = {
   code: 'TIMEOUT',
   message: 'the coordinator was paused for a long time during the write, which may or may not become visible'
 }
 
 const IGNORED = { stored: () => {}, failed: () => {} }
 
-function tooLargeFor({ state, code }: Content, earlier: readonly NodeId[]): Failure {
-  const reason = `are allowed as long as nodes that may hold the object run an earlier version. Update ${earlier.join(', ')}`
+function tooLargeFor({ state, code }: Content, olderNodes: readonly NodeId[]): Failure {
+  const reason = `are allowed as long as nodes that may hold the object run an earlier version. Update ${olderNodes.join(', ')}`
   if (state.length > VALUE_BYTES) {
     const message = `the value takes ${state.length} bytes encoded; ${VALUE_BYTES} ${reason}`
     return { code: 'VALUE_TOO_LARGE', message, details: { used: state.length, allowed: VALUE_BYTES } }
@@ -329,7 +337,7 @@ function tooLargeFor({ state, code }: Content, earlier: readonly NodeId[]): Fail
   }
 }
 
-function unmet({ need, got }: { need: number; got: number }): Failure {
+function quorumUnmet({ need, got }: { need: number; got: number }): Failure {
   const message = `the write needs ${need} durable copies; ${got} could be made. It may still become visible where it was stored`
   return { code: 'WRITE_QUORUM_UNMET', message, details: { need, got } }
 }

@@ -149,16 +149,16 @@ export class Merges {
     const { key } = pending
     replica.read(key, {
       refused: () => this.#checkAgain(pending),
-      copied: ({ record }) => {
+      onCopy: ({ record }) => {
         if (needsMerge(record, wall()))
-          return countHomesBefore(this.#init, key, record, (before) => this.#act(pending, before))
+          return countHomesBefore(this.#init, key, record, (before) => this.#mergeOrWait(pending, before))
         this.#pending.delete(key)
         this.#ended()
       }
     })
   }
 
-  #act(pending: Pending, homesBefore: number | undefined): void {
+  #mergeOrWait(pending: Pending, homesBefore: number | undefined): void {
     const { counts, emit } = this.#init
     if (homesBefore === undefined) return this.#checkAgainAsNonHome(pending)
     pending.nonHomeChecks = 0

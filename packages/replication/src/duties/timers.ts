@@ -58,7 +58,7 @@ export interface TimersInit extends PrecedenceInit {
  * Timers of one page. The next page is read when less than half a page is in memory. The horizon moves nearer when there are more than
  * MAX_PAGES pages.
  */
-const PAGE = 1_000
+const PAGE_SIZE = 1_000
 const MAX_PAGES = 4
 
 /** The retry delay doubles with each failure, from twice the first value up to the second. */
@@ -68,7 +68,7 @@ const LONGEST_RETRY_MS = 300_000
 const REVIEW_MS = 60_000
 
 /** A clock that is set back by less than this merely delays timers by the same amount. */
-const SET_BACK_MS = 60_000
+const MAX_SET_BACK_MS = 60_000
 
 /** The in-memory state of an object's next timer. A `Wake` is its entry on the disk: the key and the due time. */
 interface Alarm extends Wake {
@@ -148,7 +148,7 @@ export class Timers {
 
   tick(now: Millis): void {
     if (this.#reviewAt !== undefined && now >= this.#reviewAt) this.#review(now)
-    if (this.#wallAhead < this.#lastWallAhead - SET_BACK_MS) this.#makeAllDue()
+    if (this.#wallAhead < this.#lastWallAhead - MAX_SET_BACK_MS) this.#makeAllDue()
     this.#lastWallAhead = this.#wallAhead
     for (const alarm of [...this.#dueTimes.due(now + this.#wallAhead), ...this.#retries.due(now)]) {
       alarm.phase = 'due'
@@ -195,13 +195,14 @@ export class Timers {
     const { key } = alarm
     replica.read(key, {
       refused: () => this.#ended(alarm),
-      copied: (copy) => {
+      onCopy: (copy) => {
         const wakes = this.#wakesOf(key, copy)
         const due = wakeOf(wakes)
         if (due === undefined || due > wall()) {
           alarm.nextDue ??= due ?? null
           this.#ended(alarm)
-        } else countHomesBefore(this.#init, key, copy.record, (before) => this.#act(alarm, wakes, before))
+        } else
+          countHomesBefore(this.#init, key, copy.record, (before) => this.#runOrWait(alarm, wakes, before))
       }
     })
   }
@@ -214,7 +215,8 @@ export class Timers {
     })
   }
 
-  #act(alarm: Alarm, { primary, replica }: Wakes, homesBefore: number | undefined): void {
+  /** @param homesBefore how many live homes precede this node; undefined if it is not a home */
+  #runOrWait(alarm: Alarm, { primary, replica }: Wakes, homesBefore: number | undefined): void {
     const { now, wall, options } = this.#init
     if (homesBefore === undefined) {
       this.#reviewAt ??= now() + REVIEW_MS
@@ -260,7 +262,7 @@ export class Timers {
       this.#isFullyLoaded || (this.#horizon !== undefined && compareWakes(wake, this.#horizon) <= 0)
     if (!isNear) return
     this.#wait(wake, wake.due)
-    if (this.#alarms.size > MAX_PAGES * PAGE) this.#moveHorizonNearer()
+    if (this.#alarms.size > MAX_PAGES * PAGE_SIZE) this.#moveHorizonNearer()
   }
 
   #wait({ key, due }: Wake, at: Millis, deadlines = this.#dueTimes, tries = 0): void {
@@ -277,8 +279,8 @@ export class Timers {
   /** One page of waiting timers stays in memory. */
   #moveHorizonNearer(): void {
     const waiting = [...this.#alarms.values()].filter(({ phase }) => phase === 'waiting').sort(compareWakes)
-    for (const alarm of waiting.slice(PAGE)) this.#drop(alarm)
-    const last = waiting[Math.min(PAGE, waiting.length) - 1]
+    for (const alarm of waiting.slice(PAGE_SIZE)) this.#drop(alarm)
+    const last = waiting[Math.min(PAGE_SIZE, waiting.length) - 1]
     if (last === undefined) return
     this.#horizon = { due: last.due, key: last.key }
     this.#isFullyLoaded = false
@@ -286,10 +288,10 @@ export class Timers {
 
   /** Reads the next page if few timers are in memory. */
   #readPage(): void {
-    if (this.#isReading || this.#isFullyLoaded || this.#alarms.size >= PAGE / 2) return
+    if (this.#isReading || this.#isFullyLoaded || this.#alarms.size >= PAGE_SIZE / 2) return
     this.#isReading = true
     const after = this.#horizon
-    this.#init.emit({ type: 'storage.wakes', ...(after === undefined ? {} : { after }), max: PAGE })
+    this.#init.emit({ type: 'storage.wakes', ...(after === undefined ? {} : { after }), max: PAGE_SIZE })
   }
 
   /** Reads all timers again, page by page: this node may have become a home of some that it had dropped. */

@@ -231,7 +231,7 @@ export class Handoff {
     const { options, now, wall, preferences, self, replica, throttle } = this.#init
     const { key } = delivery
     replica.read(key, {
-      copied: ({ record }) => {
+      onCopy: ({ record }) => {
         if (!isOld(record, options.graceMs, wall())) return handOver(record)
         preferences.find(key, now(), (list) => {
           const homes = list.slice(0, (ownQuorum(record) ?? options.quorum).n).filter((node) => node !== self)
@@ -249,14 +249,14 @@ export class Handoff {
   /** The hint is dropped once all recipients have the copy. If any of them fails, it is tried again later. */
   #send(recipients: readonly NodeId[], delivery: Delivery, record: ObjectRecord, reason: HintEnd): void {
     const { key } = delivery
-    let open = recipients.length
+    let pending = recipients.length
     let hasFailed = false
-    const over = (): void => (hasFailed ? this.#init.throttle.ended() : this.#end(delivery, reason))
-    if (open === 0) over()
+    const finish = (): void => (hasFailed ? this.#init.throttle.ended() : this.#end(delivery, reason))
+    if (pending === 0) finish()
     const answered = (isStored: boolean): void => {
       if (!isStored && !hasFailed) this.#failed(delivery)
       hasFailed ||= !isStored
-      if (--open === 0) over()
+      if (--pending === 0) finish()
     }
     for (const node of recipients) {
       this.#init.remote.write(node, { key, record }, Number.POSITIVE_INFINITY, {

@@ -92,21 +92,21 @@ export class ExtraCopies {
   give(
     key: Key,
     nodes: readonly NodeId[],
-    given: (given: readonly LeaseAnswer[]) => void,
+    onAnswers: (onAnswers: readonly LeaseAnswer[]) => void,
     background = false
   ): void {
     const { replica, preferences, options, now, self } = this.#init
     const all = new Map<NodeId, LeaseAnswer>()
     const onAnswer = (one: LeaseAnswer): void => {
       all.set(one.node, one)
-      if (all.size === nodes.length) given(nodes.map((node) => all.get(node) as LeaseAnswer))
+      if (all.size === nodes.length) onAnswers(nodes.map((node) => all.get(node) as LeaseAnswer))
     }
-    if (nodes.length === 0) given([])
+    if (nodes.length === 0) onAnswers([])
     replica.read(key, {
       refused: (failure) => {
         for (const node of nodes) onAnswer({ node, failure })
       },
-      copied: ({ record }) =>
+      onCopy: ({ record }) =>
         preferences.find(key, now(), (list) => {
           const homes = new Set(list.slice(0, ownQuorum(record)?.n ?? options.quorum.n))
           for (const node of nodes) {
@@ -127,15 +127,16 @@ export class ExtraCopies {
     const holders = this.#holders.get(key)
     if (holders === undefined) return
     const { replica, now, wall, counts } = this.#init
-    const copied = ({ record }: { record: ObjectRecord }): void => {
+    const onCopy = ({ record }: { record: ObjectRecord }): void => {
       if (record.siblings.length === 0) return
-      const isGone = liveSiblings(record, wall()).length === 0
+      const isDeleted = liveSiblings(record, wall()).length === 0
       const digest = hexOf(contentDigest(record))
       let count = 0
       for (const [node, holder] of [...holders]) {
-        const isDone = holder.until <= now() || (isGone && holder.digest === '')
-        if (isGone || isDone) holders.delete(node)
-        if (isDone || !(isGone || nodes.includes(node))) continue
+        // An empty digest means that the node has no copy, so it need not hear of a deletion.
+        const isDone = holder.until <= now() || (isDeleted && holder.digest === '')
+        if (isDeleted || isDone) holders.delete(node)
+        if (isDone || !(isDeleted || nodes.includes(node))) continue
         if (holder.digest === digest) counts.add('copiesSpared')
         else {
           count++
@@ -145,7 +146,7 @@ export class ExtraCopies {
       if (holders.size === 0) this.#holders.delete(key)
       if (count > 0) sent(count * bytesOf(record))
     }
-    replica.read(key, { copied, refused: () => {} })
+    replica.read(key, { onCopy, refused: () => {} })
   }
 
   /**
@@ -158,8 +159,8 @@ export class ExtraCopies {
     const { options, now, isDown } = this.#init
     const holders = this.#holders.get(key)
     const soon = now() + options.leaseMs / 2
-    const due = nodes.filter((node) => (holders?.get(node)?.until ?? 0) < soon || isDown(node))
-    this.give(key, due, () => this.spread(key, nodes, sent), true)
+    const toRenew = nodes.filter((node) => (holders?.get(node)?.until ?? 0) < soon || isDown(node))
+    this.give(key, toRenew, () => this.spread(key, nodes, sent), true)
   }
 
   /** A version made here is durable. If it is a deletion, all nodes that are known to hold a copy are told. */
@@ -179,7 +180,7 @@ export class ExtraCopies {
     node: NodeId,
     record: ObjectRecord,
     background: boolean,
-    onAnswer: (given: LeaseAnswer) => void
+    onAnswer: (onAnswers: LeaseAnswer) => void
   ): void {
     const { options, rpcs, now, isDown, counts } = this.#init
     const unanswered = (): void => {

@@ -129,10 +129,10 @@ export class Leases {
 
   #refusalIfFull(caller: NodeId, bytes: number): Failure | undefined {
     const { leasesAtMost, leaseBytes } = this.#init.options
-    const ofOne = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
-    const isFull = this.#leases.size >= leasesAtMost || (this.#countByCaller.get(caller) ?? 0) >= ofOne
+    const maxPerCaller = Math.ceil(leasesAtMost * SHARE_OF_ONE_NODE)
+    const isFull = this.#leases.size >= leasesAtMost || (this.#countByCaller.get(caller) ?? 0) >= maxPerCaller
     if (!isFull && !this.#isClosed && this.#bytes + bytes <= leaseBytes) return undefined
-    const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${ofOne} for one node that asks`
+    const message = `this node keeps ${this.#leases.size} copies of ${this.#bytes} bytes for objects that chose it; ${leasesAtMost} of ${leaseBytes} bytes are allowed, and ${maxPerCaller} for one node that asks`
     return { code: 'BUSY', message, details: { used: this.#leases.size, allowed: leasesAtMost } }
   }
 

@@ -49,23 +49,23 @@ export function collect(init: CollectInit, wanted: Collection, done: (page: Coll
   const nodes = [init.self, ...wanted.nodes.filter((node) => node !== init.self)]
   const silent = new Set<NodeId>()
   const pages: { readonly node: NodeId; readonly n: number; readonly page: Page }[] = []
-  let open = nodes.length * wanted.ns.length
+  let pending = nodes.length * wanted.ns.length
   for (const node of nodes) {
     for (const n of wanted.ns) {
       listKeys(init, node, n, wanted.after, (page) => {
         if (page === undefined || !isInOrder(page, wanted.after)) silent.add(node)
         else pages.push({ node, n, page })
-        if (--open === 0) readPage()
+        if (--pending === 0) readPage()
       })
     }
   }
 
   function readPage(): void {
-    const ends = pages.flatMap(({ page }) => page.more ?? []).sort(byPosition)
-    const keys = findKeys(pages, ends[0])
+    const pageEnds = pages.flatMap(({ page }) => page.more ?? []).sort(byPosition)
+    const keys = findKeys(pages, pageEnds[0])
     readAll(init, keys, (objects, unread) => {
       const read = objects.length + unread.length
-      const more = read < keys.length ? keys[read - 1]?.key : ends[0]
+      const more = read < keys.length ? keys[read - 1]?.key : pageEnds[0]
       done({
         objects,
         unread,
@@ -137,21 +137,21 @@ function readAll(
   done: (objects: Collected['objects'], unread: readonly Key[]) => void
 ): void {
   const read: { readonly key: Key; readonly record: ObjectRecord | undefined }[] = []
-  let [next, open, bytes] = [0, 0, 0]
+  let [next, pending, bytes] = [0, 0, 0]
   let isDone = false
   const advance = (): void => {
-    while (open < CONCURRENCY && bytes < PAGE_BYTES && next < keys.length) {
+    while (pending < CONCURRENCY && bytes < PAGE_BYTES && next < keys.length) {
       const at = next++
       const found = keys[at] as FoundKey
-      open++
+      pending++
       readMerged(init, found, (record) => {
-        open--
+        pending--
         read[at] = { key: found.key, record }
         bytes += record?.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0) ?? 0
         advance()
       })
     }
-    if (open > 0 || isDone) return
+    if (pending > 0 || isDone) return
     isDone = true
     const objects = read.flatMap(({ key, record }) => (record === undefined ? [] : { key, record }))
     done(
@@ -169,11 +169,11 @@ function readMerged(
   done: (record: ObjectRecord | undefined) => void
 ): void {
   let merged: ObjectRecord | undefined = EMPTY_RECORD
-  let open = holders.size
+  let pending = holders.size
   for (const nodes of holders.values()) {
     readOne(init, key, nodes, (record) => {
       merged = merged && record && mergeToFit(merged, record)
-      if (--open === 0) done(merged)
+      if (--pending === 0) done(merged)
     })
   }
 }
@@ -191,7 +191,7 @@ function readOne(
   const found = (record: ObjectRecord): void =>
     isEmptyRecord(record) && others.length > 0 ? failed() : done(record)
   if (node === init.self)
-    return init.replica.read(key, { copied: ({ record }) => found(record), refused: failed })
+    return init.replica.read(key, { onCopy: ({ record }) => found(record), refused: failed })
   init.rpcs.ask(node, init.rpcDeadline(), (id) => ({ type: 'read', id, key }), {
     answered: (answer) => (answer.type === 'record' ? found(answer.record) : failed()),
     unanswered: failed

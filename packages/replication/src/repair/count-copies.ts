@@ -80,7 +80,7 @@ export function countCopies(
       lacking: new Set(),
       lacksHomes: false
     })
-  const parts = [...new Set([n, ...trees.sizes])].flatMap((size) => rangesForN(ranges, size))
+  const parts = [...new Set([n, ...trees.nValues])].flatMap((size) => rangesForN(ranges, size))
   const down = new Set([...new Set(parts.flatMap(({ homes }) => homes))].filter(isDown))
   const asked = new Map<string, Set<Region>>()
   for (const part of parts)
@@ -92,14 +92,14 @@ export function countCopies(
       for (const region of regionsIn(part, QUERY_BITS)) regions.add(region)
     }
   const answers = new Map<string, Sums>()
-  let open = asked.size
+  let pending = asked.size
   const finish = (): void => done(tallyMissing(init, parts, answers, down, before))
-  if (open === 0) finish()
+  if (pending === 0) finish()
   for (const [name, regions] of asked) {
     const [size = '', ...id] = name.split(' ')
     sumsAt(init, id.join(' '), Number(size), [...regions], (sums) => {
       if (sums !== undefined) answers.set(name, sums)
-      if (--open === 0) finish()
+      if (--pending === 0) finish()
     })
   }
 }
@@ -129,15 +129,15 @@ function sumsAt(
   const { trees, rpcs, rpcDeadline } = init
   const sums = new Map<Region, Sum>()
   const askFrom = (at: number): void => {
-    const some = regions.slice(at, at + COMPARED_REGIONS)
-    if (some.length === 0) return done(sums)
-    const here = packSums(some.map((region) => trees.tree(n).sum(region)))
-    rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'compare', id, n, regions: some, sums: here }), {
+    const batch = regions.slice(at, at + COMPARED_REGIONS)
+    if (batch.length === 0) return done(sums)
+    const here = packSums(batch.map((region) => trees.tree(n).sum(region)))
+    rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'compare', id, n, regions: batch, sums: here }), {
       background: true,
       unanswered: () => done(undefined),
       answered: (answer) => {
-        if (answer.type !== 'sums' || answer.parts.length !== some.length) return done(undefined)
-        for (const [index, region] of some.entries()) {
+        if (answer.type !== 'sums' || answer.parts.length !== batch.length) return done(undefined)
+        for (const [index, region] of batch.entries()) {
           const theirs = unpackSums(answer.parts[index] as Uint8Array)
           // No sums means that they equal this node's.
           if (theirs.length === 0) continue
@@ -174,30 +174,32 @@ function tallyMissing(
     if (fullest === undefined || isSilent) unknown++
     if (fullest === undefined || fullest.count === 0) return
     objects += fullest.count
+    // How many copies each of the N homes lacks, the largest number first. A home that is up but did not answer counts as complete.
     const gaps = Array.from({ length: n }, (_, at) => {
       const sum = sums[at]
       const home = homes[at]
       if (sum === undefined && home !== undefined && !down.has(home)) return 0
-      const now = sum === undefined ? fullest.count : missingCopies(sum, fullest)
+      const missingNow = sum === undefined ? fullest.count : missingCopies(sum, fullest)
       const name = `${region} ${n} ${home ?? at}`
-      if (now > 0) missing.set(name, now)
-      const gap = Math.min(now, before?.get(name) ?? (before === undefined ? now : 0))
+      if (missingNow > 0) missing.set(name, missingNow)
+      const gap = before === undefined ? missingNow : Math.min(missingNow, before.get(name) ?? 0)
       if (gap === 0) return 0
       if (sum === undefined) lacksHomes = true
       else lacking.add(home as NodeId)
       return gap
     }).sort((a, b) => b - a)
     // Assumes that the objects missing at the home with the second largest gap are also missing at the one with the largest.
-    for (const [at, lack] of gaps.entries())
-      if (lack > 0) short[at] = (short[at] ?? 0) + lack - (gaps[at + 1] ?? 0)
+    for (const [at, gapSize] of gaps.entries())
+      if (gapSize > 0) short[at] = (short[at] ?? 0) + gapSize - (gaps[at + 1] ?? 0)
   }
   for (const part of parts) {
     const { prefix, bits, n, homes } = part
     cells += 2 ** (CELL_BITS - bits)
     const theirs = homes.map((home) => (home === self ? NO_DIFFERENCES : answers.get(nameOf(home, n))))
-    const all = trees.tree(n).sum(regionOf(prefix, bits)).count
+    const objectsHere = trees.tree(n).sum(regionOf(prefix, bits)).count
     // Usually all homes hold the same, so there is no need to look at each cell.
-    if (theirs.every((sums) => sums?.size === 0) && (homes.length >= n || all === 0)) objects += all
+    if (theirs.every((sums) => sums?.size === 0) && (homes.length >= n || objectsHere === 0))
+      objects += objectsHere
     else for (const region of regionsIn(part, CELL_BITS)) compareCell(region, part, theirs)
   }
   return { objects, short, unknown: cells === 0 ? 1 : unknown / cells, missing, lacking, lacksHomes }

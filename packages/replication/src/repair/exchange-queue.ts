@@ -44,13 +44,13 @@ export class ExchangeQueue {
    * under constant churn, each change would restart the round.
    */
   replan(plans: readonly ExchangePlan[]): void {
-    const open = new Set(this.#plans.map(nameOf))
+    const notYetRun = new Set(this.#plans.map(nameOf))
     const urgent = new Map<string, ExchangePlan>()
     this.#plans = plans.filter((plan) => {
       const name = nameOf(plan)
       const isUrgent = this.#urgent.has(name) || !this.#round.has(name)
       if (isUrgent) urgent.set(name, plan)
-      return !isUrgent && open.has(name)
+      return !isUrgent && notYetRun.has(name)
     })
     this.#urgent = urgent
     this.#setRound(plans)
@@ -166,6 +166,7 @@ function mergeHalves(regions: readonly Region[]): Region[] {
     if (next === before) continue
     before = next
     let region = next
+    // An odd region is the upper half of its parent, and the number before it is the lower half (model/src/positions.ts).
     while (region % 2 === 1 && joined.at(-1) === region - 1) {
       joined.pop()
       region = (region - 1) / 2

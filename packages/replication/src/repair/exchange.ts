@@ -260,16 +260,16 @@ function comparePages(
   const end = endOf(here, there)
   const isPastEnd = (position: Bits64): boolean =>
     end !== undefined && compareBits64(position, end.position) > 0
-  const mine = new Map(here.keys.map(({ key, digest }) => [key, digest]))
+  const ours = new Map(here.keys.map(({ key, digest }) => [key, digest]))
   const differences: Difference[] = []
   for (const { key, digest, position } of theirs) {
     if (isPastEnd(position)) continue
-    const own = mine.get(key)
-    mine.delete(key)
+    const own = ours.get(key)
+    ours.delete(key)
     if (own === undefined) differences.push({ key, there: digest })
     else if (compareBits64(own, digest) !== 0) differences.push({ key, here: own, there: digest })
   }
-  for (const [key, digest] of mine) if (!isPastEnd(positionOf(key))) differences.push({ key, here: digest })
+  for (const [key, digest] of ours) if (!isPastEnd(positionOf(key))) differences.push({ key, here: digest })
   return { differences, ...(end === undefined ? {} : { after: end.key }) }
 }
 

@@ -71,11 +71,11 @@ export class Exchanges {
   /** The ranges that there would be if no home were skipped because it is down. */
   #unskippedRanges: Ranges | undefined
   /** Cache of a round's plans, valid until the ranges or the trees change. A node with many connections needs them constantly. */
-  #planned: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
+  #cachedPlans: { readonly trees: number; readonly plans: readonly ExchangePlan[] } | undefined
   #current: Exchange | undefined
   #nextAt: Millis | undefined
   /** Whether no exchange of this round has failed. */
-  #isUnbroken = false
+  #isRoundFlawless = false
 
   constructor(init: ExchangesInit) {
     this.#init = init
@@ -90,7 +90,7 @@ export class Exchanges {
   rangesChanged(ranges: Ranges, all: Ranges): void {
     this.#ranges = ranges
     this.#unskippedRanges = all
-    this.#planned = undefined
+    this.#cachedPlans = undefined
     this.#queue.replan(this.#plans())
     this.#schedule()
   }
@@ -145,33 +145,33 @@ export class Exchanges {
   }
 
   #endRound(): void {
-    if (this.#isUnbroken && this.#queue.isComplete) this.#init.roundCompleted()
+    if (this.#isRoundFlawless && this.#queue.isComplete) this.#init.roundCompleted()
     this.#startRound()
     this.#schedule()
   }
 
   #startRound(): void {
     this.#queue.startRound(this.#plans())
-    this.#isUnbroken = true
+    this.#isRoundFlawless = true
   }
 
   #plans(): readonly ExchangePlan[] {
-    const sizes = new Set([this.#init.n, ...this.#init.trees.sizes])
-    if (this.#planned?.trees !== sizes.size)
-      this.#planned = { trees: sizes.size, plans: this.#plan([...sizes]) }
-    return this.#planned.plans
+    const nValues = new Set([this.#init.n, ...this.#init.trees.nValues])
+    if (this.#cachedPlans?.trees !== nValues.size)
+      this.#cachedPlans = { trees: nValues.size, plans: this.#plan([...nValues]) }
+    return this.#cachedPlans.plans
   }
 
-  #plan(sizes: readonly number[]): ExchangePlan[] {
+  #plan(nValues: readonly number[]): ExchangePlan[] {
     const { self } = this.#init
     const ranges = this.#ranges
     const all = this.#unskippedRanges
     if (ranges === undefined || all === undefined) return []
-    return sizes.flatMap((size) => {
-      const plans = plansOf(self, size, ranges.of(size))
+    return nValues.flatMap((n) => {
+      const plans = plansOf(self, n, ranges.of(n))
       if (all === ranges) return plans
       const peers = new Set(plans.map(({ peer }) => peer))
-      return [...plans, ...plansOf(self, size, all.of(size)).filter(({ peer }) => !peers.has(peer))]
+      return [...plans, ...plansOf(self, n, all.of(n)).filter(({ peer }) => !peers.has(peer))]
     })
   }
 
@@ -242,7 +242,7 @@ export class Exchanges {
     const failed = (): void => done('failed')
     if (there === undefined) {
       const reader = {
-        copied: ({ record }: { record: ObjectRecord }) => this.#sendCopy(peer, key, record, done),
+        onCopy: ({ record }: { record: ObjectRecord }) => this.#sendCopy(peer, key, record, done),
         refused: failed
       }
       return replica.read(key, reader, true)
@@ -256,7 +256,7 @@ export class Exchanges {
       }
       replica.write(key, { record: theirs }, { stored, refused: failed })
     }
-    remote.read(peer, key, Number.POSITIVE_INFINITY, { copied: merge, failed })
+    remote.read(peer, key, Number.POSITIVE_INFINITY, { onCopy: merge, failed })
   }
 
   #sendCopy(peer: NodeId, key: Key, record: ObjectRecord, done: (outcome: Transfer) => void): void {
@@ -269,7 +269,7 @@ export class Exchanges {
 
   #ended(plan: ExchangePlan, end: ExchangeEnd): void {
     this.#current = undefined
-    if (end.hasFailed) this.#isUnbroken = false
+    if (end.hasFailed) this.#isRoundFlawless = false
     this.#init.counts.add('differences', end.differing)
     this.#queue.ended(plan, end, this.#init.now())
     if (end.hasMore && end.learned > 0) this.#queue.makeUrgent([plan])

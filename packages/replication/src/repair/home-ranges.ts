@@ -204,8 +204,8 @@ export class XorRanges implements Ranges {
       const part = { prefix: 2 * prefix + bit, bits: bits + 1 }
       if (near.length >= need) this.#split({ ...part, nearer, open: near }, n, found, isWanted)
       else {
-        const sure = [...nearer, ...near.map(({ id }) => id)]
-        this.#split({ ...part, nearer: sure, open: far }, n, found, isWanted)
+        const certain = [...nearer, ...near.map(({ id }) => id)]
+        this.#split({ ...part, nearer: certain, open: far }, n, found, isWanted)
       }
     }
   }
@@ -234,7 +234,7 @@ function firstWord(position: Uint8Array): number {
   return new DataView(position.buffer, position.byteOffset, position.byteLength).getUint32(0)
 }
 
-const END = 2 ** 32
+const KEY_SPACE_END = 2 ** 32
 
 /** The regions outside the ranges, as few as possible. The ranges are disjoint and in order. */
 export function gapsBetween(ranges: readonly Range[]): Region[] {
@@ -246,7 +246,7 @@ export function gapsBetween(ranges: readonly Range[]): Region[] {
     cover(at, regionStart(own), gaps)
     at = Math.max(at, regionStart(own) + 2 ** (32 - regionBits(own)))
   }
-  cover(at, END, gaps)
+  cover(at, KEY_SPACE_END, gaps)
   return gaps
 }
 

@@ -92,7 +92,10 @@ export class Leftovers {
     this.#init = init
   }
 
-  /** The key ranges that this node is a home of have changed, so some copies may be leftovers now. The exchanges have a head start. */
+  /**
+   * The key ranges that this node is a home of have changed, so some copies may be leftovers now. The sweep waits a quarter to a half of
+   * its interval, so that anti-entropy moves the copies first.
+   */
   rangesChanged(ranges: Ranges): void {
     const { now, options, prng } = this.#init
     this.#ranges = ranges
@@ -109,7 +112,7 @@ export class Leftovers {
   get count(): number {
     const { trees } = this.#init
     let count = 0
-    for (const n of trees.sizes) for (const gap of this.#gaps(n)) count += trees.tree(n).sum(gap).count
+    for (const n of trees.nValues) for (const gap of this.#gaps(n)) count += trees.tree(n).sum(gap).count
     return count
   }
 
@@ -168,17 +171,17 @@ export class Leftovers {
 
   #findLeftovers(): void {
     const { trees } = this.#init
-    for (const n of trees.sizes) {
+    for (const n of trees.nValues) {
       const tree = trees.tree(n)
-      const filled = this.#gaps(n).filter((gap) => tree.sum(gap).count > 0)
-      this.#planListings(n, filled)
+      const withCopies = this.#gaps(n).filter((gap) => tree.sum(gap).count > 0)
+      this.#planListings(n, withCopies)
     }
   }
 
   #findPurgeable(): void {
     const { trees, options, wall } = this.#init
     const goneBy = Math.floor((wall() - options.graceMs) / 1_000)
-    for (const n of trees.sizes) {
+    for (const n of trees.nValues) {
       const own = (this.#ranges?.of(n) ?? []).map(({ prefix, bits }) => regionOf(prefix, bits))
       this.#planListings(n, [...new Set(own)], goneBy)
     }
@@ -215,7 +218,7 @@ export class Leftovers {
     const { key, n, isPurgeable } = candidate
     this.#checking++
     // A leased copy that knows more than the homes is checked nevertheless, so that they learn it. It is not dropped.
-    if (this.#isKept(key) && !leases.isAhead(key)) return this.#done()
+    if (this.#isProtected(key) && !leases.isAhead(key)) return this.#done()
     preferences.find(key, now(), (list) => {
       const homes = list.slice(0, n)
       const others = homes.filter((home) => home !== self)
@@ -225,12 +228,13 @@ export class Leftovers {
       const isListUnreliable = homes.length === 0 || (isShort && !isHome)
       const up = others.filter((home) => !isDown(home))
       const down = others.length - up.length
+      // A leftover is dropped only by a node that is not a home. A purgeable copy is dropped only by a home, when all homes are up.
       if (isListUnreliable || isHome !== isPurgeable || (isPurgeable && down > 0)) this.#done()
       else this.#askHomes(candidate, homes, up, down)
     })
   }
 
-  #isKept(key: Key): boolean {
+  #isProtected(key: Key): boolean {
     const { handoff, leases } = this.#init
     return handoff.keeps(key) || leases.holds(key)
   }
@@ -241,11 +245,11 @@ export class Leftovers {
     const { key, n } = candidate
     replica.read(key, {
       refused: () => this.#done(),
-      copied: ({ record }) => {
+      onCopy: ({ record }) => {
         const isStillCandidate = (ownQuorum(record)?.n ?? this.#init.n) === n && !isEmptyRecord(record)
         if (!isStillCandidate || (candidate.isPurgeable && !isPurgeable(record))) return this.#done()
-        vouching.askAll(up, down, n, key, record, (all) => {
-          if (!all || down > 0) return this.#done()
+        vouching.askAll(up, down, n, key, record, (allVouch) => {
+          if (!allVouch || down > 0) return this.#done()
           this.#confirmHomes(candidate, homes, record)
         })
       }
@@ -268,7 +272,7 @@ export class Leftovers {
 
   #drop({ key, isPurgeable }: Candidate, record: ObjectRecord): void {
     const { replica, counts } = this.#init
-    if (this.#isKept(key)) return this.#done()
+    if (this.#isProtected(key)) return this.#done()
     const stored = (): void => {
       counts.add(isPurgeable ? 'reclaimed' : 'leftoversDropped')
       this.#done()

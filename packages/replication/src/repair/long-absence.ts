@@ -23,8 +23,8 @@ import type { Copy } from '../replica/copy.ts'
 import { type SurveyInit, surveyHomes, WITNESSES } from './survey.ts'
 
 /** The node writes an uptime record to its disk this often, or more often if the grace time is short. */
-const NOTE_EVERY_MS = 3_600_000
-const NOTES_IN_GRACE = 16
+const UPTIME_EVERY_MS = 3_600_000
+const UPTIME_WRITES_PER_GRACE = 16
 
 /** After a pause, the node receives its whole backlog within this time. */
 const BACKLOG_MS = 5_000
@@ -34,7 +34,7 @@ const LAST_MESSAGES_MS = 1_000
 
 export interface AbsenceInit {
   readonly graceMs: Millis
-  /** The last note on the disk. */
+  /** The last uptime record on the disk. */
   readonly known: UptimeRecord | undefined
   /** A long absence was noticed, or has ended. What was learned about the copies until now no longer counts. */
   readonly doubted: () => void
@@ -54,17 +54,18 @@ export interface AbsenceInit {
  */
 export class Absence {
   readonly #init: AbsenceInit
+  // These four are the fields of the uptime record; see `UptimeRecord`.
   #since: Millis | undefined
   #seenAt: Millis | undefined
   #heardAt: Millis | undefined
   #doubt: Doubt | undefined
   /** Whether another node was heard since the start, and since the latest absence. */
   #isInTouch = false
-  #noteAt: Millis | undefined
+  #nextWriteAt: Millis | undefined
   /** When the node resumed after a pause, by the monotonic clock. */
   #resumedAt = Number.NEGATIVE_INFINITY
   /** The node knows its neighbours. No uptime record is written before that. */
-  #isPlaced = false
+  #knowsNeighbours = false
 
   constructor(init: AbsenceInit) {
     this.#init = init
@@ -77,7 +78,7 @@ export class Absence {
 
   /** The node knows its neighbours now. */
   placed(now: Millis, wall: Millis): void {
-    this.#isPlaced = true
+    this.#knowsNeighbours = true
     this.running(now, wall)
   }
 
@@ -90,15 +91,15 @@ export class Absence {
     const heardAt = this.#heardAt ?? wall
     if (wall - heardAt > graceMs && (this.#doubt?.since ?? 0) < heardAt) this.#beginDoubt(heardAt, true)
     this.#seenAt = Math.max(seenAt, wall)
-    const everyMs = Math.min(NOTE_EVERY_MS, Math.ceil(graceMs / NOTES_IN_GRACE))
-    const noteAt = this.#noteAt ?? now
+    const everyMs = Math.min(UPTIME_EVERY_MS, Math.ceil(graceMs / UPTIME_WRITES_PER_GRACE))
+    const nextWriteAt = this.#nextWriteAt ?? now
     // The monotonic clock may stop while the machine sleeps. The wall clock then reveals the pause.
-    if (this.#noteAt !== undefined && (now > noteAt + everyMs || wall > seenAt + 2 * everyMs)) {
+    if (this.#nextWriteAt !== undefined && (now > nextWriteAt + everyMs || wall > seenAt + 2 * everyMs)) {
       this.#resumedAt = now
       resumed()
     }
-    if (!this.#isPlaced || now < noteAt) return
-    this.#noteAt = now + everyMs
+    if (!this.#knowsNeighbours || now < nextWriteAt) return
+    this.#nextWriteAt = now + everyMs
     const uptime = {
       since: this.#since,
       seenAt: this.#seenAt,
@@ -165,8 +166,8 @@ export class Absence {
   }
 
   deadline(): Deadline | undefined {
-    if (this.#noteAt === undefined) return undefined
-    return { at: this.#noteAt, reason: 'note that this node is there' }
+    if (this.#nextWriteAt === undefined) return undefined
+    return { at: this.#nextWriteAt, reason: 'note that this node is there' }
   }
 }
 
@@ -236,8 +237,8 @@ export class Quarantine {
     if (doubt.wasAwake && (ownQuorum(record) ?? this.#init.quorum).w === 1) return false
     // Uptime records are rarer than writes, and clocks differ. So a copy that seems to be written a little later is from before the
     // absence, too.
-    const before = doubt.since + this.#init.graceMs / 2
-    return endOfLife(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < before)
+    const cutoff = doubt.since + this.#init.graceMs / 2
+    return endOfLife(record) === undefined && record.siblings.every(({ writtenAt }) => writtenAt < cutoff)
   }
 
   /** The record of a copy that the homes are being asked about. They get it if they ask, because they may be in doubt themselves. */

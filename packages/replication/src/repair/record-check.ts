@@ -27,6 +27,7 @@ export interface RecordCheckInit {
   readonly now: () => Millis
 }
 
+/** A cell is one of 4,096 equal parts of the key space. */
 const CELL_BITS = 12
 const CELLS = 2 ** CELL_BITS
 /** Keys of one page of a listing, which is all that the check keeps in memory. */
@@ -41,7 +42,7 @@ export class RecordCheck {
   readonly #listings: Listing[] = []
   #keys: Key[] = []
   /** When the next copy is due. Undefined until the index has been read. */
-  #at: Millis | undefined
+  #dueAt: Millis | undefined
   #isReading = false
   #waitsForThrottle = false
 
@@ -52,18 +53,18 @@ export class RecordCheck {
 
   /** The index has been read, so it is known what is stored here. */
   indexRead(): void {
-    this.#at = this.#next()
+    this.#dueAt = this.#nextDueAt()
   }
 
   deadline(): Deadline | undefined {
-    if (this.#at === undefined || this.#isReading || this.#waitsForThrottle) return undefined
-    return { at: this.#at, reason: 'read the next copy to find damage' }
+    if (this.#dueAt === undefined || this.#isReading || this.#waitsForThrottle) return undefined
+    return { at: this.#dueAt, reason: 'read the next copy to find damage' }
   }
 
   /** Reads the next copy if it is due. To be called again when the throttle opens. */
   advance(): void {
     const { now, throttle } = this.#init
-    if (this.#at === undefined || this.#isReading || now() < this.#at) return
+    if (this.#dueAt === undefined || this.#isReading || now() < this.#dueAt) return
     this.#waitsForThrottle = !throttle.begin()
     if (this.#waitsForThrottle) return
     this.#isReading = true
@@ -71,9 +72,9 @@ export class RecordCheck {
     else this.#list()
   }
 
-  #next(): Millis {
+  #nextDueAt(): Millis {
     const { now, trees, options } = this.#init
-    const copies = trees.sizes.reduce((sum, n) => sum + trees.tree(n).sum(regionOf(0, 0)).count, 0)
+    const copies = trees.nValues.reduce((sum, n) => sum + trees.tree(n).sum(regionOf(0, 0)).count, 0)
     return now() + Math.min(LONGEST_PAUSE_MS, Math.ceil(options.checkEveryMs / Math.max(1, copies)))
   }
 
@@ -91,11 +92,11 @@ export class RecordCheck {
   /** Advances to the next cell with copies. */
   #findCell(): void {
     const { trees } = this.#init
-    const { sizes } = trees
+    const { nValues } = trees
     for (let passed = 0; passed < CELLS && this.#listings.length === 0; passed++) {
       this.#cell = (this.#cell + 1) % CELLS
       const region = regionOf(this.#cell, CELL_BITS)
-      for (const n of sizes)
+      for (const n of nValues)
         if (trees.tree(n).sum(region).count > 0) this.#listings.push({ n, regions: [region], max: PAGE_KEYS })
     }
   }
@@ -107,12 +108,12 @@ export class RecordCheck {
       this.#init.counts.add('copiesChecked')
       this.#done()
     }
-    this.#init.replica.read(key, { copied: done, refused: done }, true)
+    this.#init.replica.read(key, { onCopy: done, refused: done }, true)
   }
 
   #done(): void {
     this.#isReading = false
-    this.#at = this.#next()
+    this.#dueAt = this.#nextDueAt()
     this.#init.throttle.ended()
   }
 }

@@ -54,11 +54,11 @@ function readAll(
       if (answers.size === nodes.length) done(answers)
     }
     const reader = {
-      copied: ({ record }: { record: ObjectRecord }) => answered(record),
+      onCopy: ({ record }: { record: ObjectRecord }) => answered(record),
       refused: () => answered()
     }
     if (node === self) replica.read(key, reader, true)
-    else remote.read(node, key, Number.POSITIVE_INFINITY, { copied: answered, failed: answered })
+    else remote.read(node, key, Number.POSITIVE_INFINITY, { onCopy: answered, failed: answered })
   }
 }
 
@@ -69,11 +69,11 @@ function writeAll(
   done: (report: KeyRepair) => void
 ): void {
   const record = merged(answers)
-  let open = answers.size
+  let pending = answers.size
   let repaired = 0
   let failed = 0
   const settled = (): void => {
-    if (--open === 0) done({ homes: answers.size, repaired, failed })
+    if (--pending === 0) done({ homes: answers.size, repaired, failed })
   }
   const stored = (): void => {
     repaired++
@@ -83,7 +83,7 @@ function writeAll(
     failed++
     settled()
   }
-  if (open === 0) return done({ homes: 0, repaired, failed })
+  if (pending === 0) return done({ homes: 0, repaired, failed })
   for (const [node, copy] of answers) {
     if (copy === undefined) refused()
     else if (isEmptyRecord(record) || sameRecord(copy, record)) settled()

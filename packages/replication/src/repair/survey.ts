@@ -56,17 +56,17 @@ export function surveyHomes(
   { homes, n, key, record, awaySince = () => 0 }: SurveySubject,
   done: (survey: Survey) => void
 ): void {
-  let open = homes.length
+  let pending = homes.length
   let isKnown = false
   let isSuperseded = false
   let witnesses = 0
   let silent = 0
   const writtenAt = Math.max(0, ...record.siblings.map(({ writtenAt }) => writtenAt))
-  const wasGiven = homes.some((home) => !keepsFor(home, key))
+  const wasDelivered = homes.some((home) => !keepsFor(home, key))
   const onAnswer = (): void => {
-    if (--open === 0) done({ isKnown, isSuperseded, witnesses: wasGiven ? witnesses : 0, silent })
+    if (--pending === 0) done({ isKnown, isSuperseded, witnesses: wasDelivered ? witnesses : 0, silent })
   }
-  if (open === 0) done({ isKnown, isSuperseded, witnesses, silent })
+  if (pending === 0) done({ isKnown, isSuperseded, witnesses, silent })
   for (const home of homes) {
     rpcs.ask(home, rpcDeadline(), (id) => ({ type: 'versions', id, n, key }), {
       background: true,

@@ -74,13 +74,13 @@ export class Vouching {
     sendTo: SendTo,
     done: (all: boolean) => void
   ): void {
-    let open = homes.length
+    let pending = homes.length
     let all = true
-    if (open === 0) return done(true)
+    if (pending === 0) return done(true)
     for (const home of homes) {
       this.#ask(home, n, key, record, sendTo, (vouches) => {
         all &&= vouches
-        if (--open === 0) done(all)
+        if (--pending === 0) done(all)
       })
     }
   }
@@ -115,10 +115,10 @@ export class Vouching {
   /** Merges the home's copy into the local one. The home does not vouch this time, because the local copy changes. */
   #learnFrom(home: NodeId, key: Key, done: (vouches: boolean) => void): void {
     const { remote, replica } = this.#init
-    const over = (): void => done(false)
+    const fail = (): void => done(false)
     remote.read(home, key, Number.POSITIVE_INFINITY, {
-      copied: (record) => replica.write(key, { record }, { stored: over, refused: over }),
-      failed: over
+      onCopy: (record) => replica.write(key, { record }, { stored: fail, refused: fail }),
+      failed: fail
     })
   }
 }

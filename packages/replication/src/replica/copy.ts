@@ -77,7 +77,7 @@ export interface Damage {
 
 /** The callbacks of a read. One of the two is called, once. */
 export interface Reader {
-  copied(copy: Copy): void
+  onCopy(copy: Copy): void
   refused(failure: Failure): void
 }
 

@@ -19,10 +19,12 @@ export interface Sum extends Bits64 {
 }
 
 const FANOUT = 16
-const STEP_BITS = 4
-const WORDS = 4
-const GROUP_WORDS = FANOUT * WORDS
+const LEVEL_BITS = 4
+const NODE_WORDS = 4
+const GROUP_WORDS = FANOUT * NODE_WORDS
 const SLAB_GROUPS = 64
+/** The offsets of a node's words. The first word is the high half of the sum. */
+const [LOW, COUNT, BELOW] = [1, 2, 3]
 
 export class HashTree {
   readonly #slabs: Uint32Array[] = []
@@ -45,11 +47,12 @@ export class HashTree {
   /** The sum of the region. */
   sum(region: Region): Sum {
     const bits = regionBits(region)
-    const depth = Math.floor(bits / STEP_BITS)
-    const rest = bits - depth * STEP_BITS
-    if (rest === 0 && depth > 0) return this.#sumOf(region >>> STEP_BITS, depth - 1, region % FANOUT, 1)
-    const width = 1 << (STEP_BITS - rest)
-    return this.#sumOf(region >>> rest, depth, (region % (1 << rest)) * width, width)
+    const depth = Math.floor(bits / LEVEL_BITS)
+    const extraBits = bits - depth * LEVEL_BITS
+    // A region whose prefix ends at a level is one node. Any other region is several adjacent nodes of the next level.
+    if (extraBits === 0 && depth > 0) return this.#sumOf(region >>> LEVEL_BITS, depth - 1, region % FANOUT, 1)
+    const width = 1 << (LEVEL_BITS - extraBits)
+    return this.#sumOf(region >>> extraBits, depth, (region % (1 << extraBits)) * width, width)
   }
 
   /** Memory that the tree takes. */
@@ -61,8 +64,8 @@ export class HashTree {
   #sumOf(parent: Region, depth: number, from: number, width: number): Sum {
     let group = 0
     for (let level = depth - 1; level >= 0; level--) {
-      const child = (parent >>> (level * STEP_BITS)) % FANOUT
-      group = this.#slab(group)[wordOf(group, child) + 3] as number
+      const child = (parent >>> (level * LEVEL_BITS)) % FANOUT
+      group = this.#slab(group)[wordOf(group, child) + BELOW] as number
       if (group === 0) return { high: 0, low: 0, count: 0 }
     }
     const slab = this.#slab(group)
@@ -70,26 +73,26 @@ export class HashTree {
     for (let child = from; child < from + width; child++) {
       const word = wordOf(group, child)
       high ^= slab[word] as number
-      low ^= slab[word + 1] as number
-      count += slab[word + 2] as number
+      low ^= slab[word + LOW] as number
+      count += slab[word + COUNT] as number
     }
     return { high: high >>> 0, low: low >>> 0, count }
   }
 
   #toggle(position: Bits64, digest: Bits64, by: 1 | -1): void {
     let group = 0
-    for (let bits = STEP_BITS; ; bits += STEP_BITS) {
+    for (let bits = LEVEL_BITS; ; bits += LEVEL_BITS) {
       const word = wordOf(group, (position.high >>> (32 - bits)) % FANOUT)
       const slab = this.#slab(group)
       slab[word] = (slab[word] as number) ^ digest.high
-      slab[word + 1] = (slab[word + 1] as number) ^ digest.low
-      slab[word + 2] = (slab[word + 2] as number) + by
+      slab[word + LOW] = (slab[word + LOW] as number) ^ digest.low
+      slab[word + COUNT] = (slab[word + COUNT] as number) + by
       if (bits === REGION_BITS) return
-      group = slab[word + 3] as number
+      group = slab[word + BELOW] as number
       // Group 0 is the root, which is below no node. So 0 means that there is no group yet.
       if (group === 0) {
         group = this.#newGroup()
-        slab[word + 3] = group
+        slab[word + BELOW] = group
       }
     }
   }
@@ -108,7 +111,7 @@ export class HashTree {
 export function partsOf(region: Region): Region[] {
   const bits = regionBits(region)
   if (bits >= REGION_BITS) return []
-  const length = 1 << (STEP_BITS - (bits % STEP_BITS))
+  const length = 1 << (LEVEL_BITS - (bits % LEVEL_BITS))
   return Array.from({ length }, (_, part) => region * length + part)
 }
 
@@ -117,7 +120,7 @@ export function sameSum(a: Sum, b: Sum): boolean {
 }
 
 function wordOf(group: number, child: number): number {
-  return (group % SLAB_GROUPS) * GROUP_WORDS + child * WORDS
+  return (group % SLAB_GROUPS) * GROUP_WORDS + child * NODE_WORDS
 }
 
 /** Sums as messages carry them: concatenated, SUM_BYTES each. */

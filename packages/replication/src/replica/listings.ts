@@ -5,7 +5,7 @@ import type { ListedKey, Listing, Page, ReplicationEffect } from '../effects.ts'
 
 export class Listings {
   readonly #emit: (effect: ReplicationEffect & { type: 'storage.list' }) => void
-  readonly #open = new Map<number, (page: Page) => void>()
+  readonly #pending = new Map<number, (page: Page) => void>()
   #next = 0
 
   constructor(emit: (effect: ReplicationEffect & { type: 'storage.list' }) => void) {
@@ -14,14 +14,14 @@ export class Listings {
 
   ask(listing: Listing, answered: (page: Page) => void): void {
     const id = this.#next++
-    this.#open.set(id, answered)
+    this.#pending.set(id, answered)
     this.#emit({ type: 'storage.list', id, listing })
   }
 
   /** The disk's answer. */
   listed(id: number, page: Page): void {
-    const answered = this.#open.get(id)
-    this.#open.delete(id)
+    const answered = this.#pending.get(id)
+    this.#pending.delete(id)
     answered?.(page)
   }
 }

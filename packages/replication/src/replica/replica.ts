@@ -44,7 +44,7 @@ import type { ReplicationEffect } from '../effects.ts'
 import type { Change, Copy, CopyMark, Reader, TimerChange, Writer } from './copy.ts'
 import { type RevisionRules, revise, trustedLocal } from './revision.ts'
 import { type Growth, growthOf, NO_GROWTH } from './stored-bytes.ts'
-import { BEFORE_ALL, indexMark, type Row, rowOf, type Trees } from './trees.ts'
+import { BEFORE_ANY_EXPIRY, type IndexRow, indexMark, indexRowOf, type Trees } from './trees.ts'
 
 export type ReplicaEffect = ReplicationEffect & {
   type: 'storage.load' | 'storage.store' | 'invariant.broken'
@@ -86,9 +86,10 @@ interface Entry {
   unacknowledged: Acknowledgement[]
   storing?: PendingStore | undefined
   /** Present if the copy on the disk must not be used. The next store replaces it, and removes its row of the index. */
-  disowned?: { readonly row: Row | undefined } | undefined
+  disowned?: { readonly row: IndexRow | undefined } | undefined
 }
 
+/** The parts of a copy that have changed. `hints` are added and `unhints` removed; each names a replica for which the copy is kept. */
 interface Dirty {
   record: boolean
   local: boolean
@@ -106,8 +107,9 @@ interface Acknowledgement {
 /** A store in flight. */
 interface PendingStore {
   readonly copy: Copy
-  readonly before: Row | undefined
-  readonly after: Row | undefined
+  /** The copy's row in the index, before and after the store. */
+  readonly before: IndexRow | undefined
+  readonly after: IndexRow | undefined
   readonly acknowledge: readonly Acknowledgement[]
   readonly hints: ReadonlySet<NodeId>
   /** It removes the copy that the disk had. */
@@ -116,7 +118,7 @@ interface PendingStore {
 }
 
 /** For this many keys, the replica asserts that it issues no dot twice. */
-const ISSUED_KEYS = 1_024
+const CHECKED_KEYS = 1_024
 
 export class Replica {
   readonly #init: ReplicaInit
@@ -124,7 +126,7 @@ export class Replica {
   readonly #entries = new TransitMap<Key, Entry>()
   readonly #stores = new TransitMap<number, Entry>()
   /** The last dot issued for each recently written key. */
-  readonly #issued = new LruMap<Key, Dot>(ISSUED_KEYS)
+  readonly #issued = new LruMap<Key, Dot>(CHECKED_KEYS)
   /** Keys whose copies the disk failed to forget: they may be gone. */
   readonly #maybeDropped = new Set<Key>()
   #rules: RevisionRules
@@ -146,7 +148,7 @@ export class Replica {
     if (fresh && this.#maybeDropped.has(key)) return this.#storeAndRead(key, reader)
     const entry = this.#entryOf(key, fresh)
     if (entry.durable === undefined) entry.readers.push(reader)
-    else reader.copied(entry.durable)
+    else reader.onCopy(entry.durable)
   }
 
   /** All of the change becomes durable, or none of it. */
@@ -166,12 +168,12 @@ export class Replica {
   loaded(key: Key, copy: Copy): void {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.durable !== undefined) return
-    const isGone = isEmptyRecord(copy.record)
-    if (isGone) this.#maybeDropped.delete(key)
-    const found = isGone ? { ...this.#emptyCopy(), local: copy.local } : copy
+    const isAbsent = isEmptyRecord(copy.record)
+    if (isAbsent) this.#maybeDropped.delete(key)
+    const found = isAbsent ? { ...this.#emptyCopy(), local: copy.local } : copy
     entry.durable = found
     entry.latest = found
-    for (const reader of entry.readers.splice(0)) reader.copied(found)
+    for (const reader of entry.readers.splice(0)) reader.onCopy(found)
     this.#proceed(entry)
   }
 
@@ -201,7 +203,7 @@ export class Replica {
     entry.dirty.forgotten = true
     entry.disowned = { row: lost === undefined ? undefined : { ...lost, position: positionOf(key) } }
     for (const reader of entry.readers.splice(0)) {
-      if (failure === undefined) reader.copied(copy)
+      if (failure === undefined) reader.onCopy(copy)
       else reader.refused(failure)
     }
     this.#proceed(entry)
@@ -209,7 +211,7 @@ export class Replica {
 
   /** The disk can read the copy, but no home confirms it. */
   disownLoaded(key: Key, copy: Copy): void {
-    const row = this.#rowOf(key, copy)
+    const row = this.#indexRowOf(key, copy)
     this.disown(key, row && indexMark(row, copy.record, this.#markOf(copy).epoch))
   }
 
@@ -227,7 +229,7 @@ export class Replica {
     entry.durable = copy
     const isOwn = acknowledge.some(({ dots }) => dots.length > 0)
     if (hasChanged) changed(entry.key, copy.record, isOwn)
-    if (hasChanged && needsMerge(copy.record, BEFORE_ALL)) onSiblings(entry.key)
+    if (hasChanged && needsMerge(copy.record, BEFORE_ANY_EXPIRY)) onSiblings(entry.key)
     if (timers !== undefined) timersChanged(entry.key, timers.wakesAt)
     trees.stored(before, after)
     for (const { growth } of acknowledge) trees.storage.release(growth)
@@ -248,7 +250,7 @@ export class Replica {
     if (entry.storing.forgets && entry.disowned === undefined) this.#maybeDropped.add(entry.key)
     entry.storing = undefined
     entry.unacknowledged = []
-    entry.dirty = clean()
+    entry.dirty = nothingDirty()
     entry.latest = entry.durable as Copy
     for (const { growth } of refused) this.#init.trees.storage.release(growth)
     // The disk still has the disowned copy. The next request has to load it again.
@@ -263,7 +265,7 @@ export class Replica {
   #entryOf(key: Key, fresh = false): Entry {
     const known = this.#entries.get(key)
     if (known !== undefined) return known
-    const entry: Entry = { key, readers: [], writes: [], dirty: clean(), unacknowledged: [] }
+    const entry: Entry = { key, readers: [], writes: [], dirty: nothingDirty(), unacknowledged: [] }
     this.#entries.set(key, entry)
     this.#init.emit(fresh ? { type: 'storage.load', key, fresh } : { type: 'storage.load', key })
     return entry
@@ -297,13 +299,15 @@ export class Replica {
     const before = entry.latest as Copy
     if (change.record !== undefined && isEmptyRecord(before.record) && mayBeForgotten(change.record))
       return writer.refused(MAY_BE_FORGOTTEN)
-    const was = { record: before.record, epoch: this.#markOf(before).epoch }
-    const { record, merged, dots, epoch } = revise(was, change, this.#rules, () => this.#renewEpoch(before))
-    const isNew = record !== before.record
-    const overflow = isNew ? recordOverflow(record) : undefined
+    const previous = { record: before.record, epoch: this.#markOf(before).epoch }
+    const { record, merged, dots, epoch } = revise(previous, change, this.#rules, () =>
+      this.#renewEpoch(before)
+    )
+    const hasRecordChanged = record !== before.record
+    const overflow = hasRecordChanged ? recordOverflow(record) : undefined
     if (overflow !== undefined) return writer.refused({ code: 'RECORD_FULL', message: overflow })
     // When a replica learns that the object was deleted, it deletes its own state with it.
-    const isDeleted = isNew && record.siblings.every(({ kind }) => kind === 'tombstone')
+    const isDeleted = hasRecordChanged && record.siblings.every(({ kind }) => kind === 'tombstone')
     const trusted = this.localOf(before, merged)
     const local = isDeleted ? null : change.local === undefined ? trusted : change.local
     const after: Copy = { record, local, mark: { n: ownQuorum(record)?.n ?? n, epoch } }
@@ -315,7 +319,7 @@ export class Replica {
     entry.latest = after
     if (trusted !== before.local) this.#init.localDropped?.()
     const { dirty } = entry
-    if (isNew || this.#maybeDropped.has(entry.key)) dirty.record = true
+    if (hasRecordChanged || this.#maybeDropped.has(entry.key)) dirty.record = true
     if (local !== before.local) dirty.local = true
     if (change.hint !== undefined) dirty.hints = new Set([...dirty.hints, change.hint])
     // A hint that is being stored belongs to a newer copy than the one that was handed over. It stays.
@@ -354,9 +358,11 @@ export class Replica {
     const copy = entry.latest as Copy
     const changesRow =
       copy.record !== durable.record || (copy.local?.length ?? 0) !== (durable.local?.length ?? 0)
-    const before = entry.disowned?.row ?? (changesRow || !trees.ready ? this.#rowOf(key, durable) : undefined)
-    const after = changesRow ? this.#rowOf(key, copy) : entry.disowned === undefined ? before : undefined
-    const timers = timersOf(self, key, durable, copy)
+    // Computing a row takes a hash, so it is skipped if the row stays the same and the index has been read.
+    const before =
+      entry.disowned?.row ?? (changesRow || !trees.ready ? this.#indexRowOf(key, durable) : undefined)
+    const after = changesRow ? this.#indexRowOf(key, copy) : entry.disowned === undefined ? before : undefined
+    const timers = timerChangeOf(self, key, durable, copy)
     entry.storing = {
       copy,
       before,
@@ -367,10 +373,11 @@ export class Replica {
       timers
     }
     entry.unacknowledged = []
-    entry.dirty = clean()
+    entry.dirty = nothingDirty()
     const id = this.#nextStore++
     this.#stores.set(id, entry)
     trees.storing(key, before)
+    // A disowned copy may be replaced by a new one in the same store. Then the key stays on the disk.
     const isKept = !dirty.forgotten || dirty.record || dirty.local
     const isNewEpoch = dirty.forgotten || this.#markOf(copy).epoch !== this.#markOf(durable).epoch
     emit({
@@ -414,8 +421,8 @@ export class Replica {
     return { record: EMPTY_RECORD, local: null, mark: { n: this.#init.n, epoch: this.#epoch } }
   }
 
-  #rowOf(key: Key, copy: Copy): Row | undefined {
-    return rowOf(key, copy.record, copy.local, this.#markOf(copy).n)
+  #indexRowOf(key: Key, copy: Copy): IndexRow | undefined {
+    return indexRowOf(key, copy.record, copy.local, this.#markOf(copy).n)
   }
 
   #markOf({ record, mark }: Copy): CopyMark {
@@ -438,7 +445,7 @@ const MAY_BE_FORGOTTEN: Failure = {
 // Shared, because few writes have hints.
 const NO_NODES: ReadonlySet<NodeId> = new Set()
 
-function clean(): Dirty {
+function nothingDirty(): Dirty {
   return { record: false, local: false, hints: NO_NODES, unhints: NO_NODES, forgotten: false }
 }
 
@@ -447,7 +454,7 @@ function isClean({ record, local, hints, unhints, forgotten }: Dirty): boolean {
 }
 
 /** When the copy's next timer is due after the write, and how its entry on the disk changes. Undefined if neither copy has a timer. */
-function timersOf(
+function timerChangeOf(
   node: NodeId,
   key: Key,
   before: Copy,
@@ -455,13 +462,13 @@ function timersOf(
 ): { readonly wakesAt: Millis | undefined; readonly change: TimerChange } | undefined {
   const wakeTime = ({ record, local }: Copy): Millis | undefined =>
     wakeOf(wakesOf(node, key, { siblings: record.siblings, local }))
-  const was = wakeTime(before)
+  const previous = wakeTime(before)
   const wakesAt = wakeTime(after)
-  if (was === undefined && wakesAt === undefined) return undefined
-  if (was === wakesAt) return { wakesAt, change: {} }
+  if (previous === undefined && wakesAt === undefined) return undefined
+  if (previous === wakesAt) return { wakesAt, change: {} }
   const change: TimerChange = {
     ...(wakesAt === undefined ? {} : { wake: wakesAt }),
-    ...(was === undefined ? {} : { unwake: was })
+    ...(previous === undefined ? {} : { unwake: previous })
   }
   return { wakesAt, change }
 }

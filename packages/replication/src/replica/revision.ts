@@ -62,9 +62,9 @@ export function revise(
   const replaceRecord = (next: ObjectRecord): void => {
     const isPruned = (own: Actor): boolean =>
       record.context[own] !== undefined && next.context[own] === undefined
-    const isForgotten = isPruned(actorOf(actor, epoch)) || isPruned(firstReleaseActorOf(database, epoch))
+    const lostCounter = isPruned(actorOf(actor, epoch)) || isPruned(firstReleaseActorOf(database, epoch))
     record = next
-    if (isForgotten) epoch = renew()
+    if (lostCounter) epoch = renew()
   }
 
   const { record: incoming, edits = [] } = change
@@ -75,11 +75,14 @@ export function revise(
   if (edits.length === 0) return { record, merged, dots: [], epoch }
 
   const writer = actorOf(actor, epoch)
-  const known = record.context[writer] ?? 0
-  const amended = applyEdits(record, writer, edits, now())
-  const made = (amended.context[writer] ?? 0) - known
-  replaceRecord(pruned(amended, vectors))
-  const dots = Array.from({ length: made }, (_, at) => ({ actor: writer, counter: known + at + 1 }))
+  const lastCounter = record.context[writer] ?? 0
+  const edited = applyEdits(record, writer, edits, now())
+  const newVersions = (edited.context[writer] ?? 0) - lastCounter
+  replaceRecord(pruned(edited, vectors))
+  const dots = Array.from({ length: newVersions }, (_, at) => ({
+    actor: writer,
+    counter: lastCounter + at + 1
+  }))
   return { record, merged, dots, epoch }
 }
 

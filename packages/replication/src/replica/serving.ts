@@ -106,7 +106,7 @@ export class Serving {
   /** Answered by `record`, or `failed`. */
   #read(from: NodeId, { id, key }: Rpc<'read'>): void {
     this.#init.replica.read(key, {
-      copied: ({ record }) => this.#answer(from, { type: 'record', id, record }),
+      onCopy: ({ record }) => this.#answer(from, { type: 'record', id, record }),
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
     })
   }
@@ -115,16 +115,16 @@ export class Serving {
   #write(from: NodeId, { id, key, record, hint }: Rpc<'write'>): void {
     const { self, handoff, leases, replica } = this.#init
     // A hint for this node itself means that the copy has reached its home.
-    const kept = hint === self ? undefined : hint
-    const refusal = kept === undefined ? undefined : handoff.refusal(kept, key)
+    const keptFor = hint === self ? undefined : hint
+    const refusal = keptFor === undefined ? undefined : handoff.refusal(keptFor, key)
     const failure = this.#isLeaving ? LEAVING : refusal
     if (failure !== undefined) return this.#answer(from, { type: 'failed', id, failure })
-    const change: Change = { record, ...(kept === undefined ? {} : { hint: kept }) }
+    const change: Change = { record, ...(keptFor === undefined ? {} : { hint: keptFor }) }
     replica.write(key, change, {
       stored: (merged) => {
         this.#answer(from, { type: 'stored', id })
         leases.stored(key, merged, from, record)
-        if (kept !== undefined) handoff.keep(kept, key)
+        if (keptFor !== undefined) handoff.keep(keptFor, key)
       },
       refused: (failure) => this.#answer(from, { type: 'failed', id, failure })
     })
@@ -196,7 +196,7 @@ export class Serving {
       else answerWith(found)
     }
     // The other node may drop its copy because of this one, so it is read from the disk itself.
-    replica.read(key, { copied: ({ record }) => answerWith(record), refused }, true)
+    replica.read(key, { onCopy: ({ record }) => answerWith(record), refused }, true)
   }
 
   /** Whether this node counts itself among the key's `n` homes. */

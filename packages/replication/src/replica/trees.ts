@@ -25,7 +25,7 @@ import { HashTree } from './hash-tree.ts'
 import type { StoredBytes } from './stored-bytes.ts'
 
 /** A copy's row in the index: its position, its digest, and the bytes that it takes for each owner (`held`). */
-export interface Row {
+export interface IndexRow {
   readonly n: number
   readonly position: Bits64
   readonly digest: Bits64
@@ -33,7 +33,12 @@ export interface Row {
 }
 
 /** The row of a copy that is indexed under `n`. An empty record has none. */
-export function rowOf(key: Key, record: ObjectRecord, local: Uint8Array | null, n: number): Row | undefined {
+export function indexRowOf(
+  key: Key,
+  record: ObjectRecord,
+  local: Uint8Array | null,
+  n: number
+): IndexRow | undefined {
   if (isEmptyRecord(record)) return undefined
   return { n, position: positionOf(key), digest: digestOf(key, record), held: bytesByOwner(record, local) }
 }
@@ -42,28 +47,28 @@ export function rowOf(key: Key, record: ObjectRecord, local: Uint8Array | null, 
  * The index entry of a copy. Besides the row it says when the object was deleted or expires (`goneAt`, in seconds; 0 if never), and whether
  * concurrent versions wait for onMerge (`apart`).
  */
-export function indexMark({ n, digest, held }: Row, record: ObjectRecord, epoch: number): IndexMark {
-  const since = endOfLife(record)
-  const goneAt = since === undefined ? 0 : Math.max(1, Math.ceil(since / 1_000))
+export function indexMark({ n, digest, held }: IndexRow, record: ObjectRecord, epoch: number): IndexMark {
+  const endedAt = endOfLife(record)
+  const goneAt = endedAt === undefined ? 0 : Math.max(1, Math.ceil(endedAt / 1_000))
   return {
     n,
     digest,
     epoch,
     goneAt,
     held,
-    ...(needsMerge(record, BEFORE_ALL) ? { apart: true as const } : {})
+    ...(needsMerge(record, BEFORE_ANY_EXPIRY) ? { apart: true as const } : {})
   }
 }
 
 /** A time at which no version has expired yet, so that `apart` does not depend on the clock. */
-export const BEFORE_ALL = Number.NEGATIVE_INFINITY
+export const BEFORE_ANY_EXPIRY = Number.NEGATIVE_INFINITY
 
 export class Trees {
   /** Bytes of all copies that are counted. */
   readonly storage: StoredBytes
   readonly #trees = new Map<number, HashTree>()
   /** Present while the index is read: the last row that was read, and the keys that were written meanwhile. */
-  #scan: { last?: Row; readonly written: Set<Key> } | undefined = { written: new Set() }
+  #scan: { last?: IndexRow; readonly written: Set<Key> } | undefined = { written: new Set() }
 
   constructor(storage: StoredBytes) {
     this.storage = storage
@@ -75,7 +80,7 @@ export class Trees {
   }
 
   /** Each N in use, the smallest first. */
-  get sizes(): number[] {
+  get nValues(): number[] {
     return [...this.#trees.keys()].sort((a, b) => a - b)
   }
 
@@ -99,7 +104,7 @@ export class Trees {
   }
 
   /** A store of the key has been issued. The disk still has `row`. */
-  storing(key: Key, row: Row | undefined): void {
+  storing(key: Key, row: IndexRow | undefined): void {
     const scan = this.#scan
     if (scan === undefined || scan.written.has(key)) return
     scan.written.add(key)
@@ -107,7 +112,7 @@ export class Trees {
   }
 
   /** The store is durable: `after` replaces `before`. */
-  stored(before: Row | undefined, after: Row | undefined): void {
+  stored(before: IndexRow | undefined, after: IndexRow | undefined): void {
     if (before !== undefined) {
       this.tree(before.n).remove(before.position, before.digest)
       this.storage.remove(before.held)
@@ -115,7 +120,7 @@ export class Trees {
     if (after !== undefined) this.#count(after)
   }
 
-  #count({ n, position, digest, held }: Row): void {
+  #count({ n, position, digest, held }: IndexRow): void {
     this.tree(n).add(position, digest)
     this.storage.add(held)
   }
@@ -128,7 +133,7 @@ export class Trees {
   }
 }
 
-function isScanned(row: Row, last: Row | undefined): boolean {
+function isScanned(row: IndexRow, last: IndexRow | undefined): boolean {
   if (last === undefined) return false
   return row.n !== last.n ? row.n < last.n : compareBits64(row.position, last.position) <= 0
 }

@@ -29,9 +29,9 @@ export function summarize(record: ObjectRecord, wall: Millis): CopySummary {
 }
 
 /** Whether the copy has a change that the watcher has not seen: a write, or the expiry of a version. */
-export function isNewer({ context, versions }: CopySummary, shown: SeenVersions): boolean {
-  if (!descends(shown.context, context)) return true
-  return shown.versions !== undefined && shown.versions !== versions && descends(context, shown.context)
+export function isNewer({ context, versions }: CopySummary, seen: SeenVersions): boolean {
+  if (!descends(seen.context, context)) return true
+  return seen.versions !== undefined && seen.versions !== versions && descends(context, seen.context)
 }
 
 export function isSameSummary(a: CopySummary, b: CopySummary): boolean {

@@ -47,13 +47,13 @@ const MAX_SUBSCRIPTIONS = 100_000
 const SWEEP_MS = 1_000
 
 /** The longest time that a subscription may last. */
-const LONGEST_MS = 600_000
+const MAX_SUBSCRIPTION_MS = 600_000
 
 /** Larger copies are not sent along; subscribers read them when needed. */
 const MAX_ATTACHED_BYTES = 32_768
 
 /** A subscriber gets at most one copy in this time, because its watchers are not updated more often. */
-const PACE_MS = 50
+const MIN_COPY_INTERVAL_MS = 50
 
 export class Subscribers {
   readonly #init: SubscribersInit
@@ -73,9 +73,9 @@ export class Subscribers {
     const { replica, now, wall, send } = this.#init
     // The subscription comes before the read. Otherwise a change between the two would be missed.
     const copiedAt = this.#byKey.get(key)?.get(from)?.copiedAt ?? Number.NEGATIVE_INFINITY
-    this.#add(from, key, { id, until: now() + Math.min(forMs, LONGEST_MS), copiedAt })
+    this.#add(from, key, { id, until: now() + Math.min(forMs, MAX_SUBSCRIPTION_MS), copiedAt })
     replica.read(key, {
-      copied: ({ record }) => send(from, { type: 'present', id, key, ...summarize(record, wall()) }),
+      onCopy: ({ record }) => send(from, { type: 'present', id, key, ...summarize(record, wall()) }),
       refused: (failure) => send(from, { type: 'failed', id, failure })
     })
   }
@@ -85,7 +85,7 @@ export class Subscribers {
     const subscribers = this.#byKey.get(key)
     if (subscribers === undefined) return
     const { now, wall, send, counts, reads } = this.#init
-    const present = summarize(record, wall())
+    const summary = summarize(record, wall())
     const bytes = record.siblings.reduce((sum, sibling) => sum + sentBytes(sibling), 0)
     const mayAttach = isOwn && bytes <= MAX_ATTACHED_BYTES
     for (const [node, subscription] of subscribers) {
@@ -94,10 +94,10 @@ export class Subscribers {
         this.#remove(key, node)
         continue
       }
-      const isCopied = mayAttach && now() - copiedAt >= PACE_MS && reads(node, FORMS.copied)
-      if (isCopied) subscription.copiedAt = now()
+      const attachesCopy = mayAttach && now() - copiedAt >= MIN_COPY_INTERVAL_MS && reads(node, FORMS.copied)
+      if (attachesCopy) subscription.copiedAt = now()
       counts.add('noticesSent')
-      send(node, { type: 'present', id, key, ...present, ...(isCopied ? { record } : {}) })
+      send(node, { type: 'present', id, key, ...summary, ...(attachesCopy ? { record } : {}) })
     }
   }
 

@@ -101,8 +101,8 @@ export class WatchedKeys {
     const reports = [...(this.#keys.get(key)?.reports.values() ?? [])]
     const newer = reports.filter((summary) => summary !== undefined && isNewer(summary, seen)).length
     if (newer === 0) {
-      const isGone = reports.every((summary) => summary && !descends(summary.context, seen.context))
-      return isGone && reports.length > 0 ? 'unsettled' : 'none'
+      const isLost = reports.every((summary) => summary && !descends(summary.context, seen.context))
+      return isLost && reports.length > 0 ? 'unsettled' : 'none'
     }
     const isSettled = newer >= Math.min(this.#init.options.quorum.w, reports.length)
     return isSettled || this.copyOf(key) !== undefined ? 'settled' : 'unsettled'
@@ -132,13 +132,18 @@ export class WatchedKeys {
 
   /** A home reports its versions. */
   onReport(from: NodeId, { key, context, versions, expiresAt, record }: Message & { type: 'present' }): void {
-    this.#store(from, key, { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) }, record)
+    this.#recordReport(
+      from,
+      key,
+      { context, versions, ...(expiresAt === undefined ? {} : { expiresAt }) },
+      record
+    )
   }
 
   /** This node's own copy has changed. */
   changed(key: Key, record: ObjectRecord, isOwn: boolean): void {
     if (!this.#keys.has(key)) return
-    this.#store(this.#init.self, key, summarize(record, this.#init.wall()), isOwn ? record : undefined)
+    this.#recordReport(this.#init.self, key, summarize(record, this.#init.wall()), isOwn ? record : undefined)
   }
 
   /** Renews the subscriptions at a node that went down (another takes its place) or came back (it may have lost them). */
@@ -197,16 +202,16 @@ export class WatchedKeys {
 
   #askNode(node: NodeId, key: Key): void {
     const { self, replica, rpcs, remote, rpcDeadline, reads, wall } = this.#init
-    const copied = (record: ObjectRecord): void => this.#store(node, key, summarize(record, wall()))
-    if (node === self) return replica.read(key, { copied: ({ record }) => copied(record), refused: () => {} })
-    if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { copied, failed: () => {} })
+    const onCopy = (record: ObjectRecord): void => this.#recordReport(node, key, summarize(record, wall()))
+    if (node === self) return replica.read(key, { onCopy: ({ record }) => onCopy(record), refused: () => {} })
+    if (!reads(node, FORMS.watch)) return remote.read(node, key, rpcDeadline(), { onCopy, failed: () => {} })
     const forMs = 3 * this.#renewMs
     // The answer comes to `onReport`, like the notices.
     const caller = { background: true, answered: () => {}, unanswered: () => {} }
     rpcs.ask(node, rpcDeadline(), (id) => ({ type: 'watch', id, key, forMs }), caller)
   }
 
-  #store(from: NodeId, key: Key, summary: CopySummary, copy?: ObjectRecord): void {
+  #recordReport(from: NodeId, key: Key, summary: CopySummary, copy?: ObjectRecord): void {
     const watched = this.#keys.get(key)
     if (watched?.reports.has(from) !== true) return
     const before = watched.reports.get(from)

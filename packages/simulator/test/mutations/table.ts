@@ -129,8 +129,8 @@ const REPLICATION: readonly Mutation[] = [
   {
     what: 'answers a read with a copy that is not durable',
     file: 'replication/src/replica/replica.ts',
-    find: 'else reader.copied(entry.durable)',
-    replace: 'else reader.copied(entry.latest ?? entry.durable)'
+    find: 'else reader.onCopy(entry.durable)',
+    replace: 'else reader.onCopy(entry.latest ?? entry.durable)'
   },
   {
     what: 'acknowledges a write that the disk refused',
