@@ -84,7 +84,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     what: 'forgets the answers that it keeps for retries',
     file: 'node/src/request/repeats.ts',
-    find: 'if (isFinal(open, response)) {',
+    find: 'if (isFinal(entry, response)) {',
     replace: 'if (false) {'
   },
   {
@@ -96,7 +96,7 @@ const REQUESTS: readonly Mutation[] = [
   {
     what: 'carries out a retry that is in doubt',
     file: 'node/src/request/repeats.ts',
-    find: '!this.#isInDoubt(open.firstSentAt, object, now)',
+    find: '!this.#isInDoubt(entry.firstSentAt, object, now)',
     replace: 'true'
   }
 ]
@@ -171,8 +171,8 @@ const REPLICATION: readonly Mutation[] = [
   {
     what: 'drops a hint before the home has acknowledged',
     file: 'replication/src/hints/handoff.ts',
-    find: 'if (open === 0) over()',
-    replace: 'over()'
+    find: 'if (pending === 0) finish()',
+    replace: 'finish()'
   },
   {
     what: 'drops a hint although a newer copy was kept meanwhile',
@@ -230,7 +230,7 @@ const WATCHING: readonly Mutation[] = [
   {
     what: 'tells no other node that a watched object has changed',
     file: 'replication/src/watch/subscribers.ts',
-    find: "send(node, { type: 'present', id, key, ...present, ...(isCopied ? { record } : {}) })",
+    find: "send(node, { type: 'present', id, key, ...summary, ...(attachesCopy ? { record } : {}) })",
     replace: ''
   },
   {
@@ -257,14 +257,14 @@ const OBJECTS: readonly Mutation[] = [
   {
     what: 'carries out what was abandoned while it was paused',
     file: 'objects/src/objects.ts',
-    find: '(isOld || needsPermission(',
+    find: '(mayPredatePause || needsPermission(',
     replace: '(needsPermission('
   },
   {
     what: 'needs no permission to supersede what the client has not seen',
     file: 'objects/src/next-step.ts',
-    find: 'return unnamed.some(',
-    replace: 'return unnamed.length < 0 && unnamed.some('
+    find: 'return unseen.some(',
+    replace: 'return unseen.length < 0 && unseen.some('
   },
   {
     what: 'needs no permission for a put with conditions',
@@ -326,13 +326,13 @@ const MODEL: readonly Mutation[] = [
   {
     what: 'merges differently if the records change places',
     file: 'model/src/record/record.ts',
-    find: 'if (!covers(a.context, sibling.dot) || holds(a, sibling.dot))',
-    replace: 'if (holds(a, sibling.dot))'
+    find: 'if (!covers(a.context, sibling.dot) || hasSibling(a, sibling.dot))',
+    replace: 'if (hasSibling(a, sibling.dot))'
   },
   {
     what: 'brings back what was superseded',
     file: 'model/src/record/record.ts',
-    find: 'if (!covers(b.context, sibling.dot) || holds(b, sibling.dot))',
+    find: 'if (!covers(b.context, sibling.dot) || hasSibling(b, sibling.dot))',
     replace: 'if (sibling.dot.counter > 0)'
   },
   {
@@ -404,7 +404,7 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'drops the entry of a version that still exists',
     file: 'model/src/record/pruning.ts',
-    find: 'if (rank < keep || present.has(actor)) return false',
+    find: 'if (rank < keep || withVersions.has(actor)) return false',
     replace: 'if (rank < keep) return false'
   },
   {
@@ -434,14 +434,14 @@ const ANTI_ENTROPY: readonly Mutation[] = [
   {
     what: 'drops its copy although a home does not have it',
     file: 'replication/src/repair/leftovers.ts',
-    find: 'if (!all || down > 0) return this.#done()',
+    find: 'if (!allVouch || down > 0) return this.#done()',
     replace: 'if (down > 0) return this.#done()'
   },
   {
     what: 'drops its copy before the last home has answered',
     file: 'replication/src/repair/vouching.ts',
-    find: 'if (--open === 0) done(all)',
-    replace: 'if (--open === (homes.length > 1 ? 1 : 0)) done(all)'
+    find: 'if (--pending === 0) done(all)',
+    replace: 'if (--pending === (homes.length > 1 ? 1 : 0)) done(all)'
   },
   {
     what: 'drops a copy for which it has a hint',
@@ -685,8 +685,8 @@ const LEASES: readonly Mutation[] = [
   {
     what: 'does not send the homes what only a leased copy knows',
     file: 'replication/src/repair/leftovers.ts',
-    find: 'if (this.#isKept(key) && !leases.isAhead(key))',
-    replace: 'if (this.#isKept(key) || leases.isAhead(key))'
+    find: 'if (this.#isProtected(key) && !leases.isAhead(key))',
+    replace: 'if (this.#isProtected(key) || leases.isAhead(key))'
   },
   {
     what: 'empties a leased copy when it receives a write',
