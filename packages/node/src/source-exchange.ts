@@ -139,13 +139,13 @@ export class SourceExchange {
     const bytes = record.siblings.reduce((sum, sibling) => sum + siblingBytes(sibling), 0)
     const name = `${from} ${hash}`
     const held = { from, message: { ...sent, record }, bytes, since: now, awaits: name }
-    const fetch = this.#fetches.get(name) ?? { waiting: new Set(), askedAt: Number.NEGATIVE_INFINITY }
-    this.#fetches.set(name, fetch)
-    fetch.waiting.add(held)
+    const pending = this.#fetches.get(name) ?? { waiting: new Set(), askedAt: Number.NEGATIVE_INFINITY }
+    this.#fetches.set(name, pending)
+    pending.waiting.add(held)
     this.#held.add(held)
     this.#heldBytes += bytes
-    if (now - fetch.askedAt >= REFETCH_MS) {
-      fetch.askedAt = now
+    if (now - pending.askedAt >= REFETCH_MS) {
+      pending.askedAt = now
       this.#init.send(from, { type: 'fetch', id: 0, hash })
     }
     for (const oldest of this.#held) {

@@ -160,7 +160,7 @@ const REPLICATION: readonly Mutation[] = [
     what: 'acknowledges a write before it is durable',
     file: 'replication/src/replica/serving.ts',
     find: 'replica.write(key, change, {',
-    replace: "this.answer(from, { type: 'stored', id }); replica.write(key, change, {"
+    replace: "this.#answer(from, { type: 'stored', id }); replica.write(key, change, {"
   },
   {
     what: 'stores a copy for another node without a hint',
@@ -665,7 +665,7 @@ const CALLS: readonly Mutation[] = [
     what: 'runs the next event while a handler waits',
     file: 'objects/src/mailbox.ts',
     find: 'if (gate.inside !== undefined) {',
-    replace: 'if (gate.inside !== undefined && gate.line.length < 2) {'
+    replace: 'if (gate.inside !== undefined && gate.queue.length < 2) {'
   }
 ]
 
