@@ -45,7 +45,7 @@ async function outcomeOf(asked: Invocation, node: NodeFacts = NODE): Promise<Out
   assert.ok(!('chain' in found))
   const { micros: _, ...outcome } = found
   if (!outcome.ok) return outcome
-  const { fromCache: __, ...left } = outcome
+  const { remembered: __, ...left } = outcome
   return left
 }
 

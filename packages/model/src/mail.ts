@@ -9,13 +9,13 @@ export interface Send {
   readonly kind: (typeof SEND_KINDS)[number]
   /** The key of the receiver as clients see it, or the name of a destination. */
   readonly to: string
-  /** Of the receiver, or of HTTP. */
+  /** The method of the receiving object, or the HTTP method of a webhook. */
   readonly method: string
   /** The arguments of a message, or the WebhookContent. */
   readonly content: EncodedValue
   /** For the sender's onAnswer. It is not sent. */
   readonly context?: EncodedValue | undefined
-  /** A webhook is given up after this many. */
+  /** A webhook is given up after this many attempts. */
   readonly attempts?: number | undefined
 }
 
@@ -44,7 +44,7 @@ export interface Mail {
   readonly argument: EncodedValue
   /** How many sends the event may cause, directly or through others. */
   readonly allowance: number
-  /** For an answer: the incarnation that has sent. */
+  /** For an answer: the incarnation id of the sender. An object that was deleted and created again has another one, and gets no answer. */
   readonly born?: string
 }
 
@@ -54,13 +54,13 @@ export interface Mail {
  */
 export const SEND_ALLOWANCE = 10_000
 
-/** The sends of all handlers of one event. Their position in the event is one byte of their serial number. */
+/** The maximum number of sends by all handlers of one event. Their position in the event is one byte of their serial number. */
 export const EVENT_SENDS = 256
 
-/** Each of these: the arguments or the body of a send, its context, and its answer. */
+/** The size limit for each of these: the arguments or the body of a send, its context, and its answer. */
 export const SEND_BYTES = 64 * 1024
 
-/** The name of a method, and the path of a webhook. */
+/** The longest name of a method, and the longest path of a webhook. */
 export const METHOD_CHARACTERS = 256
 export const PATH_CHARACTERS = 2_048
 

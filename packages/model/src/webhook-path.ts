@@ -14,6 +14,7 @@ export function pathFault(path: string): string | undefined {
   for (let before = ''; text !== before; text = percentDecoded(text)) {
     before = text
     const segments = text.normalize('NFKC').split(/[/\\]/)
+    // Some servers ignore further dots and spaces after "..", and whatever follows a ";" or a null byte.
     if (segments.some((segment) => /^\.\.[.\s]*([;?#\0]|$)/.test(segment)) || text.includes('\\'))
       return 'the path of a webhook has no ".." and no backslash, not even percent-encoded'
   }

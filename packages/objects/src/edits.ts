@@ -16,7 +16,7 @@ import {
   type VersionVector,
   withDot
 } from '@halley/model'
-import { applyTimerActions, } from './events/timers.ts'
+import { applyTimerActions } from './events/timers.ts'
 import type { Succeeded } from './invocation.ts'
 import type { EventContext } from './step.ts'
 

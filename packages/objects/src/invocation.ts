@@ -131,8 +131,8 @@ export interface Succeeded {
   readonly handlers: readonly string[]
   /** The code is signed by an operator whom this node knows. */
   readonly privileged?: true
-  /** The outcome comes from the cache of gets; nothing was run. */
-  readonly fromCache?: true
+  /** A cache hit: the outcome comes from the cache of gets, and nothing was run. The name is part of the public interface. */
+  readonly remembered?: true
   readonly usage: Usage
   /** The cost of decoding a large input, in steps: the sandbox's unit for work in native code. */
   readonly loading?: number

@@ -12,7 +12,7 @@ import {
   type Sibling,
   sameDot,
   siblingBytes,
-  VALUE_BYTES,
+  VALUE_BYTES
 } from '@halley/model'
 
 /** A failure if the value is too large for an object with code. */

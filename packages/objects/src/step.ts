@@ -57,7 +57,10 @@ export interface EventContext<Request extends TurnRequest = TurnRequest> {
     readonly isClosed?: boolean
     readonly trustsClasses?: boolean
   }
-  /** If the key belongs to a class, the version that this node's catalog names for it. Absent in a call, which names its own. */
+  /**
+   * If the key belongs to a class, the version that this node's catalog names for it. Absent in the call of a method, which names the
+   * version itself.
+   */
   readonly target?: ClassVersion | undefined
   readonly quorum: Quorum
   readonly now: Millis

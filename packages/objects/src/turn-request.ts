@@ -1,11 +1,6 @@
 // The requests that start an event, and the questions that the core asks about them. Besides the requests of clients, there are three that
 // the node makes itself: a merge, a tick of a timer, and a choice of replicas.
-import { type Caller,
-  type ClientRequest,
-  type Key,
-  type NodeId,
-  type Timer,
-} from '@halley/model'
+import type { Caller, ClientRequest, Key, NodeId, Timer } from '@halley/model'
 
 /** Replication has found concurrent versions that onMerge can merge. */
 interface MergeRequest {
@@ -29,6 +24,13 @@ export interface SelectRequest {
 
 /** What a request may not do at this node (events/direct.ts). */
 export type Restriction = 'no-side-effects' | 'no-handlers'
+
+/** A request, its caller, and whether the cluster requires a secret. */
+interface RequestAtNode {
+  readonly request: TurnRequest
+  readonly caller: Caller
+  readonly options: { readonly isClosed?: boolean }
+}
 
 /** The request of an event. The last three have no client. */
 export type TurnRequest =
@@ -56,9 +58,6 @@ export function isDryRun(request: TurnRequest): boolean {
  * Whether the request has the privileges of the object's owner. The owner is a node: the one through which the object was put. In a cluster
  * with a secret (`isClosed`), a deploy has these privileges through any node.
  */
-export function actsAsOwner(
-  { request, caller, options }: { request: TurnRequest; caller: Caller; options: { readonly isClosed?: boolean } },
-  owner: string | undefined
-): boolean {
+export function actsAsOwner({ request, caller, options }: RequestAtNode, owner: string | undefined): boolean {
   return caller.id === owner || (options.isClosed === true && deploys(request))
 }

@@ -74,7 +74,7 @@ class Node {
     request: TurnRequest,
     caller: Caller = { id: 'client' },
     micros?: number,
-    more: Pick<Succeeded, 'fromCache'> = {}
+    more: Pick<Succeeded, 'remembered'> = {}
   ): string {
     const turn = ++this.#turns
     this.effects.length = 0
@@ -230,7 +230,7 @@ describe('the share of a node', () => {
 
   it('is hardly touched by what is remembered, which objects pay for all the same', () => {
     const [node, other] = [new Node({}), new Node({})]
-    node.event(GET, undefined, undefined, { fromCache: true })
+    node.event(GET, undefined, undefined, { remembered: true })
     other.event(GET)
     assert.equal(node.count.shareMicros, 1)
     assert.equal(node.count.handlerMicros, other.count.handlerMicros)

@@ -93,7 +93,7 @@ export class GetCache {
       // The handler changed nothing, so the outcome shares the bytes of the input instead of keeping its own.
       outcome: {
         ...unmeasured,
-        fromCache: true as const,
+        remembered: true as const,
         ...(given.state === undefined ? {} : { state: given.state }),
         ...(given.local === undefined ? {} : { local: given.local }),
         ...(unmeasured.reply === undefined ? {} : { reply: unshared(unmeasured.reply) })

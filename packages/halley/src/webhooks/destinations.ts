@@ -24,6 +24,7 @@ export interface DestinationOptions {
 export interface Destination {
   readonly url: URL
   readonly classes: readonly string[]
+  /** The decoded secrets. Each request is signed with all of them. */
   readonly keys: readonly Buffer[]
   readonly headers: Readonly<Record<string, string>>
   readonly allowsPrivate: boolean
@@ -56,6 +57,7 @@ export function destinationsOf(given: unknown = {}): Destinations {
   )
 }
 
+/** For each destination, the classes that may use it. This is all that the cores learn about destinations. */
 export function usersOf(destinations: Destinations): DestinationUsers {
   return Object.fromEntries([...destinations].map(([name, { classes }]) => [name, classes]))
 }
@@ -66,7 +68,7 @@ function destinationOf(options: unknown): Destination {
   if (unknown !== undefined)
     throw invalid(`there is no field "${unknown}"; the fields are ${FIELDS.join(', ')}`)
   const { classes, secret = [], headers = {}, private: allowsPrivate = false } = options
-  const url = URL.parse(textOf(options.url, '"url"'))
+  const url = URL.parse(readCredential(options.url, '"url"'))
   if (url === null || !/^https?:$/.test(url.protocol))
     throw invalid('"url" has to begin with https:// or http://')
   if (url.username + url.password !== '')
@@ -82,13 +84,13 @@ function destinationOf(options: unknown): Destination {
   return {
     url,
     classes,
-    keys: [secret].flat().map((one) => keyOf(textOf(one, '"secret"'))),
+    keys: [secret].flat().map((one) => signingKeyOf(readCredential(one, '"secret"'))),
     headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => headerOf(name, value))),
     allowsPrivate: allowsPrivate || url.hostname === 'localhost'
   }
 }
 
-function keyOf(secret: string): Buffer {
+function signingKeyOf(secret: string): Buffer {
   const [, base64 = ''] = /^(?:whsec_)?([A-Za-z0-9+/]+={0,2})$/.exec(secret) ?? []
   const key = Buffer.from(base64, 'base64')
   if (key.length >= 24 && key.length <= 64) return key
@@ -99,7 +101,7 @@ function keyOf(secret: string): Buffer {
 
 function headerOf(name: string, given: unknown): [string, string] {
   if (OWN_HEADERS.test(name)) throw invalid(`the node sets the header ${name} itself`)
-  const value = textOf(given, 'each header')
+  const value = readCredential(given, 'each header')
   try {
     validateHeaderName(name)
     validateHeaderValue(name, value)
@@ -109,7 +111,7 @@ function headerOf(name: string, given: unknown): [string, string] {
   return [name.toLowerCase(), value]
 }
 
-function textOf(credential: unknown, what: string): string {
+function readCredential(credential: unknown, what: string): string {
   if (typeof credential === 'string') return credential.trim()
   const { env, file } = isPlainObject(credential) ? credential : {}
   if (typeof env !== 'string' && typeof file !== 'string')

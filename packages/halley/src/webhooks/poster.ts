@@ -17,7 +17,7 @@ import type { Destination, Destinations } from './destinations.ts'
 const IDLE_MS = 2_000
 
 /** Shorter values, such as a version in a header, are no credentials, and masking them would garble responses. */
-const CREDENTIAL_CHARACTERS = 12
+const MIN_CREDENTIAL_CHARACTERS = 12
 
 export class Poster {
   readonly #targets: ReadonlyMap<string, Destination & { readonly agent: http.Agent }>
@@ -126,7 +126,7 @@ function masked(bytes: Buffer, { url, headers }: Destination): Buffer {
   const parts = [...Object.values(headers).flatMap((value) => value.split(' ')), ...url.searchParams.values()]
   const credentials = [...parts, ...url.pathname.split('/').filter((segment) => /\d/.test(segment))]
   let text = bytes.toString('latin1')
-  for (const credential of credentials.filter(({ length }) => length >= CREDENTIAL_CHARACTERS))
+  for (const credential of credentials.filter(({ length }) => length >= MIN_CREDENTIAL_CHARACTERS))
     for (const form of [credential, encodeURIComponent(credential), credential.replaceAll('/', '\\/')])
       text = text.replaceAll(form, '***')
   return Buffer.from(text, 'latin1')

@@ -79,7 +79,7 @@ export function priceOf(invocation: Invocation, outcome: Outcome, measured = out
     Math.max(transferredBytes * BYTE_MICROS, (outcome.loading ?? 0) * INPUT_STEP_MICROS) +
     newSourceBytes * SOURCE_BYTE_MICROS
   const micros = Math.ceil(charged)
-  const isCacheHit = outcome.ok && outcome.fromCache === true
+  const isCacheHit = outcome.ok && outcome.remembered === true
   return { micros, bytes, shareMicros: isCacheHit ? CACHE_HIT_MICROS : Math.max(micros, measured) }
 }
 
