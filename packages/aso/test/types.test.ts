@@ -25,6 +25,11 @@ const BAD: readonly Bad[] = [
     body: 'onGet() { this.count = "1" }',
     says: /'string' is not assignable to type 'number'/
   },
+  {
+    name: 'a message with a wrong argument',
+    body: 'onGet() { comet.send<{ add(by: number): number }>("counter/a").add("1") }',
+    says: /'string' is not assignable to parameter of type 'number'/
+  },
   { name: 'a handler that nobody calls', body: 'onGte() {}', says: /'onGte' does not exist/ },
   { name: 'a veto that is none', body: 'onDelete() { return "no" }', says: /'string' is not assignable/ },
   { name: 'a put that stores something else', body: 'onPut() { return { count: 1 } }', says: /names/ },

@@ -141,7 +141,7 @@ test('while leaders are killed under load, no money is lost or made, and exactly
       )
 })
 
-test('inspect, logs and the metrics show what waits and what failed, and no credential', async (t) => {
+test('the commands and the metrics show what waits and what failed, and no credential', async (t) => {
   const { code, start } = await bank(t)
   const { http, program } = await start('a', '--n', '1', '--r', '1', '--w', '1')
   const run = async (...words: string[]) => (await captured(...words, '--node', http)).out
@@ -156,6 +156,9 @@ test('inspect, logs and the metrics show what waits and what failed, and no cred
     /waits +webhook POST to auditor, msg_\w{32}, sent .*attempt \d+: WEBHOOK_FAILED: the destination answered 503/
   )
   assert.match(shown, /failed +message deposit to account\/ben, .*UNLUCKY/)
+  const waiting = /messages and webhooks that wait: 1; the oldest is from account\/ann/
+  assert.match(await run('groups'), waiting)
+  assert.match((await captured('export', '--node', http)).err, waiting)
   const logged = await run('logs', 'account/ann', '--ordered')
   assert.match(logged, /UNLUCKY: the message deposit to account\/ben failed/)
   const metrics = await (await fetch(`${http}/metrics`)).text()

@@ -367,6 +367,22 @@ test('the console shows, changes and tries objects', { skip: NO_BROWSER, timeout
     await page.getByText(/^Version 4 is on \d of 9 instances. It goes to 50 % of them/).waitFor()
   })
 
+  await t.test('a failed message, and an answer that waits, are shown', async () => {
+    const code = `export default {
+      onPut() { comet.send(${JSON.stringify(EVIL)}).hello() },
+      onAnswer() { throw new Error('not yet') }
+    }`
+    const put = { method: 'PUT', headers: { 'content-type': 'text/javascript' }, body: code }
+    assert.ok((await fetch(`${node}/v1/ordered/sender`, put)).ok)
+    await page.goto(`${node}/console#objects.ordered/sender`)
+    await page.getByText('Outbox: 1 waiting').waitFor()
+    await page.locator('.card p', { hasText: /onAnswer of the message hello to .*not yet/ }).waitFor()
+    await page.getByText('Failed messages and webhooks').waitFor()
+    assert.equal(await page.locator('main img').count(), 0)
+    await shoot(page, 'outbox')
+    await send(node, 'DELETE', '/v1/ordered/sender')
+  })
+
   await t.test('an object is deleted', async () => {
     await page.goto(`${node}/console#objects/cart`)
     await button('Delete').click()

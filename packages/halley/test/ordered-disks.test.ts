@@ -1,6 +1,9 @@
 // Ordered objects on data folders that are wiped, restored, copied or damaged. A node that may have forgotten something must not vote.
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { cp, rename, rm } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
@@ -86,6 +89,37 @@ test('a cluster that is restored from backups continues after `recover`, with la
   assert.equal(next.value, 2)
   assert.ok(Number(next.revision) > Number(unsaved.revision))
   await nodes.whole()
+})
+
+test('a node on its backup resumes a webhook with the same id, and still sends messages', async (t) => {
+  const ids = new Set<unknown>()
+  let status = 503
+  const server = createServer((request, response) => {
+    ids.add(request.headers['idempotency-key'])
+    response.writeHead(status).end()
+  }).listen(0, '127.0.0.1')
+  t.after(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  await using nodes = new Nodes({ n: 1, r: 1, w: 1, webhooks: { shop: { url, classes: ['*'] } } })
+  await nodes.start('a')
+  const code = `export default {
+    notes: [],
+    onPut() { comet.send('sender').note('before'); comet.webhook('shop') },
+    onAnswer({ status }) { if (status) comet.send('sender').note(status) },
+    onMessage({ args }) { this.notes.push(...args) }
+  }`
+  const notes = async () => ((await nodes.at('a').ordered.get('sender')).value as { notes: unknown[] }).notes
+  await nodes.at('a').ordered.put('sender', { code })
+  await until(async () => ids.size > 0 && (await notes()).length > 0)
+  const restore = await backup(nodes, 'a')
+  await nodes.stop()
+  await restore()
+  status = 200
+  await nodes.start('a')
+  await nodes.at('a').ordered.recover()
+  await until(async () => (await notes()).length > 1)
+  assert.deepEqual([await notes(), ids.size], [['before', 200], 1])
 })
 
 test('a damaged log costs its seat, and nothing else', async () => {

@@ -13,7 +13,7 @@ import type {
   Span,
   Totals
 } from '@halley/model'
-import type { Delivered, Delivery } from './outbox/format.ts'
+import type { Backlog, Delivered, Delivery } from './outbox/format.ts'
 import type { Members, Seat } from './raft/members.ts'
 import type { Position, RaftMessage } from './raft/messages.ts'
 
@@ -128,6 +128,7 @@ export interface LeaderStatus {
   readonly states: readonly MemberState[]
   /** False just after a rest: the states may be as old as that was long. */
   readonly isFresh: boolean
+  readonly backlog?: Backlog | undefined
 }
 
 export type NoteBody =

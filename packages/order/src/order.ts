@@ -44,7 +44,7 @@ import { type Outcome, Router } from './origin/router.ts'
 import { type GroupView, Survey } from './origin/survey.ts'
 import { Watches } from './origin/watches.ts'
 import { type MailEffect, NodeCouriers } from './outbox/couriers.ts'
-import type { Backlog } from './outbox/pending.ts'
+import type { Backlog } from './outbox/format.ts'
 import { nodeOf } from './raft/members.ts'
 import { decodePacket, encodePackets } from './wire/notes.ts'
 
@@ -150,7 +150,7 @@ export class Order {
   }
 
   /** The messages and webhooks that wait in the groups which this node leads. */
-  get backlog(): Backlog {
+  get backlog(): Omit<Backlog, 'oldest'> {
     const all = Array.from(
       { length: this.groups ?? 0 },
       (_, group) => this.#seats?.groupOf(group)?.service?.backlog ?? []

@@ -1,9 +1,10 @@
 // Three cores in memory, with perfect links and disks, for tests that need to reach between them. Faults and timing are the simulator's
-// subject. A stand-in for the objects core stores each put as it is.
+// subject. A stand-in for the objects core stores each put as it is, and counts messages.
 import assert from 'node:assert/strict'
 import {
   type ClientRequest,
   type ClientResponse,
+  encodeValue,
   type Failure,
   NO_USAGE,
   type NodeId,
@@ -76,6 +77,7 @@ export class Cluster {
   readonly #options: OrderOptions
   #steps: (() => void)[] = []
   #starts = 0
+  #messages = 0
 
   constructor(options: Partial<OrderOptions> = {}) {
     this.#options = { ...OPTIONS, ...options }
@@ -96,7 +98,7 @@ export class Cluster {
       wall: () => this.now + this.aheadMs,
       prove: (_, caller) => caller,
       refusalFor: () => this.refusal,
-      run: (event) => this.#later(self, () => run(event)),
+      run: (event) => this.#later(self, () => this.#run(event)),
       onChange: () => {},
       emit: (effect) => {
         if (effect.type === 'message.send')
@@ -149,6 +151,12 @@ export class Cluster {
   request(node: NodeId, request: ClientRequest, id?: string): ClientResponse {
     const caller = { id: node, ...(id === undefined ? {} : { attempt: { id, scope: '', elapsedMs: 1 } }) }
     return this.answer(node, (core, done) => core.request(request, caller, done))
+  }
+
+  #run(event: OrderedEvent): void {
+    if (!('mail' in event.request)) return run(event)
+    const replies = [{ value: encodeValue(++this.#messages), dot: { actor: BORN, counter: 1 } }]
+    event.end({ ok: true, op: 'get', coordinator: 'a', usage: NO_USAGE, context: {}, replies })
   }
 
   #send(from: NodeId, to: NodeId, body: Uint8Array | false): void {

@@ -3,6 +3,7 @@ import { encodeValue, type NodeId, orderedKey, type Prng } from '@halley/model'
 import { type Change, numberKey } from '../src/disk/journal.ts'
 import type { Note } from '../src/notes.ts'
 import { BYTES, CLOCKS, MARK, OBJECT } from '../src/objects/format.ts'
+import { serialOf } from '../src/outbox/format.ts'
 import { BORN, Cluster, NODES } from './cluster.ts'
 
 export const PUT = { op: 'put', key: orderedKey('k'), value: encodeValue('v') } as const
@@ -15,6 +16,16 @@ export function busyCluster(): Cluster {
   cluster.answer('b', (core, done) =>
     core.list(0, { prefix: '', after: '', limit: 5, withRecords: true }, done)
   )
+  const letter = {
+    serial: serialOf(1, 0),
+    from: 'k',
+    isInstance: false,
+    method: 'm',
+    allowance: 1,
+    args: encodeValue([])
+  }
+  const delivery = { key: PUT.key, group: 0, floor: letter.serial, letters: [letter] }
+  cluster.answer('b', (core, done) => core.couriers.deliver(delivery, done))
   cluster.disks.get('a')?.values.clear()
   cluster.start('a')
   cluster.pass(3_000)

@@ -18,7 +18,8 @@ const plain = (value: unknown): unknown =>
 
 test('the samples have every type of note', () => {
   const raft = 'append appended campaign installed mismatch snapshot vote voted'
-  const others = 'dismiss find found invite list page presence recover request response seated vacant watch'
+  const others =
+    'deliver delivered dismiss find found invite list page presence recover request response seated vacant watch'
   const types = new Set(cluster.sent.map(({ note }) => typeOf(note)))
   assert.deepEqual(
     `${raft} ${others}`.split(' ').filter((type) => !types.has(type)),

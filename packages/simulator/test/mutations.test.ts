@@ -32,6 +32,8 @@ const QUICK: Readonly<Record<string, number | string>> = {
   'leaves the receipt out of an entry': 1,
   'lists only the rows that a checkpoint has stored': 1,
   'leaves rows out of a snapshot': 1,
+  'sends before the event is committed': 5,
+  'runs a repeated message again': 5,
   'commits an entry of an earlier term by counting its copies': 1
 }
 

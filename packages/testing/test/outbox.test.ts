@@ -213,6 +213,24 @@ test('a single object takes messages in onMessage, and sends from a timer and wh
   assert.deepEqual((await world.stateOf('b')).notes, ['tick', 'gone'])
 })
 
+test('messages and answers change rows, and a refused message does not', async () => {
+  const code = await classCode(`import { comet } from 'halley-dht/object'
+  export default class Peer {
+    static senders = { keep: ['peer'] }
+    tell() { for (const name of ['good', 'bad']) comet.send('peer/b').keep(name) }
+    keep(name) { comet.rows.put(name, 1); if (name === 'bad') throw new Error('no') }
+    onAnswer({ args, error }) { comet.rows.put(args[0], error?.code ?? 'kept') }
+    state() { return comet.rows.list() }
+  }`)
+  await using world = await start({ nodes: 3 }, code)
+  await world.call('a', 'tell')
+  assert.deepEqual(await world.settled('a'), [
+    { key: 'bad', value: 'METHOD_THREW' },
+    { key: 'good', value: 'kept' }
+  ])
+  assert.deepEqual(await world.stateOf('b'), [{ key: 'good', value: 1 }])
+})
+
 test('what cannot be sent fails the event, with the reason', async () => {
   await using world = await start(shop())
   const hook = (options: unknown, to = 'shop') => ['hook', to, options] as const

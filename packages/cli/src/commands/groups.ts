@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import type { GroupMember, GroupView } from 'halley'
 import { ask } from '../ask.ts'
 import { example, type NodeOptions, withNode } from '../options.ts'
-import { columns, grouped } from '../print.ts'
+import { columns, grouped, printableLine } from '../print.ts'
 import type { Terminal } from '../terminal.ts'
 
 const STATES: Readonly<Record<GroupView['state'], string>> = {
@@ -27,7 +27,8 @@ export function addGroups(program: Command, terminal: Terminal): void {
 function show(groups: readonly GroupView[]): string {
   if (groups.length === 0)
     return 'there are no groups yet; the first request for an ordered object creates them'
-  return columns([
+  const waiting = showWaiting(groups)
+  const table = columns([
     ['group', 'state', 'revision', 'leader', 'members'],
     ...groups.map(({ group, state, revision, leader, members, outgoing }) => [
       String(group),
@@ -37,6 +38,17 @@ function show(groups: readonly GroupView[]): string {
       `${showMembers(members)}${outgoing === undefined ? '' : `; changing from ${showMembers(outgoing)}`}`
     ])
   ])
+  return waiting === undefined ? table : `${table}\n${waiting}`
+}
+
+/** Undefined if no message or webhook waits. */
+export function showWaiting(groups: readonly GroupView[]): string | undefined {
+  const backlogs = groups.flatMap(({ outbox }) => outbox ?? []).sort((a, b) => b.oldestMs - a.oldestMs)
+  const [first] = backlogs
+  if (first === undefined) return undefined
+  const sends = backlogs.reduce((sum, backlog) => sum + backlog.sends, 0)
+  const age = `${grouped(Math.round(first.oldestMs / 1_000))} s`
+  return `messages and webhooks that wait: ${grouped(sends)}; the oldest is from ${printableLine(first.oldest)}, ${age} ago`
 }
 
 export function showMembers(members: readonly GroupMember[]): string {

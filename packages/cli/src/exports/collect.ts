@@ -7,7 +7,8 @@
 // Ordered and always-writable objects have separate key spaces, so the same key can name one of each. This file marks the ordered keys.
 import { wallMs } from '@halley/clock'
 import { bareKey, FORMS, hashBits, isOrdered, orderedKey } from '@halley/model'
-import type { Status } from 'halley'
+import type { GroupView, Status } from 'halley'
+import { showWaiting } from '../commands/groups.ts'
 import { keyPages } from '../commands/keys.ts'
 import type { Retries } from '../retries.ts'
 import { isRowsPart } from '../store-objects.ts'
@@ -58,6 +59,7 @@ export class Collector {
   readonly #ordered: boolean | undefined
   readonly #keys = new KeySet()
   #objects = 0
+  #hasOrdered = false
   /** The smallest write quorum (W) that any object has chosen for itself. */
   #minW = Number.POSITIVE_INFINITY
 
@@ -73,6 +75,7 @@ export class Collector {
     const { key, ordered, w, versions = [{ w }] } = object as Line
     this.#keys.add(ordered ? orderedKey(key) : key)
     this.#objects++
+    this.#hasOrdered ||= ordered === true
     for (const { w } of versions) this.#minW = Math.min(this.#minW, w ?? this.#minW)
   }
 
@@ -145,6 +148,13 @@ export class Collector {
     const objects = this.#objects
     await output.write([{ end: true, objects, ...(doubts.length > 0 && { incomplete: true }) }])
     return { objects, silent, unread, doubts }
+  }
+
+  /** The messages and webhooks that wait, in words. An export does not include them. */
+  async waiting(): Promise<string | undefined> {
+    if (!this.#hasOrdered) return undefined
+    const { body } = await this.#retries.ask({ method: 'GET', path: '/v1/groups' })
+    return showWaiting(body.groups as GroupView[])
   }
 
   async #page(parameters: Readonly<Record<string, string | boolean | undefined>>): Promise<Page> {

@@ -52,7 +52,12 @@ export function ObjectView(props: {
   const { value, error, reload } = useLoaded(() => load(name, access), [name, access.right])
   const isMissing = error?.code === 'NOT_FOUND'
   // Every instance has an onGet, also one that does not exist yet.
-  useChanges(name, value?.handlers ?? (props.instance && ['onGet']), reload)
+  // An outbox changes without its object, so it has to be polled as well.
+  useChanges(
+    name,
+    value?.inspection.outbox?.size ? ['onGet'] : (value?.handlers ?? (props.instance && ['onGet'])),
+    reload
+  )
   const shown = isMissing ? undefined : value
   const code = shown?.versions?.at(-1)?.code
   const version = STUB.exec(code ?? '')?.[1]

@@ -11,7 +11,7 @@ const GROUPS: RouteDescription = {
   statuses: { 200: 'always' },
   answer: {
     groups:
-      'of each: `group`, `state` (`serving`, `forming`, `electing`, or `lost` without a majority), `leader`, `members` (`node` and `state`), `outgoing` members during a change, the `revision` of the longest log, the `survivor` that has it, and `era`, which rises with each recovery'
+      'of each: `group`, `state` (`serving`, `forming`, `electing`, or `lost` without a majority), `leader`, `members` (`node` and `state`), `outgoing` members during a change, the `revision` of the longest log, the `survivor` that has it, `era`, which rises with each recovery, and `outbox` if messages or webhooks wait: their number (`sends`), and the key of the `oldest` one’s sender, with `oldestMs`'
   },
   example: 'http://127.0.0.1:7070/v1/groups'
 }

@@ -83,6 +83,7 @@ export class Group {
     const leading = reign && {
       isServing: reign.service.isServing,
       isFresh: reign.leader.isFresh,
+      backlog: reign.service.backlog,
       states: allVoters(members).map((voter) => reign.steward.stateOf(voter))
     }
     return { seat, term, last: log.last, members, leader: leaderSeat && nodeOf(leaderSeat), leading }

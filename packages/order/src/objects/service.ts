@@ -32,10 +32,10 @@ import type { Change } from '../disk/journal.ts'
 import { Damaged, unlessDamaged } from '../disk/layout.ts'
 import type { Query, Result, RowQuery, RowsPage } from '../notes.ts'
 import type { OrderCounts } from '../options.ts'
+import type { Backlog } from '../outbox/format.ts'
 import { Inbox } from '../outbox/inbox.ts'
 import { Outbox } from '../outbox/outbox.ts'
 import type { MailEvent, MailParts } from '../outbox/parts.ts'
-import type { Backlog } from '../outbox/pending.ts'
 import { allVoters, nodeOf } from '../raft/members.ts'
 import { stage, stagedFor } from './imports.ts'
 import { type IdentifiedRequest, identify, Receipts } from './receipts.ts'
@@ -155,7 +155,7 @@ export class Service {
     return Math.min(this.#init.now() + Math.max(0, this.#wakes.dueIn), this.#outbox.deadline)
   }
 
-  get backlog(): Backlog {
+  get backlog(): Backlog | undefined {
     return this.#outbox.pending.backlog
   }
 
@@ -324,6 +324,8 @@ export class Service {
     const { key, base, sending } = commit
     if (sending === undefined) return this.#commit(run, request, commit)
     const failure = this.#outbox.pending.roomFailure(key, sending, run.mail !== undefined)
+    // A tick has no client who would see this.
+    if (failure !== undefined && request.op === 'tick') this.#init.couriers.report(key, failure)
     const written = failure ?? this.#commit(run, request, commit)
     const born = (run.draft?.after ?? base.siblings[0])?.born ?? ''
     if (!('code' in written)) run.sent = { key, born, sending }

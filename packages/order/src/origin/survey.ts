@@ -3,6 +3,7 @@
 import { type Millis, type NodeId, revisionAt } from '@halley/model'
 import type { Founding } from '../disk/layout.ts'
 import type { GroupStatus, MemberState, NoteOf } from '../notes.ts'
+import type { Backlog } from '../outbox/format.ts'
 import { allVoters, isMajority, nodeOf } from '../raft/members.ts'
 import { isBehind } from '../raft/raft.ts'
 import type { Router } from './router.ts'
@@ -31,6 +32,8 @@ export interface GroupView {
   readonly survivor?: NodeId
   /** Rises with each recovery. */
   readonly era: number
+  /** Present if messages or webhooks wait. */
+  readonly outbox?: Backlog
 }
 
 interface Report {
@@ -182,6 +185,7 @@ function viewOf(group: number, poll: Poll): GroupView {
     ...(members.outgoing === undefined ? {} : { outgoing: shown(members.outgoing) }),
     revision: revisionAt(last.index, true),
     survivor: best.node,
-    era: best.era
+    era: best.era,
+    ...(leading?.backlog === undefined ? {} : { outbox: leading.backlog })
   }
 }

@@ -82,6 +82,14 @@ export interface Delivered {
   readonly obstacle?: SendError | undefined
 }
 
+/** The sends that wait in a group. */
+export interface Backlog {
+  readonly sends: number
+  /** The key of the object whose send has waited longest, and for how long. */
+  readonly oldest: string
+  readonly oldestMs: Millis
+}
+
 /** Sends that a summary shows of each list. */
 export const SHOWN = 20
 

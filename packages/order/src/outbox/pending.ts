@@ -17,6 +17,7 @@ import { Damaged } from '../disk/layout.ts'
 import {
   ANSWER,
   type Answer,
+  type Backlog,
   CONTENT,
   ENVELOPE,
   type Envelope,
@@ -30,11 +31,6 @@ import type { MailParts } from './parts.ts'
 export interface Entry {
   readonly serial: Serial
   envelope: Envelope
-}
-
-export interface Backlog {
-  readonly sends: number
-  readonly oldestMs: number
 }
 
 interface Box {
@@ -73,10 +69,12 @@ export class Pending {
     return this.#all.entries
   }
 
-  get backlog(): Backlog {
-    const [oldest] = this.entries
-    const oldestMs = oldest === undefined ? 0 : this.#parts.store.time - oldest.envelope.sentAt
-    return { sends: this.entries.size, oldestMs }
+  /** Undefined if nothing waits. */
+  get backlog(): Backlog | undefined {
+    const [first] = this.entries
+    if (first === undefined) return undefined
+    const { from, sentAt } = first.envelope
+    return { sends: this.entries.size, oldest: from, oldestMs: Math.max(0, this.#parts.store.time - sentAt) }
   }
 
   /** Unique to the cluster, and the same under every leader. */

@@ -11,6 +11,7 @@ import {
 import { MAX_GROUPS } from '../disk/layout.ts'
 import { readBoolean, readOptional, writeList, writeOptional } from '../wire/raft.ts'
 import {
+  type Backlog,
   type Delivered,
   type Delivery,
   LETTERS,
@@ -50,6 +51,16 @@ export function writeDelivered(to: Writer, { answers, obstacle }: Delivered): vo
 
 export function readDelivered(from: Reader): Delivered {
   return { answers: from.list('answers', LETTERS, readAnswer), obstacle: readOptional(from, readError) }
+}
+
+export function writeBacklog(to: Writer, { sends, oldest, oldestMs }: Backlog): void {
+  to.varint(sends)
+  to.text(oldest)
+  to.varint(oldestMs)
+}
+
+export function readBacklog(from: Reader): Backlog {
+  return { sends: from.varint('the sends'), oldest: readKey(from), oldestMs: from.varint('the age') }
 }
 
 export function writeOutbox(to: Writer, { size, waiting, failed }: OutboxSummary): void {

@@ -33,9 +33,11 @@ import {
   type Result
 } from '../notes.ts'
 import {
+  readBacklog,
   readDelivered,
   readDelivery,
   readOutbox,
+  writeBacklog,
   writeDelivered,
   writeDelivery,
   writeOutbox
@@ -193,10 +195,11 @@ function writeGroupStatus(to: Writer, { seat, term, last, members, leader, leadi
   writePosition(to, last)
   writeMembers(to, members)
   writeOptional(to, leader, writeText)
-  writeOptional(to, leading, (_, { isServing, isFresh, states }) => {
+  writeOptional(to, leading, (_, { isServing, isFresh, states, backlog }) => {
     to.byte(Number(isServing))
     to.byte(Number(isFresh))
     writeList(to, states, (_, state) => to.byte(MEMBER_STATES.indexOf(state)))
+    writeOptional(to, backlog, writeBacklog)
   })
 }
 
@@ -210,7 +213,8 @@ function readGroupStatus(from: Reader): GroupStatus {
     leading: readOptional(from, () => ({
       isServing: readBoolean(from, 'serving'),
       isFresh: readBoolean(from, 'fresh'),
-      states: from.list('states', 2 * REPLICAS, () => from.oneOf('the state', MEMBER_STATES))
+      states: from.list('states', 2 * REPLICAS, () => from.oneOf('the state', MEMBER_STATES)),
+      backlog: readOptional(from, readBacklog)
     }))
   }
 }
