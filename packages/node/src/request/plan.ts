@@ -26,11 +26,12 @@
 //
 //   forwarded    Everything else.                         The coordinator reads a quorum      2      The next coordinator is asked,
 //                                                         and runs the handlers.                     unless this one has permission.
+//
 // `checked` and `with-copy` also need a coordinator whose version of Halley knows them. An older one gets the request `forwarded`.
 //
 // Three more ways bypass `plan`:
 //
-//   ordered      The key is in the ordered key space      The leader of the key's Raft        1      The origin finds the new leader
+//   ordered      The key is in the ordered key space      The leader of the key's Raft        2      The origin finds the new leader
 //                (../ordered.ts).                         group runs the handlers.                   and asks again.
 //
 //   one-replica  A handler gets its own object from       That node answers from its own      1      The handler gets that node's

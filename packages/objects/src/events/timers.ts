@@ -44,7 +44,7 @@ export function applyTimerActions(
   timerContext: TimerContext
 ): Pick<Content, 'timers'> {
   const setsOwn = actions?.some(({ type, name }) => type === 'set' && name !== SELECT_TIMER) === true
-  const kept = (timers ?? []).filter(({ given: defaults }) => !(setsOwn && defaults))
+  const kept = (timers ?? []).filter(({ given: isDefault }) => !(setsOwn && isDefault))
   const byName = new Map(kept.map((timer) => [timer.name, timer]))
   for (const action of actions ?? []) {
     if (action.type === 'clear') byName.delete(action.name)
