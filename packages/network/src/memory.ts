@@ -106,6 +106,7 @@ class MemoryNode implements Network {
     return [`/memory/${this.self}/p2p/${this.self}`]
   }
 
+  /** As port.ts says, false means only that too many bytes wait. Other failures are reported as events. */
   send(to: NodeId, first: Uint8Array, rest?: Uint8Array): boolean {
     if (!this.alive || this.#stopped) return true
     const frame = rest === undefined ? first : Buffer.concat([first, rest])
@@ -118,7 +119,7 @@ class MemoryNode implements Network {
       return this.#giveUp(to, 'UNREACHABLE', `cannot reach ${to}`)
     this.#queued.set(to, queued + frame.length)
     // The receiver gets its own copy, as it would from a socket.
-    const bytes = frame.slice()
+    const bytes = Buffer.from(frame)
     setImmediate(() => {
       this.#queued.set(to, (this.#queued.get(to) ?? 0) - bytes.length)
       // A frame that is in flight when the connection breaks is lost without a report, as port.ts allows.
@@ -131,7 +132,7 @@ class MemoryNode implements Network {
     return nearest(this.#hub.nodes.keys(), key, count)
   }
 
-  /** Nothing to do: nodes in memory have no addresses. */
+  /** Nothing to do: nodes in memory are found by their ids. */
   learn(): void {}
 
   peers() {

@@ -47,7 +47,7 @@ export const SANDBOX_ERRORS = {
   },
   HANDLER_THREW: {
     means:
-      'a handler threw an error that it did not catch; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and for a put of code over other code whose: `stored` or `new`',
+      'a handler threw an error that it did not catch; details: handler, file (in a bundle), line, column, thrown (its code), thrownMessage, and, if a put brings new code, `whose` handler it was: `stored` or `new`',
     advice: 'Correct the object. `halley try FILE` runs the handler without a network.',
     retry: false
   },
@@ -128,7 +128,7 @@ export interface Usage {
   readonly steps: number
   /** The handler's peak heap use in bytes, excluding the object's code and its input. */
   readonly memory: number
-  /** Extra memory bytes and steps that the handler was allowed because its input or its module is large. Absent if zero. */
+  /** The number that was added to both limits, of memory and of steps, because the input or the module is large. Absent if zero. */
   readonly extra?: number
   /** Native steps that reading a large input took. They count against no limit. Absent for a small input. */
   readonly loading?: number
@@ -139,7 +139,11 @@ export interface Usage {
 /** The deterministic part of the usage. */
 export type Used = Pick<Usage, 'instructions' | 'steps' | 'memory'>
 
-/** `accept`: store the outcome's state. `keep`: the old object stays, in the outcome's state. `refuse`: nothing changes. */
+/**
+ * - `accept`: the event succeeds. In an update, the incoming object replaces the stored one.
+ * - `keep`: the stored object stays, with whatever its handler has changed in `this`.
+ * - `refuse`: nothing changes.
+ */
 export type Decision = 'accept' | 'keep' | 'refuse'
 
 /** `resume` continues a suspended handler. `drop` discards one. */
@@ -147,7 +151,7 @@ export type RequestType = EventType | 'resume' | 'drop'
 
 export interface MachineRequest {
   readonly code: string
-  /** The code's SHA-256, which is the key of its cached image. */
+  /** The code's SHA-256, which is the key of its cached image: a snapshot of the heap after the code was loaded. */
   readonly hash: string
   readonly type: RequestType
   /** The id under which the handler is stored if it is suspended, or the id of the handler to resume or drop. */
@@ -157,13 +161,13 @@ export interface MachineRequest {
    * reused, so copy anything that must outlive it.
    */
   readonly frame: Uint8Array
-  /** Encodes the coordinates and the whole seed when the handler asks for them. Undefined if they are in the frame. */
+  /** Encodes the network coordinates of the node and the caller, and the seed for `crypto`, when the handler asks for them. Undefined if they are in the frame. */
   readonly coordinates?: () => Uint8Array
   /** Undefined if the invocation has no rows. */
   readonly rows?: RowChannel | undefined
   /** Milliseconds since the epoch. */
   readonly time: number
-  /** 64 bits of seed. */
+  /** A 64-bit hash of the event's seed, for `Math.random`. */
   readonly seed: bigint
   readonly limits: Limits
 }
@@ -173,7 +177,7 @@ export type MachineReply =
       readonly ok: true
       /** `wait`: the handler is suspended, and the frame holds its host calls. */
       readonly decision: Decision | 'wait'
-      /** Two messages (frame.ts): the state, empty if unchanged, and the rest. Undefined if no handler ran and nothing changed. */
+      /** Two messages (frame.ts): the state, empty if unchanged, and the output: `local`, reply and actions. Undefined if no handler ran and nothing changed. */
       readonly frame: Uint8Array | undefined
       readonly stateChanged: boolean
       readonly localChanged: boolean

@@ -5,7 +5,7 @@ import type { Settings } from '../experiment/settings.ts'
 import { readCells } from './cells.ts'
 import { normal } from './latency.ts'
 
-/** A distribution of times or sizes. */
+/** A distribution of times. Workloads use the same ones for the sizes of values. */
 type Distribution = Settings['churn']['sessions']
 
 /** Draws a time in milliseconds, or a size in bytes. */

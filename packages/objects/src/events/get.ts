@@ -1,5 +1,5 @@
 // Decides a get. An object may have several concurrent versions. Each live one (neither deleted nor expired) answers for itself: with its
-// onGet or, without one, with its state.
+// onGet or, without one, with its state. `getStep` is called again after each handler, with all outcomes so far.
 //
 // If onGet changed the state, or onMerge merged several versions, the result is written through the write quorum before the reply is sent.
 // A get that asks one replica alone changes only that replica's private state (`local`). A get for a watcher changes nothing.
@@ -26,6 +26,7 @@ import { wouldMerge } from './merge.ts'
 
 export function getStep(ctx: EventContext<GetRequest>): Step {
   const { request, live, outcomes } = ctx
+  // A message from another object, or the answer to one, runs as a get.
   if (request.mail !== undefined) return mailStep(ctx, request.mail)
   const failed = outcomes.find((outcome) => !outcome.ok)
   if (failed !== undefined && !failed.ok) return { do: 'fail', failure: failed.failure }
@@ -46,9 +47,10 @@ export function getStep(ctx: EventContext<GetRequest>): Step {
     const outcome = outcomes[withOnGet.indexOf(sibling)]
     const ran = outcome?.ok === true ? outcome : undefined
     const value = ran === undefined ? sibling.state : (ran.reply ?? NOTHING)
-    // If the handler returned nothing, a client with a capability waits for a later reply.
+    // If the handler returned nothing, a client with a reply token (capability) waits for a later event to call `comet.reply`.
     const silent = ran !== undefined && ran.reply === undefined && ctx.caller.capability !== undefined
     const reply: Reply = { value, dot: sibling.dot, ...(silent ? { silent } : {}) }
+    // What the handler has changed. A version without onGet is still written if onMerge has just made it.
     const edit = ran === undefined ? mergeEdit(ctx, sibling) : ownEdit(ctx, sibling, ran)
     if (edit !== undefined && !request.alone && !isForWatcher(request)) {
       edits = [edit]
@@ -71,7 +73,7 @@ export function getStep(ctx: EventContext<GetRequest>): Step {
   }
 }
 
-// The replies of all versions have to fit into one message.
+// The replies of all versions have to fit into one message. As for a record, more is allowed if one of the values is large.
 function repliesTooLarge(replies: readonly Reply[]): Failure | undefined {
   const used = replies.reduce((sum, { value }) => sum + value.length + REPLY_OVERHEAD, 0)
   const allowed = replies.some(({ value }) => value.length > VALUE_BYTES) ? LARGE_RECORD_BYTES : RECORD_BYTES
@@ -86,7 +88,7 @@ const REPLY_OVERHEAD = 128
 /** The reply of a handler that returned nothing. */
 const NOTHING = encodeValue(null)
 
-/** The response of a node that leaves a get or put to the coordinator (direct.ts). */
+/** The response of a node that leaves a get or put to the coordinator (direct.ts). The code's name comes from the first release. */
 export const DECLINED: FailedResponse = {
   ok: false,
   failure: { code: HEDGE_DECLINED, message: 'the object’s handlers are to run at its coordinator' }

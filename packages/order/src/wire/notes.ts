@@ -1,5 +1,8 @@
 // Wire encoding of notes, the messages about Raft groups. They travel in the body of the message `ordered`. Fields are written in the order
-// in which ../notes.ts lists them.
+// in which ../notes.ts lists and explains them.
+//
+// A seat is a node's membership of one group. The founding is the one-time creation of a cluster's groups. An era counts a group's forced
+// recoveries; Raft's terms are compared only within one.
 import {
   bareKey,
   type ClientResponse,
@@ -60,7 +63,7 @@ import {
 import { readRowQuery, readRowsPage, writeRowQuery, writeRowsPage } from './rows.ts'
 
 export interface Packet {
-  /** Absent: the sender knows of none. */
+  /** Undefined if the sender does not know that the groups were created. */
   readonly founding: Founding | undefined
   readonly notes: readonly Note[]
 }
