@@ -80,7 +80,9 @@ test('the limits of a handler with a large state are exact, and the same whether
   const { instructions, memory, extra = 0 } = runs[0]!.usage
   assert.ok(instructions < 10 && memory < 1_000 && extra > 0)
 
-  const allowed = memoryBytes + extra
+  // The heap that an input takes depends a little on the code: the interpreter's tables may grow while either is read.
+  const { usage } = await get(sandbox, 'new ArrayBuffer(1000000)', { state })
+  const allowed = memoryBytes + (usage.extra ?? 0)
   assert.ok((await get(sandbox, `new ArrayBuffer(${allowed - 1_000})`, { state })).ok)
   for (const [body, expected] of [
     [`new ArrayBuffer(${allowed + 1_000})`, 'MEMORY_EXCEEDED'],

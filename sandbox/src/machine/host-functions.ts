@@ -78,10 +78,13 @@ export function copyOperands(interpreter: Interpreter, operands: Pointer): Uint8
   const { memoryLimit, memoryPeak, memory } = meters
   const before = { limit: memoryLimit.value, peak: memoryPeak.value }
   memoryLimit.value = before.limit + COPIES * memory.value
-  const bytes = serialise(interpreter, operands)
-  memoryLimit.value = before.limit
-  memoryPeak.value = before.peak
-  return bytes
+  try {
+    return serialise(interpreter, operands)
+  } finally {
+    // Also if a limit ends the copy, so that the failure has the right usage.
+    memoryLimit.value = before.limit
+    memoryPeak.value = before.peak
+  }
 }
 
 function readOperands(interpreter: Interpreter, operands: Pointer): readonly Value[] | undefined {
